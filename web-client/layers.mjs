@@ -46,7 +46,7 @@ const CORE = [
 export const FEATURES = [
   "users", // Looks up users' devices, and detects posts from retired or suspended ones. Start at author_checker.ts.
   "conversations", // The view of one conversation, and the list of all conversations. Start at view.ts.
-  "evidence", // Verifies an exported conversation, and reports whether it could mislead. Start at check.ts.
+  "evidence", // Verifies an exported conversation, and reports whether it could mislead. Start at check_export.ts.
   "notifications", // Handles a push in a service worker, and shows the notification. Start at process_push.ts.
   "agents", // The loop in which an agent answers messages. Start at server.ts.
   "app", // Wires up the features for one endpoint, and exposes their public functions. Start at client_services.ts.
@@ -103,7 +103,7 @@ export default {
     },
     {
       name: "no-cycle-through-the-module",
-      comment: "Move the type that the Rust names into wasm/results.ts.",
+      comment: "Move the type that the Rust names into wasm/result_types.ts.",
       severity: "error",
       from: { path: NAMED_BY_THE_MODULE },
       to: { path: "/conclave_web_client\\.js$", reachable: true },

@@ -142,7 +142,7 @@ export class RequestBodyReader {
  * aborted.
  * @param {Headers} headers
  * @param {Uint8Array[]} parts
- * @param {{ tookPiece(): void, free(): void }} memory
+ * @param {{ onChunkRead(): void, free(): void }} memory
  */
 export function largeResponse(headers, parts, memory) {
   /** @type {ReturnType<typeof setTimeout>} */
@@ -191,9 +191,9 @@ export function largeResponse(headers, parts, memory) {
         unsentBytes -= piece.length;
         controller.enqueue(piece);
         try {
-          memory.tookPiece();
+          memory.onChunkRead();
         } catch {
-          // Expected: `tookPiece` throws if the WebAssembly instance has crashed. The response can still be sent
+          // Expected: `onChunkRead` throws if the WebAssembly instance has crashed. The response can still be sent
           // without it.
         }
       },

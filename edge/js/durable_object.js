@@ -7,7 +7,7 @@
 import { DurableObject } from "cloudflare:workers";
 import { ObjectHost } from "./index.js";
 import { InstanceWatch, ensureInstance, instanceGeneration, wasInstanceLostThisTurn } from "./wasm_instance.js";
-import { claimJurisdiction, recordJurisdiction, isInJurisdiction } from "./placement.js";
+import { claimJurisdiction, recordJurisdiction, isInJurisdiction } from "./object_placement.js";
 
 /** The storage key of the object's name. The runtime provides the name only when the object is called by name. */
 const NAME_KEY = "conclave.name";
@@ -37,7 +37,7 @@ export function createDurableObjectClass(/** @type {string} */ role, /** @type {
 
     /**
      * Records `wanted` as the deployment's jurisdiction if this object is unused, and returns the recorded
-     * jurisdiction. Called by the object of the same name inside that jurisdiction. See `placement.js`.
+     * jurisdiction. Called by the object of the same name inside that jurisdiction. See `object_placement.js`.
      */
     claimJurisdiction(/** @type {string} */ wanted) {
       return claimJurisdiction(this.ctx.storage, wanted);
@@ -105,7 +105,7 @@ export function createDurableObjectClass(/** @type {string} */ role, /** @type {
       const [socket] = crypto.getRandomValues(new BigUint64Array(1));
       ours.binaryType = "arraybuffer";
       this.ctx.acceptWebSocket(ours, [String(socket)]);
-      await this.#run((host) => host.accepted(socket));
+      await this.#run((host) => host.onSocketOpen(socket));
       return new Response(null, { status: 101, webSocket: theirs });
     }
 
@@ -116,11 +116,11 @@ export function createDurableObjectClass(/** @type {string} */ role, /** @type {
     async webSocketMessage(/** @type {WebSocket} */ webSocket, /** @type {string | ArrayBuffer | Blob} */ message) {
       if (typeof message === "string") return;
       const bytes = new Uint8Array(message instanceof Blob ? await message.arrayBuffer() : message);
-      await this.#run((host) => host.message(this.#socketId(webSocket), bytes));
+      await this.#run((host) => host.onSocketMessage(this.#socketId(webSocket), bytes));
     }
 
     async webSocketClose(/** @type {WebSocket} */ webSocket) {
-      await this.#run((host) => host.closed(this.#socketId(webSocket)));
+      await this.#run((host) => host.onSocketClose(this.#socketId(webSocket)));
     }
 
     webSocketError(/** @type {WebSocket} */ webSocket) {

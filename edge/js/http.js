@@ -30,7 +30,7 @@ const TEXT_TYPE = "application/grpc-web-text";
 
 /**
  * The size of the pieces into which a stream session splits long frames (`PIECE_BYTES` in
- * crates/topiclog/src/session/memory.rs).
+ * crates/topiclog/src/session/memory_accounting.rs).
  */
 const FULL_PIECE_BYTES = 64 << 10;
 
@@ -79,9 +79,9 @@ export function instanceLostResponse(/** @type {Request} */ request, /** @type {
 }
 
 /** Notifies `requests` that its client has disconnected. Does nothing if the WebAssembly instance is lost. */
-function notifyDisconnected(/** @type {Pick<RequestSink, "lost">} */ requests) {
+function notifyDisconnected(/** @type {Pick<RequestSink, "onClientDisconnected">} */ requests) {
   try {
-    requests.lost();
+    requests.onClientDisconnected();
   } catch {
     // Expected: the call throws if the WebAssembly instance has crashed, which `wasm_instance.js` logs. The response
     // body's own `InstanceWatch` ends the response.
@@ -169,7 +169,8 @@ export function rejectSocket(headers, trailers, status) {
  * Runs a stream on a WebSocket. Sends each frame from `source.next()` as one message, trailers last, and passes
  * incoming messages to `requests`. Pauses while the socket's buffer is full, so that the session notices a client that
  * does not read.
- * @param {WebSocket} ours @param {BodySource} source @param {Pick<RequestSink, "message" | "text" | "lost">} requests
+ * @param {WebSocket} ours @param {BodySource} source
+ * @param {Pick<RequestSink, "onBinaryMessage" | "onTextMessage" | "onClientDisconnected">} requests
  */
 export function runStream(ours, source, requests) {
   const watch = new InstanceWatch();
@@ -189,8 +190,8 @@ export function runStream(ours, source, requests) {
   ours.addEventListener("message", ({ data }) => {
     if (!open) return;
     try {
-      if (data instanceof ArrayBuffer) requests.message(new Uint8Array(data));
-      else requests.text();
+      if (data instanceof ArrayBuffer) requests.onBinaryMessage(new Uint8Array(data));
+      else requests.onTextMessage();
     } catch {
       // Expected: `requests` throws if the WebAssembly instance has crashed, in which case `watch` ends the stream.
     }

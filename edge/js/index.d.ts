@@ -25,9 +25,9 @@ export type AppLogin = (authorization: string | undefined) => Promise<{ user: st
 export class ObjectHost {
   constructor(name: string, state: DurableObjectState, env: unknown);
   call(method: string, request: Uint8Array): Promise<Uint8Array>;
-  accepted(socket: bigint): void;
-  message(socket: bigint, message: Uint8Array): Promise<void>;
-  closed(socket: bigint): void;
+  onSocketOpen(socket: bigint): void;
+  onSocketMessage(socket: bigint, message: Uint8Array): Promise<void>;
+  onSocketClose(socket: bigint): void;
   alarm(): Promise<void>;
 }
 
@@ -49,10 +49,10 @@ export interface RequestSink {
   push(piece: Uint8Array): boolean;
   ready(): Promise<void>;
   end(): void;
-  message(message: Uint8Array): void;
-  text(): void;
+  onBinaryMessage(message: Uint8Array): void;
+  onTextMessage(): void;
   reject(reason: string): void;
-  lost(): void;
+  onClientDisconnected(): void;
 }
 
 export interface SocketCalls {

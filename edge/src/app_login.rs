@@ -1,7 +1,7 @@
 //! Asks the app that hosts the backend to identify a caller (docs/decisions/0065-users-in-the-registry.md).
 
 use conclave_grpc_web::Status;
-use conclave_limits::Login;
+use conclave_limits::LoginStatus;
 use js_sys::{Function, Promise, Reflect};
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::JsFuture;
@@ -27,7 +27,7 @@ impl AppLogin {
     /// # Errors
     /// UNAVAILABLE if the app throws or times out, and INTERNAL if its result is malformed. The reason is
     /// logged but not returned.
-    pub(crate) async fn authenticate(&self, authorization: Option<String>) -> Result<Login, Status> {
+    pub(crate) async fn authenticate(&self, authorization: Option<String>) -> Result<LoginStatus, Status> {
         let pending = async {
             let returned = self.0.call1(&JsValue::UNDEFINED, &authorization.into())?;
             JsFuture::from(Promise::resolve(&returned)).await
@@ -46,19 +46,19 @@ impl AppLogin {
     }
 }
 
-fn parse_login(value: &JsValue) -> Result<Login, String> {
+fn parse_login(value: &JsValue) -> Result<LoginStatus, String> {
     if value.is_null() || value.is_undefined() {
-        return Ok(Login::Absent);
+        return Ok(LoginStatus::Absent);
     }
     let text = |member: &str| Reflect::get(value, &member.into()).ok()?.as_string();
     match (text("user"), text("agent")) {
         (Some(user), None) => user
             .parse()
-            .map(Login::User)
+            .map(LoginStatus::User)
             .map_err(|error| format!("user: {error}")),
         (None, Some(name)) => name
             .parse()
-            .map(Login::Program)
+            .map(LoginStatus::Program)
             .map_err(|error| format!("agent: {error}")),
         _ => Err("it must return { user: string }, { agent: string } or null".to_owned()),
     }

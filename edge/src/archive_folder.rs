@@ -1,7 +1,7 @@
 //! One object's folder in the R2 bucket that is bound as `ConclaveArchive`.
 
 use bytes::Bytes;
-use conclave_topiclog::platform::{Bucket, CallError};
+use conclave_topiclog::platform::{BlobBucket, CallError};
 use worker::{Env, Range};
 
 use crate::{environment, platform::outcome_unknown_error, time};
@@ -31,7 +31,7 @@ impl ArchiveFolder {
     }
 }
 
-impl Bucket for ArchiveFolder {
+impl BlobBucket for ArchiveFolder {
     async fn put(&self, name: &str, data: Bytes) -> Result<(), CallError> {
         with_timeout(self.bucket.put(self.key(name), Vec::from(data)).execute())
             .await

@@ -22,7 +22,7 @@ use worker::{console_error, console_warn};
 use crate::{
     bindings,
     call_metadata::{CallMetadata, SUBPROTOCOL_HEADER},
-    outbound, request_recorder,
+    outbound_http, request_recorder,
     time::{self, now_ms},
 };
 
@@ -115,7 +115,7 @@ pub(crate) async fn published_keys(
 ) -> Option<Vec<SigningKey>> {
     match &credentials.signing_keys {
         SigningKeys::Fetched { timing, .. } => {
-            let first = || with_key_source(*timing, |source| source.first_fetched_keys().cloned());
+            let first = || with_key_set_cache(*timing, |source| source.first_fetched_keys().cloned());
             // The published keys never change (CONF-012), so once they are known, do not wait for the issuer.
             if first().is_none() {
                 wait_for_keys(credentials, None, platform, WAIT_FOR_KEYS_MS).await;
@@ -132,7 +132,7 @@ pub(crate) fn key_count(credentials: &Credentials) -> usize {
     match &credentials.signing_keys {
         SigningKeys::None => 0,
         SigningKeys::Inline(keys) => keys.keys().len(),
-        SigningKeys::Fetched { timing, .. } => with_key_source(*timing, |source| source.key_count()),
+        SigningKeys::Fetched { timing, .. } => with_key_set_cache(*timing, |source| source.key_count()),
     }
 }
 
@@ -153,7 +153,7 @@ thread_local! {
     static SOURCE: RefCell<Option<KeySetCache>> = const { RefCell::new(None) };
 }
 
-fn with_key_source<T>(timing: RefreshTiming, ask: impl FnOnce(&mut KeySetCache) -> T) -> T {
+fn with_key_set_cache<T>(timing: RefreshTiming, ask: impl FnOnce(&mut KeySetCache) -> T) -> T {
     SOURCE.with_borrow_mut(|source| ask(source.get_or_insert_with(|| KeySetCache::new(timing))))
 }
 
@@ -171,10 +171,10 @@ async fn wait_for_keys(
         SigningKeys::Fetched { url, timing } => (url, *timing),
     };
     let give_up_ms = now_ms() + u64::from(wait_ms);
-    let arrival = with_key_source(timing, |source| source.mark_arrival());
+    let arrival = with_key_set_cache(timing, |source| source.request_arrival_marker());
     loop {
         let now = now_ms();
-        let step = with_key_source(timing, |source| match kid {
+        let step = with_key_set_cache(timing, |source| match kid {
             Some(kid) => source.next_step_for_key(kid, arrival, now),
             None => source.next_step(now),
         });
@@ -194,7 +194,7 @@ async fn wait_for_keys(
 /// Fetches the key set in the background, even if this request's client disconnects.
 fn spawn_key_fetch(url: JwksUrl, timing: RefreshTiming, lease: FetchLease, platform: &impl Platform) {
     platform.spawn(async move {
-        let fetched = fetch_once(&url).await;
+        let fetched = fetch_key_set(&url).await;
         if let Err(reason) = &fetched {
             console_error!("cannot load the key set at {}: {reason}", url.host());
         }
@@ -202,19 +202,19 @@ fn spawn_key_fetch(url: JwksUrl, timing: RefreshTiming, lease: FetchLease, platf
         let mut random = [0; 4];
         bindings::fill_random(&mut random);
         let random = u32::from_le_bytes(random);
-        with_key_source(timing, |source| {
+        with_key_set_cache(timing, |source| {
             source.finish_fetch(lease, fetched.ok(), now_ms(), random)
         });
     });
 }
 
-async fn fetch_once(url: &JwksUrl) -> Result<KeySet, String> {
+async fn fetch_key_set(url: &JwksUrl) -> Result<KeySet, String> {
     let report = |index, why| {
         if index < KEY_COUNT_MAX {
             console_warn!("skipping key {index} of the key set at {}: it {why}", url.host());
         }
     };
-    match outbound::fetch_json(url.expose_secret(), None, KEY_SET_BYTES_MAX, FETCH_DEADLINE_MS).await {
+    match outbound_http::fetch_json(url.expose_secret(), None, KEY_SET_BYTES_MAX, FETCH_DEADLINE_MS).await {
         Ok(bytes) => KeySet::parse(&bytes, report).map_err(|error| error.to_string()),
         Err(TransportError::Failed) => Err("no connection".to_owned()),
         Err(TransportError::HttpStatus(status)) => Err(format!("HTTP status {status}")),

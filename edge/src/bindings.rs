@@ -10,8 +10,8 @@ use wasm_bindgen::prelude::*;
 use worker::web_sys::{Headers, Request, Response};
 
 use crate::{
-    body_source::BodySource, call_socket::SocketCalls, files::FileSource, request_sink::RequestSink,
-    response::ResponseMemory,
+    files::FileSource, request_sink::RequestSink, response::ResponseMemory, response_body_source::BodySource,
+    rpc_websocket::SocketCalls,
 };
 
 #[wasm_bindgen]
@@ -79,7 +79,7 @@ extern "C" {
     pub(crate) fn reject_socket(headers: Headers, trailers: Uint8Array, status: u32) -> Response;
 }
 
-#[wasm_bindgen(raw_module = "./call_socket.js")]
+#[wasm_bindgen(raw_module = "./rpc_websocket.js")]
 extern "C" {
     pub(crate) type CallSocket;
 
@@ -154,7 +154,7 @@ extern "C" {
     ) -> JsValue;
 }
 
-#[wasm_bindgen(raw_module = "./placement.js")]
+#[wasm_bindgen(raw_module = "./object_placement.js")]
 extern "C" {
     #[wasm_bindgen(js_name = withPlacement)]
     pub(crate) fn with_placement(

@@ -1,6 +1,6 @@
 //! The method and headers of a call. They come from an HTTP request, and may be supplemented by a *head
 //! frame*, which carries headers in a body or WebSocket message (docs/decisions/0012-streams-on-the-wire.md).
-//! `Call` reads only a [`CallMetadata`], so it treats both sources alike.
+//! `RpcCall` reads only a [`CallMetadata`], so it treats both sources alike.
 
 use std::{net::IpAddr, rc::Rc};
 
@@ -139,7 +139,8 @@ impl CallMetadata {
     ) -> (Self, RequestBody) {
         let upload = RequestBodyReader::new(self.request());
         if self.may_have_head_frame(path) {
-            let taken = self.wait_before_admission(platform, 2 * HEAD_BYTES_MAX, take_head_frame(&upload));
+            let taken =
+                self.await_input_before_admission(platform, 2 * HEAD_BYTES_MAX, take_head_frame(&upload));
             return match taken.await.ok().flatten() {
                 Some(frame) => (self.with_head_frame(frame), RequestBody::Upload(upload)),
                 // No valid head frame arrived. The client has not been admitted and has already been waited
@@ -152,7 +153,7 @@ impl CallMetadata {
 
     /// Runs `wait`, during which a client that has not been admitted can send up to `bytes` bytes. See
     /// [`Backend::await_input_before_admission`].
-    pub(crate) async fn wait_before_admission<T>(
+    pub(crate) async fn await_input_before_admission<T>(
         &self,
         platform: &WorkerPlatform,
         bytes: usize,
@@ -180,7 +181,7 @@ impl CallMetadata {
         // Expected: this fails if the client is slow and there is no memory to spare for waiting on it. The
         // client then receives its rejection immediately.
         let _ = self
-            .wait_before_admission(platform, 0, upload.discard(bytes))
+            .await_input_before_admission(platform, 0, upload.discard(bytes))
             .await;
     }
 

@@ -1,4 +1,4 @@
-//! Identifies who sent a request, and decides whether to admit it. Start at [`Call::admit`].
+//! Identifies who sent a request, and decides whether to admit it. Start at [`RpcCall::admit`].
 
 use std::{
     cell::Cell,
@@ -7,17 +7,17 @@ use std::{
 
 use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path};
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
-use conclave_limits::{Caller, CallerId, Login, rate_limited, retry_delay_ms};
+use conclave_limits::{Caller, CallerId, LoginStatus, rate_limited, retry_delay_ms};
 use conclave_operations::configuration::{AccessRequest, OPERATOR, Privilege, Settings};
 use worker::{RateLimiter, console_warn};
 
 use crate::{
     authentication::{self, AuthError},
     bindings::error_message,
-    call::Call,
     call_metadata::{CallMetadata, SUBPROTOCOL_HEADER},
     environment,
     platform::WorkerPlatform,
+    rpc_call::RpcCall,
 };
 
 /// The name of Cloudflare's optional rate limiting binding.
@@ -32,7 +32,7 @@ thread_local! {
     static WARNED_OF_LIMITER: Cell<bool> = const { Cell::new(false) };
 }
 
-impl Call {
+impl RpcCall {
     /// Checks the request's origin, login or credential, agent and rate limit, in that order, and sets
     /// `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
@@ -81,14 +81,14 @@ impl Call {
                 app.authenticate(authentication::authorization_header(&self.head))
                     .await?
             }
-            None => Login::NotOffered,
+            None => LoginStatus::NotOffered,
         };
-        if let Login::User(_) | Login::Program(_) = of_app {
-            return Ok(caller_from_address(&self.head).with_login(of_app));
+        if let LoginStatus::User(_) | LoginStatus::Program(_) = of_app {
+            return Ok(caller_from_ip_address(&self.head).with_login(of_app));
         }
         let caller = match self.authenticate(settings, has_proof).await? {
             Some(credential) => caller_from_credential(self.head.address(), credential),
-            None if of_app == Login::Absent && settings.credentials.is_none() => {
+            None if of_app == LoginStatus::Absent && settings.credentials.is_none() => {
                 settings
                     .check_anonymous_caller()
                     .inspect_err(|_| self.recorder.record_rejection(Rejection::Missing.reason()))?;
@@ -96,12 +96,12 @@ impl Call {
             }
             // This deployment has no logins or credentials, so all callers are equal and none is treated as a
             // guest.
-            None if settings.credentials.is_none() => caller_from_address(&self.head),
+            None if settings.credentials.is_none() => caller_from_ip_address(&self.head),
             None => guest_caller(&self.head),
         };
         Ok(
             match settings.registry.policy.login_from_claims(caller.claims()) {
-                Login::NotOffered => caller.with_login(of_app),
+                LoginStatus::NotOffered => caller.with_login(of_app),
                 of_token => caller.with_login(of_token),
             },
         )
@@ -168,11 +168,11 @@ pub(crate) fn check_access(head: &CallMetadata, settings: &Settings) -> Result<(
 /// Returns a guest caller, identified only by IP address, for a request whose credential is absent or not yet
 /// checked.
 pub(crate) fn guest_caller(head: &CallMetadata) -> Caller {
-    caller_from_address(head).into_guest()
+    caller_from_ip_address(head).into_guest()
 }
 
-fn caller_from_address(head: &CallMetadata) -> Caller {
-    Caller::anonymous(address_id(head.address()))
+fn caller_from_ip_address(head: &CallMetadata) -> Caller {
+    Caller::anonymous(caller_id_from_ip_address(head.address()))
 }
 
 fn agent_proof(head: &CallMetadata) -> Option<String> {
@@ -181,13 +181,13 @@ fn agent_proof(head: &CallMetadata) -> Option<String> {
 }
 
 /// Returns the caller id for an IP address. All requests without an address share one id.
-fn address_id(address: Option<IpAddr>) -> CallerId {
+fn caller_id_from_ip_address(address: Option<IpAddr>) -> CallerId {
     CallerId::address(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()))
 }
 
 /// Returns the caller of a request that passed authentication with `credential`.
 fn caller_from_credential(address: Option<IpAddr>, credential: Credential) -> Caller {
-    let address = address_id(address);
+    let address = caller_id_from_ip_address(address);
     match credential {
         Credential::ApiKey(name) if name == OPERATOR => Caller::operator(),
         Credential::ApiKey(name) => Caller::with_account(CallerId::api_key(&name), Some(address)),

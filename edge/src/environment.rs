@@ -6,7 +6,9 @@ use std::{
 };
 
 use conclave_grpc_web::Status;
-use conclave_operations::configuration::{ObjectPlacement, RemoteAccessDecision, Settings, VariableValue};
+use conclave_operations::configuration::{
+    DurableObjectPlacement, RemoteAccessDecision, Settings, VariableValue,
+};
 use conclave_topiclog::platform::{CallError, ObjectName};
 use js_sys::{Array, JSON, Object, Reflect};
 use wasm_bindgen::{JsCast, JsValue};
@@ -95,7 +97,7 @@ pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace
             reason: status.message,
         })?
         .placement;
-    if placement == ObjectPlacement::default() {
+    if placement == DurableObjectPlacement::default() {
         return Ok(namespace);
     }
     Ok(bindings::with_placement(

@@ -16,7 +16,9 @@ use conclave_sql::{Sql, SqlError, Value};
 use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform as _, Platform as _};
 use worker::web_sys::Response;
 
-use crate::{object_platform::DurableObject, platform::WorkerPlatform, response::plain_response, time};
+use crate::{
+    durable_object_platform::DurableObject, platform::WorkerPlatform, response::plain_response, time,
+};
 
 /// The interval for checking whether a hold has been released.
 const HOLD_POLL_MS: u32 = 10;

@@ -8,7 +8,7 @@ use conclave_limits::retry_delay_ms;
 use conclave_operations::telemetry::Route;
 use conclave_topiclog::{
     Backend, CallContext,
-    backend::{Download, PutFileHead},
+    backend::{Download, UploadRequestHead},
     files::{self, DOWNLOAD_HEADERS, Digest, FILE_BYTES_MAX, TICKET_HEADER},
 };
 use js_sys::Uint8Array;
@@ -78,7 +78,7 @@ impl FileRequest {
 
     async fn upload(self) -> Response {
         let body = RequestBodyReader::new(self.head.request());
-        let head = PutFileHead {
+        let head = UploadRequestHead {
             digest: self.digest,
             ticket: self.head.header(TICKET_HEADER).unwrap_or_default(),
             length: (self.head.header("content-length")).and_then(|length| length.parse().ok()),

@@ -1,21 +1,22 @@
 //! The Worker and its Durable Objects. Runs `topiclog` and `registry` on Cloudflare's runtime, through the
 //! `worker` crate.
 //!
-//! Start with [`router`], where every HTTP request arrives, or with [`object_host`], where every call to a
-//! Durable Object arrives.
+//! Start with [`router`], where every HTTP request arrives, or with [`durable_object_host`], where every call
+//! to a Durable Object arrives.
 //!
-//! - [`call`] runs one RPC and [`response`] writes its response. [`duplex`] opens bidirectional streams.
+//! - [`rpc_call`] runs one RPC and [`response`] writes its response. [`duplex_stream`] opens bidirectional
+//!   streams.
 //! - [`call_metadata`] exposes a call's headers, which it reads from the [`cached_request`] request, and
-//!   [`request_body`] reads the call's body. [`call_socket`] runs calls on a WebSocket.
-//! - [`body_source`] produces the frames that a stream sends. [`request_sink`] decodes the frames that it
-//!   receives.
+//!   [`request_body`] reads the call's body. [`rpc_websocket`] runs calls on a WebSocket.
+//! - [`response_body_source`] produces the frames that a stream sends. [`request_sink`] decodes the frames
+//!   that it receives.
 //! - [`caller`] decides whether to admit a caller. [`authentication`] checks its credential, and
 //!   [`app_login`] asks the host app to identify it.
 //! - [`request_recorder`] logs and counts requests. [`metrics`] serves the counters.
-//! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`archive_folder`], [`sql`],
-//!   [`time`] and [`upstream`].
-//! - [`operator`] serves the operator's commands, and [`files`] serves uploads and downloads.
-//! - [`outbound`] sends HTTP requests to token issuers and chain nodes.
+//! - [`platform`] and [`durable_object_platform`] implement `topiclog`'s traits with [`archive_folder`],
+//!   [`sql`], [`time`] and [`upstream`].
+//! - [`operator_commands`] serves the operator's commands, and [`files`] serves uploads and downloads.
+//! - [`outbound_http`] sends HTTP requests to token issuers and chain nodes.
 //! - [`environment`] reads the Worker's variables and bindings.
 //! - [`bindings`] imports the JavaScript functions that `worker` does not provide.
 //! - `fault_injection` adds requests that fail on purpose, in test builds only.
@@ -27,29 +28,29 @@ mod app_login;
 mod archive_folder;
 mod authentication;
 mod bindings;
-mod body_source;
 mod cached_request;
-mod call;
 mod call_metadata;
-mod call_socket;
 mod caller;
-mod duplex;
+mod duplex_stream;
+mod durable_object_host;
+mod durable_object_platform;
 mod environment;
 #[cfg(feature = "test-panics")]
 mod fault_injection;
 mod files;
 mod metrics;
-mod object_host;
-mod object_platform;
-mod operator;
-mod outbound;
+mod operator_commands;
+mod outbound_http;
 mod panics;
 mod platform;
 mod request_body;
 mod request_recorder;
 mod request_sink;
 mod response;
+mod response_body_source;
 mod router;
+mod rpc_call;
+mod rpc_websocket;
 mod sql;
 mod time;
 mod upstream;

@@ -13,12 +13,13 @@ use conclave_proto::{
     conclave::operator::v1::operator_service::GetStatus,
     grpc::health::v1::{health::Check, health_check_response::ServingStatus},
 };
-use conclave_topiclog::{Backend, CallContext, SERVER_VERSION, archive::report::ShardStorage};
+use conclave_topiclog::{Backend, CallContext, SERVER_VERSION, archive::storage_report::ShardStorageReport};
 use prost::Message as _;
 use worker::{Request, web_sys::Response};
 
 use crate::{
-    authentication, operator, platform::WorkerPlatform, request_recorder, response::plain_response, time,
+    authentication, operator_commands, platform::WorkerPlatform, request_recorder, response::plain_response,
+    time,
 };
 
 pub(crate) const PATH: &str = "/metrics";
@@ -38,13 +39,13 @@ thread_local! {
 #[derive(Clone, Default)]
 struct ShardAndPushStats {
     read_ms: u64,
-    shards: Vec<Option<ShardStorage>>,
+    shards: Vec<Option<ShardStorageReport>>,
     push: Vec<(String, u64)>,
 }
 
 /// Handles a request for the metrics.
 pub(crate) async fn handle(request: &Request, platform: &WorkerPlatform) -> Response {
-    let settings = match operator::admit(request, Privilege::Metrics, "GET", platform) {
+    let settings = match operator_commands::authorize(request, Privilege::Metrics, "GET", platform) {
         Ok(settings) => settings,
         Err(rejection) => return rejection,
     };

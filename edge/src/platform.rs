@@ -17,8 +17,8 @@ use worker::{Context, Env};
 use crate::{
     authentication,
     bindings::{self, ObjectStub, error_message},
-    environment, outbound, time,
-    upstream::Upstream,
+    environment, outbound_http, time,
+    upstream::UpstreamSocket,
 };
 
 thread_local! {
@@ -28,7 +28,7 @@ thread_local! {
 
 /// A handle to Cloudflare's runtime for code running in the scope `S`: a Worker request or a Durable Object.
 #[derive(Clone, Debug)]
-pub(crate) struct Runtime<S> {
+pub(crate) struct CloudflareRuntime<S> {
     pub(crate) env: Env,
     pub(crate) scope: S,
 }
@@ -46,20 +46,20 @@ impl ExecutionScope for Rc<Context> {
 }
 
 /// The platform of one request to the Worker.
-pub(crate) type WorkerPlatform = Runtime<Rc<Context>>;
+pub(crate) type WorkerPlatform = CloudflareRuntime<Rc<Context>>;
 
 impl WorkerPlatform {
     /// Returns the backend that serves this request.
     pub(crate) fn backend(&self, configuration: &Rc<Configuration>) -> Backend<Self> {
-        let new_isolate = || Rc::new(IsolateState::new(outbound::evm_chain_client(configuration)));
+        let new_isolate = || Rc::new(IsolateState::new(outbound_http::evm_chain_client(configuration)));
         let isolate = ISOLATE.with(|isolate| Rc::clone(isolate.get_or_init(new_isolate)));
-        Backend::in_isolate(self.clone(), Rc::clone(configuration), isolate)
+        Backend::with_isolate_state(self.clone(), Rc::clone(configuration), isolate)
     }
 }
 
-impl<S: ExecutionScope> Platform for Runtime<S> {
+impl<S: ExecutionScope> Platform for CloudflareRuntime<S> {
     type EncodedBody = ResponseBytes;
-    type Upstream = Upstream;
+    type Upstream = UpstreamSocket;
 
     async fn is_ready(&self) -> bool {
         let Ok(settings) = environment::settings(&self.env) else {
@@ -101,8 +101,8 @@ impl<S: ExecutionScope> Platform for Runtime<S> {
         Ok(decode_call_result(&encoded))
     }
 
-    async fn connect(&self, shard: u32) -> Result<Upstream, CallError> {
-        Upstream::connect(&self.env, shard).await
+    async fn connect(&self, shard: u32) -> Result<UpstreamSocket, CallError> {
+        UpstreamSocket::connect(&self.env, shard).await
     }
 
     async fn delay(&self, milliseconds: u32) {

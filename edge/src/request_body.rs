@@ -15,9 +15,9 @@ use wasm_bindgen::{JsCast as _, JsValue};
 
 use crate::{
     bindings::{RequestBodyReader, error_message},
-    call::{Call, bytes_limit},
     environment,
     platform::WorkerPlatform,
+    rpc_call::{RpcCall, bytes_limit},
 };
 
 /// Extra bytes allowed for a frame header and for the start of a second message, so that one can be detected
@@ -41,7 +41,7 @@ impl RequestBody {
         match self {
             Self::Buffered(bytes) => Ok(Some(bytes.len() as f64)),
             Self::Upload(upload) => match (upload.length(), encoding) {
-                (None, Encoding::Binary) => Ok(check_read(upload.frame_length().await)?.as_f64()),
+                (None, Encoding::Binary) => Ok(map_read_error(upload.frame_length().await)?.as_f64()),
                 (length, _) => Ok(length),
             },
         }
@@ -70,7 +70,7 @@ impl RequestBody {
     pub(crate) async fn read(&self, bytes: usize) -> Result<Vec<u8>, Status> {
         match self {
             Self::Buffered(all) => Ok(all.to_vec()),
-            Self::Upload(upload) => Ok(check_read(upload.read(bytes).await)?
+            Self::Upload(upload) => Ok(map_read_error(upload.read(bytes).await)?
                 .unchecked_into::<Uint8Array>()
                 .to_vec()),
         }
@@ -84,7 +84,7 @@ impl RequestBody {
     }
 }
 
-impl Call {
+impl RpcCall {
     /// Reads the request message, and returns it with the lease on its memory. Drops `body`, which may hold
     /// another copy.
     pub(crate) async fn read_message(
@@ -181,12 +181,12 @@ impl Call {
 
 /// Returns the next 1 to `bytes_max` bytes of `upload`, or an empty buffer at the end of the body.
 pub(crate) async fn next_piece(upload: &RequestBodyReader, bytes_max: usize) -> Result<Bytes, Status> {
-    let piece = check_read(upload.next(bytes_max).await)?;
+    let piece = map_read_error(upload.next(bytes_max).await)?;
     Ok(piece.unchecked_into::<Uint8Array>().to_vec().into())
 }
 
 /// Converts a read that failed or timed out to an error status.
-fn check_read(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
+fn map_read_error(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
     match read {
         Ok(value) if value.is_undefined() => {
             Err(Status::deadline_exceeded("the request did not arrive in time"))

@@ -42,9 +42,9 @@ pub(crate) fn counting_since_seconds() -> u64 {
 
 /// A shared counter of the bytes read from a request's body.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ReceivedBytes(Rc<Cell<u64>>);
+pub(crate) struct ReceivedBytesCounter(Rc<Cell<u64>>);
 
-impl ReceivedBytes {
+impl ReceivedBytesCounter {
     pub(crate) fn add(&self, bytes: usize) {
         self.0.set(self.0.get() + bytes as u64);
     }
@@ -57,7 +57,7 @@ pub(crate) struct RequestRecorder {
     /// The deployment's settings, or `None` if the configuration is invalid, which is logged separately.
     settings: Option<Rc<Settings>>,
     started_ms: u64,
-    pub(crate) request_bytes: ReceivedBytes,
+    pub(crate) request_bytes: ReceivedBytesCounter,
     response_bytes: Cell<u64>,
     code: Cell<Option<Code>>,
     principal: RefCell<Option<String>>,
@@ -79,7 +79,7 @@ impl RequestRecorder {
             },
             settings,
             started_ms,
-            request_bytes: ReceivedBytes::default(),
+            request_bytes: ReceivedBytesCounter::default(),
             response_bytes: Cell::new(0),
             code: Cell::new(None),
             principal: RefCell::new(None),

@@ -4,21 +4,21 @@
 //! is one frame, and a trailer frame closes the client's side.
 
 use conclave_grpc_web::{Encoding, Frame, FrameDecoder, FrameError, Status, frame};
-use conclave_limits::{EvictionLevel, Lease, Transfer};
+use conclave_limits::{EvictionLevel, Lease, TransferLease};
 use conclave_topiclog::{RequestSender, ShardLinks, busy_error};
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::{platform::WorkerPlatform, request_recorder::ReceivedBytes, time};
+use crate::{platform::WorkerPlatform, request_recorder::ReceivedBytesCounter, time};
 
 /// Passes a client's frames to its stream session.
 #[wasm_bindgen]
 pub struct RequestSink {
     requests: RequestSender<WorkerPlatform>,
     /// Holds the incomplete frame of a request body.
-    decoder: Transfer<FrameDecoder>,
+    decoder: TransferLease<FrameDecoder>,
     max_request_bytes: usize,
-    received: ReceivedBytes,
+    received: ReceivedBytesCounter,
 }
 
 impl RequestSink {
@@ -29,11 +29,11 @@ impl RequestSink {
         memory: Lease,
         encoding: Encoding,
         max_request_bytes: usize,
-        received: ReceivedBytes,
+        received: ReceivedBytesCounter,
     ) -> Self {
         Self {
             requests,
-            decoder: Transfer::start_upload(
+            decoder: TransferLease::start_upload(
                 memory,
                 FrameDecoder::new(encoding, max_request_bytes),
                 time::now_ns(),
@@ -108,7 +108,8 @@ impl RequestSink {
     }
 
     /// Handles a binary WebSocket message.
-    pub fn message(&self, message: &Uint8Array) {
+    #[wasm_bindgen(js_name = onBinaryMessage)]
+    pub fn on_binary_message(&self, message: &Uint8Array) {
         let length = message.length();
         self.received.add(length as usize);
         // The runtime accepts messages of up to 32 MiB and WebAssembly memory never shrinks, so copy only the
@@ -126,7 +127,8 @@ impl RequestSink {
     }
 
     /// Fails the stream because the client sent a text message.
-    pub fn text(&self) {
+    #[wasm_bindgen(js_name = onTextMessage)]
+    pub fn on_text_message(&self) {
         self.requests
             .fail(Status::internal("expected a binary frame, got a text message"));
     }
@@ -137,7 +139,8 @@ impl RequestSink {
     }
 
     /// Fails the stream because the client has disconnected.
-    pub fn lost(&self) {
+    #[wasm_bindgen(js_name = onClientDisconnected)]
+    pub fn on_client_disconnected(&self) {
         self.fail(Status::cancelled("the client disconnected"));
     }
 }

@@ -12,7 +12,7 @@ use conclave_grpc_web::{
     server::{self, RESPONSE_HTTP_STATUS},
 };
 use conclave_limits::{Evictable, EvictionLevel, Lease};
-use conclave_topiclog::{Reply, TRANSPORT_CEILING_BYTES, platform::EncodedBody};
+use conclave_topiclog::{TRANSPORT_CEILING_BYTES, UnaryResponse, platform::EncodedBody};
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
@@ -22,8 +22,8 @@ use worker::{
 
 use crate::{
     bindings::{large_response, whole_response},
-    call::{Call, bytes_limit},
     platform::ResponseBytes,
+    rpc_call::{RpcCall, bytes_limit},
     time,
 };
 
@@ -34,19 +34,19 @@ const UNCOUNTED_BYTES_MAX: usize = 16 << 10;
 /// The memory lease of a response that is being sent. JavaScript frees it.
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
-pub struct ResponseMemory(Rc<UnsentParts>);
+pub struct ResponseMemory(Rc<UnsentResponseParts>);
 
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 impl ResponseMemory {
     /// Records that the client has just read a chunk of the response.
-    #[wasm_bindgen(js_name = tookPiece)]
-    pub fn took_piece(&self) {
+    #[wasm_bindgen(js_name = onChunkRead)]
+    pub fn on_chunk_read(&self) {
         self.0.last_read_ns.set(time::now_ns());
     }
 }
 
-struct UnsentParts {
+struct UnsentResponseParts {
     /// The unsent parts of the response. This is the same array that JavaScript sends from.
     parts: Array,
     lease: RefCell<Lease>,
@@ -55,9 +55,9 @@ struct UnsentParts {
 
 impl ResponseMemory {
     fn new(parts: Array, mut lease: Lease) -> Self {
-        Self(Rc::<UnsentParts>::new_cyclic(|unsent| {
+        Self(Rc::<UnsentResponseParts>::new_cyclic(|unsent| {
             lease.set_evictable(unsent.clone());
-            UnsentParts {
+            UnsentResponseParts {
                 parts,
                 lease: RefCell::new(lease),
                 last_read_ns: Cell::new(time::now_ns()),
@@ -66,7 +66,7 @@ impl ResponseMemory {
     }
 }
 
-impl Evictable for UnsentParts {
+impl Evictable for UnsentResponseParts {
     fn unread_since_ns(&self) -> Option<u64> {
         Some(self.last_read_ns.get())
     }
@@ -79,7 +79,7 @@ impl Evictable for UnsentParts {
 
 /// A complete, non-streaming response to a call. It is sent either as an HTTP response or as a WebSocket
 /// message.
-pub(crate) struct WholeResponse {
+pub(crate) struct BufferedResponse {
     code: Code,
     http_status: u16,
     fields: Vec<(String, String)>,
@@ -88,7 +88,7 @@ pub(crate) struct WholeResponse {
     memory: Option<Lease>,
 }
 
-impl WholeResponse {
+impl BufferedResponse {
     pub(crate) fn is_ok(&self) -> bool {
         self.code == Code::Ok
     }
@@ -136,7 +136,7 @@ pub(crate) fn to_headers(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> Heade
     headers.0
 }
 
-impl Call {
+impl RpcCall {
     /// Builds the headers of a streaming response.
     pub(crate) fn headers(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Headers {
         to_headers(&self.with_common_headers(fields, instance))
@@ -159,9 +159,9 @@ impl Call {
     pub(crate) fn respond_unary(
         &self,
         encoding: Encoding,
-        reply: Reply<ResponseBytes>,
+        reply: UnaryResponse<ResponseBytes>,
         mut memory: Lease,
-    ) -> WholeResponse {
+    ) -> BufferedResponse {
         // The backend has already applied max_response_bytes, from which GetConfiguration is exempt
         // (CONF-009).
         let max_bytes = bytes_limit(TRANSPORT_CEILING_BYTES);
@@ -199,7 +199,7 @@ impl Call {
         encoding: Encoding,
         instance: Option<&str>,
         status: &Status,
-    ) -> WholeResponse {
+    ) -> BufferedResponse {
         let trailers = server::trailers_only(status).filter(|_| !self.may_be_from_native_grpc());
         let mut fields = server::response_headers(encoding).to_vec();
         let retry_after = self.record_rate_limit(status);
@@ -213,9 +213,9 @@ impl Call {
     }
 
     /// Builds a plain HTTP response for a client that does not speak gRPC-Web.
-    pub(crate) fn respond_http(&self, http_status: u16, fields: &[(&str, &str)]) -> WholeResponse {
+    pub(crate) fn respond_http(&self, http_status: u16, fields: &[(&str, &str)]) -> BufferedResponse {
         let code = Code::from_http_status(http_status);
-        WholeResponse {
+        BufferedResponse {
             http_status,
             ..self.respond(code, self.with_common_headers(fields, None), Vec::new())
         }
@@ -227,10 +227,15 @@ impl Call {
         self.head.header("cf-ray").is_some() && self.head.header("x-grpc-web").is_none()
     }
 
-    fn respond(&self, code: Code, fields: Vec<(String, String)>, parts: Vec<ResponseBytes>) -> WholeResponse {
+    fn respond(
+        &self,
+        code: Code,
+        fields: Vec<(String, String)>,
+        parts: Vec<ResponseBytes>,
+    ) -> BufferedResponse {
         self.recorder.record_status(code);
         self.recorder.record_sent(total_bytes(&parts));
-        WholeResponse {
+        BufferedResponse {
             code,
             http_status: RESPONSE_HTTP_STATUS,
             fields,

@@ -16,14 +16,15 @@ use worker::{
 use crate::{
     app_login::AppLogin,
     bindings::{RequestBodyReader, header},
-    call::{Call, is_rpc_path},
     call_metadata::CallMetadata,
-    call_socket, environment,
+    environment,
     files::{self, FileRequest},
-    metrics, operator,
+    metrics, operator_commands,
     platform::WorkerPlatform,
     request_body::RequestBody,
     response::plain_response,
+    rpc_call::{RpcCall, is_rpc_path},
+    rpc_websocket,
 };
 
 /// Handles an HTTP request. `login` is the host app's callback for identifying the caller; see [`AppLogin`].
@@ -58,10 +59,10 @@ pub async fn handle_fetch(
             .await
         }
         _ if path == metrics::PATH => metrics::handle(&request, &platform).await,
-        _ if let Some(command) = path.strip_prefix(operator::PATH_PREFIX) => {
-            operator::handle(command, &request, &platform, login.is_some()).await
+        _ if let Some(command) = path.strip_prefix(operator_commands::PATH_PREFIX) => {
+            operator_commands::handle(command, &request, &platform, login.is_some()).await
         }
-        "GET" | "HEAD" if !is_rpc_path(&path) => serve_file(request, &platform.env).await,
+        "GET" | "HEAD" if !is_rpc_path(&path) => serve_static_asset(request, &platform.env).await,
         _ => {
             handle_call(
                 &method,
@@ -76,14 +77,14 @@ pub async fn handle_fetch(
 
 async fn handle_call(method: &str, head: CallMetadata, path: String, platform: WorkerPlatform) -> Response {
     let (head, body) = match method {
-        "GET" if let Some(response) = call_socket::accept(&head, &path, &platform) => return response,
+        "GET" if let Some(response) = rpc_websocket::accept(&head, &path, &platform) => return response,
         "POST" => head.extract_head_frame(&path, &platform).await,
         _ => {
             let upload = RequestBodyReader::new(head.request());
             (head, RequestBody::Upload(upload))
         }
     };
-    Call::new(head, path, platform).handle(body).await
+    RpcCall::new(head, path, platform).handle(body).await
 }
 
 fn preflight_response(request: &Request, path: &str) -> Response {
@@ -96,7 +97,7 @@ fn preflight_response(request: &Request, path: &str) -> Response {
 }
 
 /// Serves a static file, if the deployment includes a site. Needs no credential.
-async fn serve_file(request: Request, env: &Env) -> Response {
+async fn serve_static_asset(request: Request, env: &Env) -> Response {
     let Some(assets) = environment::binding::<Fetcher>(env, "ASSETS") else {
         return plain_response(404, &[], &[]);
     };

@@ -29,7 +29,7 @@ impl Drop for ConnectionGuard {
 }
 
 /// An open message stream. Dropping it closes the WebSocket.
-pub(crate) struct Upstream {
+pub(crate) struct UpstreamSocket {
     _connection: ConnectionGuard,
     socket: bindings::ObjectMessageStream,
     waker: Rc<AtomicWaker>,
@@ -37,7 +37,7 @@ pub(crate) struct Upstream {
     _wake: Closure<dyn FnMut()>,
 }
 
-impl Upstream {
+impl UpstreamSocket {
     pub(crate) async fn connect(env: &Env, shard: u32) -> Result<Self, CallError> {
         let to = ObjectName::Shard(shard);
         let deadline_ms = CONNECT_DEADLINE_MS;
@@ -65,7 +65,7 @@ impl Upstream {
     }
 }
 
-impl platform::Upstream for Upstream {
+impl platform::ShardStream for UpstreamSocket {
     fn send(&self, message: Vec<u8>) {
         self.socket.send(message);
     }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { test } from "node:test";
 import { readContent, withContext } from "../../target/client-package/dist/node.js";
-import { ShownPosts } from "../../target/agent-package/dist/shown_posts.js";
+import { ShownPostTracker } from "../../target/agent-package/dist/shown_post_tracker.js";
 import { conversation } from "../../target/client-package/dist/app.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { until } from "../support/until.mjs";
@@ -191,7 +191,7 @@ test("a post of `conclave-agent` has the deployment's time just after the local 
   await author.send(address, "hello");
   const { now } = Date;
   t.mock.method(Date, "now", () => now() + 2 * HOUR_MS);
-  const context = await new ShownPosts().newPostContext(author, address);
+  const context = await new ShownPostTracker().newPostContext(author, address);
   assert.equal(Math.round(Math.abs(context.at - now()) / HOUR_MS), 0);
 });
 

@@ -38,7 +38,7 @@ async function assertSigned(agent, expected) {
 }
 
 test("JSON is refused with its place if parsing would change it", async () => {
-  const { parseJsonLossless } = await import("../../target/agent-package/dist/strict_input.js");
+  const { parseJsonLossless } = await import("../../target/agent-package/dist/strict_input_parsing.js");
   for (const [json, message] of [
     [`{"order":${ORDER}}`, /^it\.order .*1917043659912705300.*string/],
     ['[0,{"a":[],"b":0.12345678901234567891}]', /^it\[1\]\.b /],
@@ -54,13 +54,13 @@ test("JSON is refused with its place if parsing would change it", async () => {
   assert.deepEqual(parseJsonLossless("it", same), JSON.parse(same));
 });
 
-test("only strict_input.ts turns bytes into text, and text into values", () => {
+test("only strict_input_parsing.ts turns bytes into text, and text into values", () => {
   const folder = path.join(root, "apps/agent/src");
   const converts = /JSON\.parse|TextDecoder|\.toString\(\)|stream\/consumers|setEncoding|\.(text|json)\(\)/;
   const files = fs.readdirSync(folder, { recursive: true }).filter((file) => file.endsWith(".ts"));
   assert.deepEqual(
     files.filter((file) => converts.test(fs.readFileSync(path.join(folder, file), "utf8"))),
-    ["strict_input.ts"],
+    ["strict_input_parsing.ts"],
   );
 });
 

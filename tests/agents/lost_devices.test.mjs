@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Deployment as Operated } from "../../apps/cli/operate/deployment.mjs";
+import { DeploymentClient as Operated } from "../../apps/cli/operate/deployment_client.mjs";
 import { addressWith, deviceOf, checkAuthor, listDevices } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, before, test } from "node:test";
-import { HOST } from "../../target/client-package/dist/hosts/select.js";
+import { HOST } from "../../target/client-package/dist/hosts/select_host.js";
 import { Endpoint } from "../../target/client-package/dist/index.js";
 import { memory } from "../../target/client-package/dist/hosts/node/memory_host.js";
 import { Deployment } from "../support/deployment.mjs";

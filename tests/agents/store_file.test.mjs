@@ -44,7 +44,7 @@ function execute(file, sql) {
 describe("the store suite over a file", () => {
   before(() => {
     const at = (name) => files.storeAt(machine.file(name));
-    suite.use_databases({
+    suite.set_database_provider({
       existing: (name) => files.existing(at(name)),
       upgrade: (name, ...rest) => files.upgrade(at(name), ...rest),
     });

@@ -5,7 +5,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { memory } from "../../target/client-package/dist/hosts/node/memory_host.js";
-import { ValueRows } from "../../target/client-package/dist/owner/value_rows.js";
+import { ValueRowStore } from "../../target/client-package/dist/owner/key_value_row_store.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 
@@ -90,7 +90,7 @@ test("values move with their agent, and a reset deletes them", async () => {
 
 test("full values refuse only a write that needs more room", async () => {
   const database = await memory.upgrade("memory:values", 1, ["local"], () => []);
-  const write = (key, json) => new ValueRows(database, { bytesMax: 10 }).write({ key, json }, ALWAYS);
+  const write = (key, json) => new ValueRowStore(database, { bytesMax: 10 }).write({ key, json }, ALWAYS);
   await write("a", "123456789");
   await assert.rejects(write("b", "1"), { name: "ConclaveError", code: "quota-exceeded" });
   await write("a", null);
@@ -103,7 +103,7 @@ test("a store that knows its size is limited by it, and a write changes only its
     transact: async (_isWrite, _tables, lookups, decide) => changed.push(...decide(lookups.map(() => []))),
   };
   const write = (storeBytes) =>
-    new ValueRows(database, { bytesMax: 10, storeBytes: () => storeBytes }).write({ key: "a", json: "1" }, ALWAYS);
+    new ValueRowStore(database, { bytesMax: 10, storeBytes: () => storeBytes }).write({ key: "a", json: "1" }, ALWAYS);
   await assert.rejects(write(9), { code: "quota-exceeded" });
   await write(8);
   assert.equal(changed.length, 1);
@@ -111,9 +111,9 @@ test("a store that knows its size is limited by it, and a write changes only its
 
 test("a list reads no row that lacks its prefix", async () => {
   const database = await memory.upgrade("memory:ranges", 1, ["local"], () => []);
-  for (const key of ["a/1", "a/2", "a0", "b"]) await new ValueRows(database).write({ key, json: "1" }, ALWAYS);
+  for (const key of ["a/1", "a/2", "a0", "b"]) await new ValueRowStore(database).write({ key, json: "1" }, ALWAYS);
   let read;
   const transact = (...[isWrite, tables, lookups, decide]) =>
     database.transact(isWrite, tables, lookups, (rows) => ((read = rows.flat().length), decide(rows)));
-  assert.deepEqual([(await new ValueRows({ transact }).list("a/")).length, read], [2, 2]);
+  assert.deepEqual([(await new ValueRowStore({ transact }).list("a/")).length, read], [2, 2]);
 });

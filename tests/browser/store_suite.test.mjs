@@ -67,7 +67,7 @@ describe("every case of the store suite over IndexedDB", () => {
       };
       globalThis.suite = await import("/index.js");
       await globalThis.suite.default({ module_or_path: fetch("/index_bg.wasm") });
-      globalThis.suite.use_databases((await import("/dist/hosts/browser/browser.js")).browser);
+      globalThis.suite.set_database_provider((await import("/dist/hosts/browser/browser.js")).browser);
     });
     return { context, page, panicked };
   }

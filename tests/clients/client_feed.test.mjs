@@ -12,7 +12,7 @@ import { decode, encode } from "../support/wire.mjs";
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
 const { Connection } = await import(new URL("backend/transport/connection.js", dist));
 const { EnvelopeBacklog } = await import(new URL("owner/envelope_backlog.js", dist));
-const { Feed } = await import(new URL("owner/feed.js", dist));
+const { TopicFeed } = await import(new URL("owner/topic_feed.js", dist));
 
 const topic = groupTopic(groupId());
 const GRPC_WEB = { "content-type": "application/grpc-web+proto" };
@@ -62,7 +62,7 @@ function start(t, { failures = [], streams = true } = {}) {
   };
   const connection = new Connection("http://127.0.0.1:9", undefined, { fetch });
   connection.createRetryDelay = () => (delayMs, _signal, onStart) => (onStart?.(delayMs), new Promise(setImmediate));
-  const feed = new Feed(connection, (event) => world.events.push(event));
+  const feed = new TopicFeed(connection, (event) => world.events.push(event));
   t.after(() => feed.close());
   feed.watch(topic.topic, 1n, 1n);
   const eventsOf = (kind) => world.events.filter((event) => event.kind === kind);

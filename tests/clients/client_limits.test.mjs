@@ -7,7 +7,7 @@ import { encode } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
 const { Backend } = await import(new URL("backend.js", dist));
-const { CoreTransport } = await import(new URL("owner/core_transport.js", dist));
+const { CoreTransport } = await import(new URL("owner/wasm_core_transport.js", dist));
 const { Connection } = await import(new URL("backend/transport/connection.js", dist));
 
 const url = "http://127.0.0.1:9";

@@ -81,7 +81,7 @@ test("every public function that takes options refuses unknown ones, before it d
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["backend/backend.d.ts", Backend, Backend.prototype],
     ["evidence/verify.d.ts", evidence],
-    ["evidence/check.d.ts", evidence],
+    ["evidence/check_export.d.ts", evidence],
     ...["address_with", "conversations", "devices", "retire_device", "serve"].map((name) => [`app/${name}.d.ts`, app]),
   ]) {
     for (const [name, position] of takingOptions(file)) {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
 import { Endpoint, ConclaveError } from "../../target/client-package/dist/node.js";
 import { createEndpointOpener } from "../../target/client-package/dist/react/endpoint_opener.js";
-import { Session } from "../../target/client-package/dist/react/session.js";
+import { EndpointSession } from "../../target/client-package/dist/react/endpoint_session.js";
 import { Broadcast } from "../../target/client-package/dist/rules/util/broadcast.js";
 import { DELAYED_LINK, Deployment } from "../support/deployment.mjs";
 import { Relay } from "../support/relay.mjs";
@@ -20,7 +20,7 @@ function scene(context) {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const openings = [];
   const steps = [];
-  const session = new Session({
+  const session = new EndpointSession({
     open: (_signal, onReadable) => new Promise((resolve, reject) => openings.push({ resolve, reject, onReadable })),
     deleteStore: async ({ name }) => steps.push(`reset ${name}`),
   });
@@ -86,7 +86,7 @@ test("while the credential is an expired token, the session is offline and does 
   let expiredUses = 0;
   const credential = () => ((expiredUses += token === expired), token);
   const props = { url: link.url, store: ":memory:", credential };
-  const session = new Session(createEndpointOpener(props, () => props));
+  const session = new EndpointSession(createEndpointOpener(props, () => props));
   context.after(() => (session.stop(), link.stop(), deployment.stop()));
   const seen = [];
   session.subscribe(() => seen.push(session.get().status));

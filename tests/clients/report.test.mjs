@@ -6,7 +6,7 @@ import { registerHooks } from "node:module";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
 import { checkExport, fingerprintOf, formatReport, formatTime } from "../../target/client-package/dist/verify.js";
-import { explainExport } from "../../target/client-package/dist/evidence/explain.js";
+import { explainExport } from "../../target/client-package/dist/evidence/explain_export.js";
 
 // The page's modules import the client by its package name.
 const VERIFY = new URL("../../target/client-package/dist/verify.js", import.meta.url).href;

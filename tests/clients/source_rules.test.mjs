@@ -57,5 +57,5 @@ test("every sender above the endpoint lists its work in `PendingSends`, so `sett
   assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/).sort(), senders);
   // A draft sends nothing, but `close` must wait for its last save.
   const draft = "web-client/ts/react/chat/composer/draft_sync.ts";
-  assert.deepEqual(filesAboveWith(/pendingSends\.prepare\(/).sort(), [...senders, draft]);
+  assert.deepEqual(filesAboveWith(/pendingSends\.runWithPreparation\(/).sort(), [...senders, draft]);
 });

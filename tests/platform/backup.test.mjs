@@ -10,7 +10,7 @@ import { after, before, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
-import { Deployment as OperatorLink } from "../../apps/cli/operate/deployment.mjs";
+import { DeploymentClient as OperatorLink } from "../../apps/cli/operate/deployment_client.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
 import { OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BackendMount } from "../../apps/cli/worker/mount.js";
+import { BackendMount } from "../../apps/cli/worker/backend_mount.js";
 import * as wire from "../support/wire.mjs";
 
 const ORIGIN = "https://app.example";

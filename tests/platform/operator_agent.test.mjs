@@ -7,9 +7,9 @@ import http from "node:http";
 import path from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { agentWarnings, checkAgent } from "../../apps/cli/operate/agent_health.mjs";
-import { Archive } from "../../apps/cli/operate/archive.mjs";
+import { BackupArchive } from "../../apps/cli/operate/backup_archive.mjs";
 import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
-import { AgentRouteClient } from "../../apps/cli/shared/agent_route.mjs";
+import { AgentRouteClient } from "../../apps/cli/shared/agent_route_client.mjs";
 import { Failure } from "../../apps/cli/shared/failure.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";
@@ -123,7 +123,7 @@ describe("the commands that call the agent", () => {
   });
 
   test("a backup with pages that are not the backend's gets one error, before anything changes", async () => {
-    const archive = new Archive(path.join(folder.path, "older"));
+    const archive = new BackupArchive(path.join(folder.path, "older"));
     fs.cpSync(whole, archive.place, { recursive: true });
     await archive.writeManifest({ ...(await archive.readManifest()), agentStore: { pages: ["0".repeat(64)] } });
     for (const command of ["verify-backup", "restore"]) {

@@ -2,7 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { claimJurisdiction, recordJurisdiction, isInJurisdiction, withPlacement } from "../../edge/js/placement.js";
+import {
+  claimJurisdiction,
+  recordJurisdiction,
+  isInJurisdiction,
+  withPlacement,
+} from "../../edge/js/object_placement.js";
 import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandRejection } from "../../apps/cli/operate/deployment.mjs";
+import { CommandRejection } from "../../apps/cli/operate/deployment_client.mjs";
 import { reshard } from "../../apps/cli/operate/reshard.mjs";
 import { reportStatus } from "../../apps/cli/operate/storage_commands.mjs";
 import { TemporaryFailure } from "../../apps/cli/shared/failure.mjs";

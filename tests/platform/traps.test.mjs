@@ -19,7 +19,7 @@ const FAKE_MODULES = {
     export const handleSuspension = (env) => env.enter();
     export class ObjectHost {
       constructor(name, ctx, env) {
-        this.call = this.message = this.closed = this.alarm = env.enter;
+        this.call = this.onSocketMessage = this.onSocketClose = this.alarm = env.enter;
       }
     }`,
   "cloudflare:workers": `

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { text as readText } from "node:stream/consumers";
 import { test } from "node:test";
-import { Draft } from "../../apps/cli/init/templates/assistant/worker/draft.ts";
+import { DraftReply } from "../../apps/cli/init/templates/assistant/worker/draft.ts";
 import { ReasoningFilter } from "../../apps/cli/init/templates/assistant/worker/reasoning.ts";
 
 function draftOf(/** @type {string[]} */ deltas) {
-  const draft = new Draft("user:ann");
+  const draft = new DraftReply("user:ann");
   const filter = new ReasoningFilter(draft);
   for (const delta of deltas) filter.write(delta);
   return draft;
@@ -72,7 +72,7 @@ test("an answer that only mentions the tags is kept", () => {
 });
 
 test("a reader of text that turns out to be reasoning is disconnected, and the next one gets the answer", async () => {
-  const draft = new Draft("user:ann");
+  const draft = new DraftReply("user:ann");
   const filter = new ReasoningFilter(draft);
   filter.write("Hm.");
   const reader = draft.read().pipeThrough(new TextDecoderStream()).getReader();

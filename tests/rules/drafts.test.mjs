@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation } from "../../web-client/ts/app/conversations.ts";
 import { DraftStore } from "../../web-client/ts/react/chat/composer/draft_store.ts";
-import { Session } from "../../web-client/ts/react/session.ts";
+import { EndpointSession } from "../../web-client/ts/react/endpoint_session.ts";
 import { readContent } from "../../web-client/ts/rules/content/read.ts";
 import { DRAFT_PREFIX } from "../../web-client/ts/rules/conversation_keys.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
@@ -290,7 +290,7 @@ test("after a reset, the provider no longer names the agent whose draft the chat
   const { tab } = await annsBrowser();
   const endpoints = [tab.process.endpoint];
   const open = async () => endpoints.pop() ?? Promise.reject(new Error("signed out"));
-  const session = new Session({ open, deleteStore: async () => undefined });
+  const session = new EndpointSession({ open, deleteStore: async () => undefined });
   session.start();
   await session.whenOpen();
   assert.equal(session.lastAddress, "agent:ann");

@@ -19,7 +19,7 @@ export const POST_TEXT = "A post of ordinary length, as people write them. ".rep
 const POSTS_SENT = 2;
 const POSTS_A_TRANSACTION = 500;
 
-// `store/rows/certified.rs` has the layout of a row.
+// `store/rows/certified_record.rs` has the layout of a row.
 const TOKEN_AT = 65;
 const POST_ID_AT = 111;
 const SIGNATURES_FROM_END = [260, 195, 129, 64];
@@ -96,7 +96,7 @@ function makeRowBuilder({ last, lastRow, state }, keys) {
  * @param {{ reader: string, writers: string[], ids: string[] }} options
  */
 async function readStores({ reader, writers, ids }) {
-  const { hostForStore } = await import("/client/hosts/select.js");
+  const { hostForStore } = await import("/client/hosts/select_host.js");
   /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
   const done = (request) =>
     new Promise((resolve, reject) => {

@@ -46,8 +46,8 @@ export function writeNextRelease(folder) {
   const inDist = (name) => path.join(folder, "dist", name);
   // A release build is minified, so the module reaches its list by the exported name.
   fs.appendFileSync(
-    inDist("rules/value_migrations.js"),
-    `\nimport { VALUE_MIGRATIONS as released } from "./value_migrations.js";
+    inDist("rules/key_value_migrations.js"),
+    `\nimport { VALUE_MIGRATIONS as released } from "./key_value_migrations.js";
     released.push(${VALUE_MIGRATION});`,
   );
   fs.copyFileSync(REPLACED[MODULE], inDist(MODULE));

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { vendorClient } from "../../apps/cli/tools/assemble.mjs";
+import { vendorClient } from "../../apps/cli/tools/assemble_package.mjs";
 import { unpack } from "../../apps/cli/tools/unpack.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { listen } from "./listen.mjs";

@@ -18,7 +18,7 @@ pub(crate) enum Event {
     },
     Recovery {
         address: String,
-        waiting_for: Option<RecoveryWait>,
+        waiting_for: Option<RecoveryProgress>,
     },
     Rejection {
         address: String,
@@ -61,7 +61,7 @@ pub(crate) enum Event {
     },
     Stall {
         address: String,
-        waiting_for: Option<StallWait>,
+        waiting_for: Option<StallDetails>,
     },
 }
 
@@ -96,7 +96,7 @@ pub(crate) enum PostStage {
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(serde::Deserialize))]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct RecoveryWait {
+pub(crate) struct RecoveryProgress {
     pub(crate) phase: RecoveryPhase,
     pub(crate) responded: usize,
     pub(crate) needed: usize,
@@ -121,9 +121,9 @@ pub(crate) enum RecoveryPhase {
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(serde::Deserialize))]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct StallWait {
+pub(crate) struct StallDetails {
     #[serde(rename = "for")]
-    pub(crate) waiting_for: WaitingFor,
+    pub(crate) waiting_for: StallReason,
     pub(crate) missing: Vec<String>,
     pub(crate) behind_another: bool,
 }
@@ -132,7 +132,7 @@ pub(crate) struct StallWait {
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(serde::Deserialize))]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum WaitingFor {
+pub(crate) enum StallReason {
     Signatures,
     Votes,
     Answers,

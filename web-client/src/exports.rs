@@ -1,4 +1,5 @@
-//! The free functions exported to JavaScript. The operations on an open endpoint are methods of [`Handle`].
+//! The free functions exported to JavaScript. The operations on an open endpoint are methods of
+//! [`EndpointHandle`].
 //!
 //! wasm-bindgen generates their TypeScript declarations. Where Rust returns a plain `JsValue`,
 //! `unchecked_return_type` specifies the type, with `import` paths relative to `ts/`.
@@ -10,9 +11,9 @@ use js_sys::Promise;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 
-use crate::endpoint::{self, Handle, OpenOptions};
+use crate::endpoint::{self, EndpointHandle, OpenOptions};
+use crate::event_observer::Observer;
 use crate::failure::Failure;
-use crate::observer::Observer;
 use crate::store;
 use crate::transport::Transport;
 
@@ -24,7 +25,7 @@ pub async fn open(
     transport: Transport,
     observer: Observer,
     aborted: Promise,
-) -> Result<Handle, JsValue> {
+) -> Result<EndpointHandle, JsValue> {
     let opening = pin!(endpoint::open(options, transport, observer));
     match select(opening, JsFuture::from(aborted)).await {
         Either::Left((opened, _)) => Ok(opened?),
@@ -34,7 +35,7 @@ pub async fn open(
 
 /// Returns what opening this store would do: `create`, `reopen`, `migrate`, or the error code that it would
 /// fail with. Writes nothing.
-#[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').StoreInspection")]
+#[wasm_bindgen(unchecked_return_type = "import('./wasm/result_types.js').StoreInspection")]
 pub async fn inspect(storage_name: String) -> Result<String, Failure> {
     Ok(store::inspect(&storage_name).await?.to_owned())
 }

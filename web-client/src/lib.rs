@@ -9,7 +9,7 @@
 //! | `store` | one IndexedDB database per agent |
 //! | `transport` | typed RPC calls, the subscription, and publishing |
 //! | `failure`, `error_codes` | the errors passed to JavaScript |
-//! | `observer`, `events` | the events sent to JavaScript |
+//! | `event_observer`, `events` | the events sent to JavaScript |
 //! | `platform` | the browser's clock, randomness and tasks |
 //!
 //! The conversation rules are implemented in the engine, and the wire protocol in `ts/backend/transport`.
@@ -20,10 +20,10 @@
 
 mod endpoint;
 mod error_codes;
+mod event_observer;
 mod events;
 mod exports;
 mod failure;
-mod observer;
 mod platform;
 #[cfg(test)]
 mod public_types_tests;
@@ -31,11 +31,11 @@ mod store;
 mod transport;
 mod verifier;
 
-pub use endpoint::{EarlyHandle, Handle, OpenOptions};
+pub use endpoint::{EarlyReadHandle, EndpointHandle, OpenOptions};
+pub use event_observer::Observer;
 pub use exports::{inspect, open, roll_back_migration};
 pub use failure::Failure;
-pub use observer::Observer;
 #[cfg(feature = "store-suite")]
 pub use store::test_suite::{act_as_next_release, run_store_suite_case, store_suite_cases};
 pub use transport::Transport;
-pub use verifier::Verifier;
+pub use verifier::HistoryVerifier;

@@ -9,22 +9,22 @@ use wasm_bindgen::prelude::*;
 
 /// A streaming verifier for one exported conversation history.
 #[wasm_bindgen]
-pub struct Verifier(ExportVerifier);
+pub struct HistoryVerifier(ExportVerifier);
 
 #[wasm_bindgen]
-impl Verifier {
+impl HistoryVerifier {
     /// Creates a verifier that trusts `registry_key` (canonical JSON) and its `rotations` (base64url).
     /// Returns `None` if either is invalid. If `is_excerpt` is set, the file need not start with the
     /// conversation's first post.
-    pub fn create(registry_key: &str, rotations: &str, is_excerpt: bool) -> Option<Verifier> {
+    pub fn create(registry_key: &str, rotations: &str, is_excerpt: bool) -> Option<HistoryVerifier> {
         let keys = registry_keys(registry_key, rotations)?;
         let start = if is_excerpt {
             ExportStart::Anywhere
         } else {
             ExportStart::Genesis
         };
-        let verifier = ExportVerifier::new(keys, WireVersions::history(), start);
-        Some(Verifier(verifier))
+        let verifier = ExportVerifier::new(keys, WireVersions::for_stored_history(), start);
+        Some(HistoryVerifier(verifier))
     }
 
     /// Returns the maximum length of a line in an export, in bytes.
@@ -33,7 +33,7 @@ impl Verifier {
     }
 
     /// Verifies the next line. On failure, returns `{ line, problem, reason }` as JSON.
-    pub fn line(&mut self, bytes: &[u8]) -> Option<String> {
+    pub fn verify_line(&mut self, bytes: &[u8]) -> Option<String> {
         self.0
             .verify_line(bytes)
             .err()
@@ -41,8 +41,8 @@ impl Verifier {
     }
 
     /// Verifies the end of the file, where `rest` holds any bytes after the last complete line. Reports
-    /// failure in the same way as [`line`](Self::line).
-    pub fn end(&self, rest: &[u8]) -> Option<String> {
+    /// failure in the same way as [`verify_line`](Self::verify_line).
+    pub fn verify_end(&self, rest: &[u8]) -> Option<String> {
         self.0
             .verify_end(rest)
             .err()

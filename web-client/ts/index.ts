@@ -18,17 +18,17 @@ export {
   type HistoryPage,
 } from "./endpoint/history/history.js";
 export type { ProofOptions } from "./endpoint/history/proof.js";
-export type { StoreInspection } from "./wasm/results.js";
+export type { StoreInspection } from "./wasm/result_types.js";
 export type { StoreOptions } from "./endpoint/opening/store_maintenance.js";
 export type { InboxOptions } from "./endpoint/posts/inbox.js";
 export type { MessagesOptions } from "./endpoint/posts/delivery_iterator.js";
 export type { SettledOptions } from "./endpoint/posts/wait_until_idle.js";
 export type { BrowserTarget, PushOptions, WebhookTarget } from "./endpoint/push/targets.js";
-export type { Values } from "./endpoint/values.js";
-export { withContext } from "./rules/content/context.js";
+export type { Values } from "./endpoint/key_value_store.js";
+export { withContext } from "./rules/content/post_context.js";
 export { FILE_BYTES_MAX } from "./rules/content/field_validators.js";
 export { safeFileName } from "./rules/content/file_name.js";
-export { splitIntoBlocks } from "./rules/content/blocks.js";
+export { splitIntoBlocks } from "./rules/content/text_blocks.js";
 export { markHiddenInJson, markHidden } from "./rules/content/hidden_text.js";
 export {
   type ParsedContent,

@@ -3,7 +3,7 @@
  * agents in files.
  */
 /// <reference types="node" />
-import { registerFileHost } from "./hosts/select.js";
+import { registerFileHost } from "./hosts/select_host.js";
 import { files } from "./hosts/node/host.js";
 
 registerFileHost(files);

@@ -4,17 +4,17 @@
  *
  * @module verify
  */
-export { checkExport, EXIT_BY_VERDICT } from "./evidence/check.js";
+export { checkExport, EXIT_BY_VERDICT } from "./evidence/check_export.js";
 export { drawPicture } from "./evidence/draw_picture.js";
-export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
-export type { Concern, Finding } from "./evidence/finding.js";
-export type { Mark, ReportedMessage } from "./evidence/messages.js";
-export { looksAlike, formatNames } from "./evidence/names.js";
+export type { ReportedFile, SuppliedFile } from "./evidence/attachment_matching.js";
+export type { Concern, Finding } from "./evidence/finding_types.js";
+export type { Mark, ReportedMessage } from "./evidence/report_messages.js";
+export { looksAlike, formatNames } from "./evidence/member_names.js";
 export { formatReportChunks } from "./evidence/report_output.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
 export { type Severity, severityOf } from "./evidence/severity.js";
 export { formatReport } from "./evidence/report_text.js";
-export type { Explanation } from "./evidence/explain.js";
+export type { Explanation } from "./evidence/explain_export.js";
 export type {
   ActionSignatureStatement,
   DurabilityVoteStatement,
@@ -32,7 +32,7 @@ export {
   type VerifyOptions,
   type VerifyProgress,
 } from "./evidence/verify.js";
-export { splitIntoBlocks } from "./rules/content/blocks.js";
+export { splitIntoBlocks } from "./rules/content/text_blocks.js";
 export { markHidden } from "./rules/content/hidden_text.js";
 export type { PictureCheck } from "./rules/content/picture.js";
 export { type DisplayPart, formatTime } from "./rules/content/text.js";

@@ -11,11 +11,11 @@ import { isInViteCache, wasmModuleUrl } from "./wasm_url.js";
 const installedScriptUrl = () => new URL("conclave_worker.js", wasmModuleUrl());
 
 // Bundlers recognise only a literal `new Worker(new URL(…, import.meta.url))`, so the branches cannot share code.
-export const startDedicated = () =>
+export const startDedicatedWorker = () =>
   isInViteCache()
     ? new Worker(installedScriptUrl(), { type: "module", name: "conclave" })
     : new Worker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });
-export const startShared = () =>
+export const startSharedWorker = () =>
   isInViteCache()
     ? new SharedWorker(installedScriptUrl(), { type: "module", name: "conclave" })
     : new SharedWorker(new URL("./conclave_worker.js", import.meta.url), { type: "module", name: "conclave" });

@@ -47,7 +47,7 @@ export class Allowlist {
   }
 
   /** Returns whether a message may be shown. If it may not, warns the user on standard error, once per sender. */
-  admits({ contactStatus, message: { sender } }: Pick<Delivery, "contactStatus" | "message">): boolean {
+  mayShowMessage({ contactStatus, message: { sender } }: Pick<Delivery, "contactStatus" | "message">): boolean {
     if (this.#allowsAll) return true;
     // Let a blocked agent's message through instead of holding it back, so that the code reading the inbox can drop it.
     if (contactStatus === "blocked") return true;
@@ -61,7 +61,7 @@ export class Allowlist {
   filteredInbox(endpoint: Endpoint, options: Parameters<Endpoint["inbox"]>[0] = {}): AsyncIterableIterator<Delivery> {
     const deliveries = endpoint.inbox(options);
     if (this.#allowsAll) return deliveries;
-    return new FilteredInbox(endpoint, (delivery) => this.admits(delivery)).read(deliveries);
+    return new FilteredInbox(endpoint, (delivery) => this.mayShowMessage(delivery)).read(deliveries);
   }
 
   /** Returns the conversations in which every member is allowed. */

@@ -2,7 +2,7 @@
 import type { Endpoint } from "@conclave/client";
 import type { Allowlist } from "./allowlist.js";
 import type { AgentOptions } from "./open_agent.js";
-import type { ShownPosts } from "./shown_posts.js";
+import type { ShownPostTracker } from "./shown_post_tracker.js";
 
 /**
  * The exit statuses. Status 2 is never used, because in a Claude Code hook it wakes the model. `verify` exits with 1
@@ -17,7 +17,7 @@ export interface CommandContext {
   readonly signal: AbortSignal;
   readonly options: () => AgentOptions;
   readonly allowlist: () => Allowlist;
-  readonly shownPosts: () => ShownPosts;
+  readonly shownPosts: () => ShownPostTracker;
   /**
    * Prints `value` as JSON if `--json` is set, and `lines` otherwise. `lines` is not a rest parameter, because a
    * history can have more lines than a call can have arguments.

@@ -12,9 +12,9 @@ import { collectRepeatedOption, integerParser, parseSingleOption } from "./argum
 import { Allowlist } from "./allowlist.js";
 import { type CommandContext, EXIT, SECONDS_MAX } from "./command_context.js";
 import { AgentError } from "./errors.js";
-import { parseJsonLossless, RawInput } from "./strict_input.js";
-import { attachFiles, saveFile } from "./files.js";
-import { FileFolder } from "./file_folder.js";
+import { parseJsonLossless, RawInput } from "./strict_input_parsing.js";
+import { attachFiles, saveFile } from "./attachments.js";
+import { FileTransferFolder } from "./file_transfer_folder.js";
 import { configureLog, logFailure } from "./log.js";
 import { openAgent } from "./open_agent.js";
 import * as operations from "./operations.js";
@@ -29,9 +29,9 @@ import {
 } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
 import { serveWithHandler } from "./serve/serve.js";
-import { ShownPosts } from "./shown_posts.js";
+import { ShownPostTracker } from "./shown_post_tracker.js";
 import { addVerifyCommand } from "./verify.js";
-import { toContent } from "./views.js";
+import { toContent } from "./json_views.js";
 
 const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
@@ -108,7 +108,7 @@ export function createProgram(signal: AbortSignal): Command {
     signal,
     options: () => program.opts(),
     allowlist: () => new Allowlist(program.opts()),
-    shownPosts: () => new ShownPosts("command"),
+    shownPosts: () => new ShownPostTracker("command"),
     print: (value, lines) => (program.opts()["json"] ? printJson(value) : printLines([lines].flat())),
     withAgent:
       (action) =>
@@ -178,7 +178,7 @@ function addServerCommands(
           CONCLAVE_STORE: store && (/^(~|:memory:$|file:)/.test(store) ? store : path.resolve(store)),
           CONCLAVE_ACCEPT: accept,
           CONCLAVE_KNOWN: known,
-          CONCLAVE_FILES: files && FileFolder.openRestricted(files).path,
+          CONCLAVE_FILES: files && FileTransferFolder.openRestricted(files).path,
         };
         const handler = exec
           ? programHandler(exec, sameAgent, reply)
@@ -228,7 +228,7 @@ function addMessageCommands(
           const content = toContent(
             argv,
             data === undefined ? undefined : parseJsonLossless("--data", data),
-            await attachFiles(endpoint, FileFolder.forCommand(options().files), file, signal),
+            await attachFiles(endpoint, FileTransferFolder.forCommand(options().files), file, signal),
           );
           const post = withContext(content, context);
           const sent = await operations.send(endpoint, allowlist(), toAddress(to), post, timeout * 1000);
@@ -289,7 +289,7 @@ function addMessageCommands(
         const saved = await saveFile(
           endpoint,
           allowlist(),
-          FileFolder.forCommand(options().files),
+          FileTransferFolder.forCommand(options().files),
           toAddress(address),
           id,
           signal,

@@ -8,7 +8,7 @@ import { findCommandName } from "./arguments.js";
 import { createProgram } from "./commands.js";
 import { EXIT } from "./command_context.js";
 import { AgentError, describeRedacted, toErrorReport } from "./errors.js";
-import { checkArguments } from "./strict_input.js";
+import { checkArguments } from "./strict_input_parsing.js";
 import { escapeIdArgument } from "./id_argument.js";
 
 // Lift the listener limit, because every waiting conversation listens to the same abort signal.

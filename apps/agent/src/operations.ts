@@ -14,7 +14,7 @@ import { checkAuthor, withDisplay } from "@conclave/client/app";
 import { isUser, toAddress, toAgentAddress } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
-import { contentView, annotationsView, messageView } from "./views.js";
+import { contentView, annotationsView, messageView } from "./json_views.js";
 
 /** How long `status` and `invitations` wait for the initial connection. */
 const CONNECT_WAIT_MS = 3_000;

@@ -2,7 +2,7 @@
 import process from "node:process";
 import { contentText, type HistoryEntry, markHiddenInJson, markHidden, readFiles } from "@conclave/client";
 import type { PostDisplay } from "@conclave/client/app";
-import { type ContentView, annotationsView, fileId } from "./views.js";
+import { type ContentView, annotationsView, fileId } from "./json_views.js";
 
 /** The suffix printed after the author's name when a post comes from a retired or suspended device. */
 export const RETIRED_SUFFIX = " (retired or suspended device)";

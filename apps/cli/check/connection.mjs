@@ -21,7 +21,7 @@ const BODY_BYTES_MAX = 32 * 1024;
  */
 const USER_ADDRESS = /"user:(?:[^"\\]|\\.)*"|\buser:[^\s\]"]+/g;
 
-export class Connection {
+export class DeploymentConnection {
   #credential;
   #cookie;
   /** @type {string[]} */

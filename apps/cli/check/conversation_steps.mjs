@@ -2,7 +2,7 @@
 // own agent.
 
 /** @import { AgentAddress } from "#client/node" */
-/** @import { Connection } from "./connection.mjs" */
+/** @import { DeploymentConnection } from "./connection.mjs" */
 /** @import { Step } from "./step.mjs" */
 import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
@@ -45,7 +45,7 @@ export class ConversationSteps {
   /** @type {string[]} */
   #leftovers = [];
 
-  /** @param {Connection} connection @param {Settings} settings */
+  /** @param {DeploymentConnection} connection @param {Settings} settings */
   constructor(connection, settings) {
     this.#connection = connection;
     this.#settings = settings;
@@ -147,7 +147,7 @@ export class ConversationSteps {
  */
 const fallBackOnErrorCode = (code, next) => (error) => (Object(error).code === code ? next() : Promise.reject(error));
 
-function retireTestDevice(/** @type {Endpoint} */ device, /** @type {Connection} */ connection) {
+function retireTestDevice(/** @type {Endpoint} */ device, /** @type {DeploymentConnection} */ connection) {
   return withTimeout(CLEAN_UP_SECONDS, (signal) => retireDevice(device, device.address, { signal })).then(
     () => `the retired device ${device.name}`,
     (error) => {

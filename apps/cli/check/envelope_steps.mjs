@@ -1,6 +1,6 @@
 // The check steps that need no agent: they connect to the backend, then publish and read envelopes on throwaway topics.
 
-/** @import { Connection } from "./connection.mjs" */
+/** @import { DeploymentConnection } from "./connection.mjs" */
 /** @import { Step } from "./step.mjs" */
 /** @import { StreamTransport } from "./streams.mjs" */
 import { randomBytes } from "node:crypto";
@@ -28,7 +28,7 @@ export class EnvelopeSteps {
   #backend;
   #published = 0;
 
-  constructor(/** @type {Connection} */ connection) {
+  constructor(/** @type {DeploymentConnection} */ connection) {
     this.#connection = connection;
   }
 

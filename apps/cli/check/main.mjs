@@ -2,9 +2,9 @@
 
 /** @import { Result, Step } from "./step.mjs" */
 import { checkAgent } from "../operate/agent_health.mjs";
-import { Deployment } from "../operate/deployment.mjs";
+import { DeploymentClient } from "../operate/deployment_client.mjs";
 import { parseAgentName } from "../shared/addresses.mjs";
-import { AgentRouteClient } from "../shared/agent_route.mjs";
+import { AgentRouteClient } from "../shared/agent_route_client.mjs";
 import { EXIT, defineCommand, parseWholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure, parseSecureUrl } from "../shared/failure.mjs";
 import { VERBOSE_OPTION, enableVerboseLog } from "../shared/log.mjs";
@@ -12,7 +12,7 @@ import { manifest } from "../shared/package_contents.mjs";
 import { secretFor } from "../shared/secrets.mjs";
 import { ConversationSteps } from "./conversation_steps.mjs";
 import { EnvelopeSteps } from "./envelope_steps.mjs";
-import { Connection } from "./connection.mjs";
+import { DeploymentConnection } from "./connection.mjs";
 import { StepFailure, runStep, StepSkipped } from "./step.mjs";
 
 /** The exit status that a shell reports for a command interrupted by Ctrl-C. */
@@ -50,7 +50,7 @@ const check = defineCommand(
     const url = origin + pathname.replace(/\/+$/, "");
     const seconds = parseWholeNumber("--timeout", timeout, 600);
 
-    const connection = new Connection(url, {
+    const connection = new DeploymentConnection(url, {
       credential: readSecret("CONCLAVE_CREDENTIAL") ?? secretFor(url, "CONCLAVE_AUTH_API_KEY_app"),
       cookie: readSecret("CONCLAVE_COOKIE"),
     });
@@ -63,7 +63,7 @@ const check = defineCommand(
       agent: agent ? `agent:${parseAgentName(agent)}` : undefined,
       storesFiles: () => envelopes.configuration?.attachments !== undefined,
       admissionToken: async (name) =>
-        operatorToken && (await new Deployment(url, operatorToken).call("name-token", { name, seconds })).token,
+        operatorToken && (await new DeploymentClient(url, operatorToken).call("name-token", { name, seconds })).token,
     });
 
     // The listener fires only once, so a second Ctrl-C terminates the process even during clean-up.

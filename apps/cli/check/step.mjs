@@ -1,7 +1,7 @@
 // Defines a step of `conclave check`, and runs it. Start at `runStep`.
 
 /** @import { Diagnosis } from "./diagnosis.mjs" */
-/** @import { Connection } from "./connection.mjs" */
+/** @import { DeploymentConnection } from "./connection.mjs" */
 import { endProgress, showProgress } from "../shared/terminal.mjs";
 import { diagnose } from "./diagnosis.mjs";
 
@@ -33,7 +33,7 @@ export class StepFailure extends Error {
 /**
  * Runs a step until it finishes, times out or `interrupted` aborts, and returns its outcome.
  * @param {Step} step
- * @param {Connection} connection
+ * @param {DeploymentConnection} connection
  * @param {number} timeoutSeconds
  * @param {AbortSignal} interrupted
  * @returns {Promise<Result>}

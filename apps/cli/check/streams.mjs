@@ -1,7 +1,7 @@
 // Opens each kind of stream directly. The client would fall back to the next kind, hiding the very fault that the check
 // is looking for.
 
-/** @import { Connection } from "./connection.mjs" */
+/** @import { DeploymentConnection } from "./connection.mjs" */
 import { on } from "node:events";
 import { unescape } from "node:querystring";
 import { cursorToWire } from "#client/backend/envelopes";
@@ -14,8 +14,8 @@ import { StepFailure } from "./step.mjs";
  * A stream transport. It subscribes to a topic, yields the raw bytes received, and returns a description of how the
  * stream ended.
  *
- * @typedef {(connection: Connection, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>}
- *   StreamTransport
+ * @typedef {(connection: DeploymentConnection, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array,
+ *   string>} StreamTransport
  */
 
 const { subscribe, subscribeStatic } = SubscriptionService.method;

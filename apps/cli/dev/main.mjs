@@ -11,7 +11,7 @@ import { GATEWAY_PACKAGE, HOST, findGateway } from "../shared/native_binaries.mj
 import { saveSecrets, newSecret, secretsFile } from "../shared/secrets.mjs";
 import { formatTable } from "../shared/terminal.mjs";
 import { isOn, VARIABLES_FILE, readVariablesFile } from "../shared/variables.mjs";
-import { Host } from "./host.mjs";
+import { ListenHost } from "./listen_host.mjs";
 import { Server } from "./server.mjs";
 
 export const main = defineCommand(
@@ -47,7 +47,7 @@ export const main = defineCommand(
   async (options) => {
     if (options.fresh && options.state) throw new UsageFailure("--fresh and --state cannot be used together");
     const port = parseWholeNumber("--port", options.port ?? process.env.CONCLAVE_PORT ?? "8787", 65_535, 0);
-    const host = Host.parse(options.host ?? HOST);
+    const host = ListenHost.parse(options.host ?? HOST);
     const own = { ...readVariablesFile(), ...parseAssignments(options.var) };
     const config = workerConfig();
     const state = options.fresh ? createTempFolder() : (options.state ?? createPrivateFolder("state"));

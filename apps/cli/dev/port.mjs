@@ -1,7 +1,7 @@
 // Opens workerd's listening socket. This process keeps it open, so that connections queue in its backlog while workerd
 // restarts.
 
-/** @import { Host } from "./host.mjs" */
+/** @import { ListenHost } from "./listen_host.mjs" */
 import { once } from "node:events";
 import net from "node:net";
 import { Worker } from "node:worker_threads";
@@ -11,7 +11,7 @@ import { retryBriefly } from "./retry.mjs";
 /**
  * workerd's listening socket. If `descriptor` is absent, workerd must bind the port itself.
  *
- * @typedef {{ host: Host, port: number, descriptor?: number }} Socket
+ * @typedef {{ host: ListenHost, port: number, descriptor?: number }} Socket
  */
 
 /** How many connections may wait for workerd. */
@@ -29,7 +29,7 @@ const HOLDER_SCRIPT = `
   });`;
 
 /** Checks that a port is free and returns its number, or rejects with advice. Port 0 picks a free one. */
-export function checkPort(/** @type {Host} */ host, /** @type {number} */ port) {
+export function checkPort(/** @type {ListenHost} */ host, /** @type {number} */ port) {
   return retryBriefly(async () => {
     const server = net.createServer((socket) => socket.destroy()).listen(port, host.address);
     await once(server, "listening").catch((error) => Promise.reject(portUnavailableError(port, error)));
@@ -40,7 +40,7 @@ export function checkPort(/** @type {Host} */ host, /** @type {number} */ port) 
 }
 
 /** @returns {Promise<Socket>} A socket that listens until this process ends. Port 0 picks a free one. */
-export async function holdPort(/** @type {Host} */ host, /** @type {number} */ port) {
+export async function holdPort(/** @type {ListenHost} */ host, /** @type {number} */ port) {
   // Windows cannot pass a socket to a child.
   if (process.platform === "win32") return { host, port: await checkPort(host, port) };
   const workerData = { host: host.address, port, backlog: BACKLOG };

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { Failure } from "../shared/failure.mjs";
 import { ChildProcesses } from "./child_processes.mjs";
 import { NO_KEYS } from "./health.mjs";
-import { Host } from "./host.mjs";
+import { ListenHost } from "./listen_host.mjs";
 import { checkPort, holdPort } from "./port.mjs";
 import { WorkerdSupervisor } from "./workerd_supervisor.mjs";
 import { StateFolder } from "./state_folder.mjs";
@@ -25,17 +25,17 @@ export class Server {
    * Checks the port, locks the state folder and calls `start`, then waits for Ctrl-C or `stop` and kills all child
    * processes. Rejects if `start` fails or the gateway exits. `state` is the path of a folder, and `gateway` that of an
    * executable.
-   * @param {{ host?: Host, port: number, state: string, gateway: string | undefined }} options
+   * @param {{ host?: ListenHost, port: number, state: string, gateway: string | undefined }} options
    * @param {(server: Server) => Promise<void>} start
    */
-  static run({ host = Host.LOCAL, port, state: folder, gateway }, start) {
+  static run({ host = ListenHost.LOCAL, port, state: folder, gateway }, start) {
     return ChildProcesses.supervise(async (children) => {
       await checkPort(host, port);
       const state = await StateFolder.open(folder);
       const runtime = new WorkerdSupervisor(
         children,
         state,
-        await (gateway ? holdPort(Host.LOCAL, 0) : holdPort(host, port)),
+        await (gateway ? holdPort(ListenHost.LOCAL, 0) : holdPort(host, port)),
       );
       await start(new Server(children, state, runtime, { host, port }, gateway));
     });
@@ -43,7 +43,7 @@ export class Server {
 
   /**
    * @param {ChildProcesses} children @param {StateFolder} state @param {WorkerdSupervisor} runtime
-   * @param {{ host: Host, port: number }} address @param {string=} gateway
+   * @param {{ host: ListenHost, port: number }} address @param {string=} gateway
    */
   constructor(children, state, runtime, address, gateway) {
     this.#children = children;
@@ -65,7 +65,7 @@ export class Server {
   async start(backend, { keepsRunning }) {
     const onStartTimeout = () => this.#children.stop(new Failure("the backend did not start within a minute"));
     const deadline = setTimeout(onStartTimeout, START_DEADLINE_MS).unref();
-    await this.load(backend);
+    await this.loadBuild(backend);
     let [origin, reason] = await Promise.all([
       this.#gateway ? this.#startGateway(this.#gateway) : this.#runtime.origin,
       this.#runtime.waitUntilServing(),
@@ -86,10 +86,10 @@ export class Server {
    * Switches to another build, keeping the same port and state. If that fails, the previous build continues to be
    * served.
    */
-  load(/** @type {Backend} */ backend) {
+  loadBuild(/** @type {Backend} */ backend) {
     // Request logging is off by default, because it would drown out the output that a developer needs.
     const defaults = { CONCLAVE_REQUEST_LOGGER: "false", CONCLAVE_FILES_ENABLED: "true" };
-    return this.#runtime.load({ ...backend, variables: { ...defaults, ...backend.variables } });
+    return this.#runtime.loadBuild({ ...backend, variables: { ...defaults, ...backend.variables } });
   }
 
   /** Shuts the server down, as Ctrl-C does. */

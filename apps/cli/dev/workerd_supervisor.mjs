@@ -62,7 +62,7 @@ export class WorkerdSupervisor {
   /**
    * Starts workerd with this backend, replacing any running instance. If loading fails, the old instance keeps running.
    */
-  async load(/** @type {Backend} */ { config, site, variables, v8Flags }) {
+  async loadBuild(/** @type {Backend} */ { config, site, variables, v8Flags }) {
     // Give workerd its own copy of the Worker, so that a restart in the middle of a build still finds a complete one.
     const folder = fs.mkdtempSync(path.join(this.#scratch, "build-"));
     const options = { variables: config.vars, secrets: Object.keys(variables), site, state: this.#state.objects };

@@ -1,8 +1,8 @@
 // Checks the health of an app's agent. The backend knows nothing about the agent, so every command that reports on the
 // whole app uses this module.
 
-/** @import { AgentRouteClient } from "../shared/agent_route.mjs" */
-import { AgentRejection, UnexpectedResponse, ROUTE_PATH } from "../shared/agent_route.mjs";
+/** @import { AgentRouteClient } from "../shared/agent_route_client.mjs" */
+import { AgentRejection, UnexpectedResponse, ROUTE_PATH } from "../shared/agent_route_client.mjs";
 import { Failure } from "../shared/failure.mjs";
 import { quoteUntrusted } from "../shared/terminal.mjs";
 

@@ -1,12 +1,12 @@
 // Creates and verifies backups of the backend. The deployment guarantees that the pages form a consistent snapshot
 // (crates/topiclog/src/host).
 
-/** @import { Manifest } from "./archive.mjs" */
+/** @import { Manifest } from "./backup_archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
 import { logger } from "../shared/log.mjs";
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
-import { Archive } from "./archive.mjs";
-import { forEachInParallel } from "./deployment.mjs";
+import { BackupArchive } from "./backup_archive.mjs";
+import { forEachInParallel } from "./deployment_client.mjs";
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { showProgress, formatSize } from "../shared/terminal.mjs";
 
@@ -15,7 +15,7 @@ export const NOT_IN_BACKUP =
 
 /** Runs the `backup` command, which copies a snapshot of the backend to a folder or bucket. */
 export async function backUp(/** @type {Context} */ { deployment, agent, argument, backendOnly }) {
-  const archive = new Archive(argument);
+  const archive = new BackupArchive(argument);
   const { identifier } = await deployment.call("status");
   // An agent registers on first use, so open it before taking the snapshot. A restored Registry will then list it.
   const warnings = backendOnly ? [] : agentWarnings(await checkAgent(agent));
@@ -63,7 +63,7 @@ export function buildCommandResult(json, lines, warnings) {
   };
 }
 
-/** @param {Context["deployment"]} deployment @param {Archive} archive @param {Manifest} manifest */
+/** @param {Context["deployment"]} deployment @param {BackupArchive} archive @param {Manifest} manifest */
 async function copyBackend(deployment, archive, manifest) {
   const { backup, objects } = manifest;
   // If this call fails, the deployment eventually discards the snapshot on its own.
@@ -107,7 +107,7 @@ export async function abortBackup(/** @type {Context} */ { deployment }) {
 
 /** Runs the `verify-backup` command, which checks all the checksums in a backup. */
 export async function verifyBackup(/** @type {Context} */ { argument }) {
-  const archive = new Archive(argument);
+  const archive = new BackupArchive(argument);
   const manifest = await archive.readManifest();
   await readPages(archive, manifest, "Checked", async () => {});
   return {
@@ -119,7 +119,7 @@ export async function verifyBackup(/** @type {Context} */ { argument }) {
 /**
  * Reads and verifies every page of a backup and passes it to `use`, in order within each object. `verb` is the first
  * word of the progress line.
- * @param {Archive} archive
+ * @param {BackupArchive} archive
  * @param {Manifest} manifest
  * @param {string} verb
  * @param {(object: string, checksum: string, page: Buffer) => Promise<unknown>} use

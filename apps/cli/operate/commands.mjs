@@ -1,7 +1,7 @@
 // Defines the `operate` commands and their options, with the help text for each.
 
-/** @import { AgentRouteClient } from "../shared/agent_route.mjs" */
-/** @import { Deployment } from "./deployment.mjs" */
+/** @import { AgentRouteClient } from "../shared/agent_route_client.mjs" */
+/** @import { DeploymentClient } from "./deployment_client.mjs" */
 import { parseAgentName, parseUserId } from "../shared/addresses.mjs";
 import { VERBOSE_OPTION } from "../shared/log.mjs";
 import { abortBackup, backUp, verifyBackup } from "./backup.mjs";
@@ -20,7 +20,7 @@ import { listCallers, deleteFile, deleteTopic, reportStatus, listTopics } from "
 
 /**
  * @typedef {object} Context The parsed command line.
- * @property {Deployment} deployment
+ * @property {DeploymentClient} deployment
  * @property {AgentRouteClient} agent The agent's operator route at the deployment's origin. The route may not exist.
  * @property {string} argument
  * @property {string[]} allArguments

@@ -4,9 +4,9 @@
 // interrupted erasure. In particular, the Registry's entries go last, because only the Registry lists the user's
 // devices.
 
-/** @import { AgentRouteClient } from "../shared/agent_route.mjs" */
+/** @import { AgentRouteClient } from "../shared/agent_route_client.mjs" */
 /** @import { Context } from "./commands.mjs" */
-/** @import { Deployment } from "./deployment.mjs" */
+/** @import { DeploymentClient } from "./deployment_client.mjs" */
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { showProgress, quoteUntrusted } from "../shared/terminal.mjs";
 import { requireUnhashedUserId } from "./registry_commands.mjs";
@@ -61,7 +61,7 @@ function abortErasure(error) {
 
 /**
  * Retires all of the user's devices and returns their addresses, including those of devices that were already retired.
- * @param {Deployment} deployment @param {string} user
+ * @param {DeploymentClient} deployment @param {string} user
  */
 async function retireDevices(deployment, user) {
   const addresses = [];
@@ -97,7 +97,7 @@ async function eraseInAgent(agent, user, devices) {
 /**
  * Throws if any of the devices is suspended. A device's first post may still be waiting at the backend. To reject that
  * post, the agent needs the device's agent card, which the Registry does not serve for a suspended name.
- * @param {Deployment} deployment @param {string[]} addresses
+ * @param {DeploymentClient} deployment @param {string[]} addresses
  */
 async function requireUnsuspended(deployment, addresses) {
   const devices = new Set(addresses);

@@ -1,13 +1,13 @@
 // Parses the command line, runs one command and prints its result.
 
-import { AgentRouteClient } from "../shared/agent_route.mjs";
+import { AgentRouteClient } from "../shared/agent_route_client.mjs";
 import { EXIT, describeOptions, parse, reportFailures, parseWholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
 import { enableVerboseLog } from "../shared/log.mjs";
 import { operatorTokenFor } from "../shared/secrets.mjs";
 import { confirm, endProgress, formatTable } from "../shared/terminal.mjs";
 import { ARGUMENT_READERS, COMMANDS, COMMON_OPTIONS, OPTIONS } from "./commands.mjs";
-import { Deployment } from "./deployment.mjs";
+import { DeploymentClient } from "./deployment_client.mjs";
 
 /** Runs the command in `args` and returns the exit code. `program` is the program name to show in help text. */
 export function main(/** @type {string} */ program, /** @type {string[]} */ args) {
@@ -35,7 +35,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ args) 
   const url = values.url ?? process.env.CONCLAVE_URL ?? "http://127.0.0.1:8787";
   const token = process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url);
   const result = await command.run({
-    deployment: new Deployment(url, token),
+    deployment: new DeploymentClient(url, token),
     agent: new AgentRouteClient(url, token, { isConfirmed: true }),
     argument: ARGUMENT_READERS[command.argument ?? ""]?.(rest[0]) ?? rest[0],
     allArguments: rest,

@@ -2,11 +2,11 @@
 // (crates/topiclog/src/reshard/driver.rs), so this file only repeats one command and reports progress to the operator.
 
 /** @import { Context } from "./commands.mjs" */
-/** @import { Status } from "./deployment.mjs" */
+/** @import { Status } from "./deployment_client.mjs" */
 import { parseWholeNumber } from "../shared/command_line.mjs";
 import { Failure, errorMessage, TemporaryFailure } from "../shared/failure.mjs";
 import { formatDuration, endProgress, showProgress, formatSize } from "../shared/terminal.mjs";
-import { CommandRejection } from "./deployment.mjs";
+import { CommandRejection } from "./deployment_client.mjs";
 import { estimateReshardCost } from "./reshard_cost.mjs";
 import { ReshardProgress } from "./reshard_progress.mjs";
 
@@ -31,7 +31,7 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
   const before = await deployment.call("status");
   const sizes = before.objects.filter(({ name }) => name.startsWith("shard-")).map(({ bytes }) => bytes ?? 0);
   const bytes = sizes.reduce((sum, one) => sum + one, 0);
-  const unfinished = firstShard(before)?.reshardTo;
+  const unfinished = firstShardStatus(before)?.reshardTo;
   if (unfinished !== undefined && unfinished !== shards) {
     const remedy = `\`reshard ${unfinished}\`${reshardStage(before) === "switched" ? "" : " or `abort-reshard`"}`;
     throw new Failure(`a reshard to ${unfinished} shards has not finished; run ${remedy} first`);
@@ -181,7 +181,7 @@ export async function abortReshard(/** @type {Context} */ { deployment }) {
 export function reshardWarnings(/** @type {Status} */ found) {
   const stage = reshardStage(found);
   if (stage !== "none") {
-    const remedy = `run \`reshard ${firstShard(found)?.reshardTo}\` again, or the deployment will abort it after an hour`;
+    const remedy = `run \`reshard ${firstShardStatus(found)?.reshardTo}\` again, or the deployment will abort it after an hour`;
     const warnings = {
       copying: `a reshard is copying data, which blocks backups; if the command is no longer running, ${remedy}`,
       paused: "a reshard has paused publishes; the deployment will resume them on its own",
@@ -200,14 +200,14 @@ export function reshardWarnings(/** @type {Status} */ found) {
 }
 
 /** Returns the status of shard 0, which tracks the progress of a reshard. */
-const firstShard = (/** @type {Status} */ { objects }) => objects.find(({ name }) => name === "shard-0");
+const firstShardStatus = (/** @type {Status} */ { objects }) => objects.find(({ name }) => name === "shard-0");
 
 /**
  * Returns the stage of the current reshard, or "none". During "giving-up", some objects may not have learned of the
  * abort yet.
  */
 function reshardStage(/** @type {Status} */ status) {
-  const first = firstShard(status);
+  const first = firstShardStatus(status);
   if (first?.isAbortingReshard) return "giving-up";
   if (first?.reshardTo === undefined) return "none";
   if (first.reshardTo === status.shards) return "switched";

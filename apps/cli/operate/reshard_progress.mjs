@@ -1,14 +1,14 @@
 // Turns the deployment's `reshard` responses into a progress line, and totals how long publishes were paused. Does no
 // I/O.
 
-/** @import { Responses } from "./deployment.mjs" */
+/** @import { Responses } from "./deployment_client.mjs" */
 import { formatDuration } from "../shared/terminal.mjs";
 
 /** @typedef {Responses["reshard"]} ReshardResponse */
 
 /**
  * How long a deployment keeps a reshard's partial copy after it last heard from the command, in milliseconds
- * (crates/topiclog/src/host/job_takeover.rs).
+ * (crates/topiclog/src/host/abandoned_job_takeover.rs).
  */
 const COPY_KEPT_MS = 3_600_000;
 

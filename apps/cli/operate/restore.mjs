@@ -1,20 +1,20 @@
 // Replaces the backend's data with a backup, and then checks the agent, whose data is not part of any backup.
 
-/** @import { Manifest } from "./archive.mjs" */
+/** @import { Manifest } from "./backup_archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
-/** @import { Status } from "./deployment.mjs" */
+/** @import { Status } from "./deployment_client.mjs" */
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
-import { Archive } from "./archive.mjs";
+import { BackupArchive } from "./backup_archive.mjs";
 import { describeBackup, NOT_IN_BACKUP, readPages, buildCommandResult, summarizeManifest } from "./backup.mjs";
-import { CommandRejection } from "./deployment.mjs";
+import { CommandRejection } from "./deployment_client.mjs";
 import { RestorePageSender } from "./restore_page_sender.mjs";
 
 /** Runs the `restore` command. */
 export async function restore(/** @type {Context} */ context) {
   const { deployment, agent, argument } = context;
   const before = await deployment.call("status");
-  const archive = new Archive(argument);
+  const archive = new BackupArchive(argument);
   const manifest = await archive.readManifest();
   const routerInstance = await restoreBackend(context, archive, manifest, before);
   const lines = [
@@ -40,7 +40,7 @@ function shardCountWarning(/** @type {Status} */ before, /** @type {Manifest} */
 
 /**
  * Verifies the backup, asks for confirmation and uploads it. Returns the new Router instance.
- * @param {Context} context @param {Archive} archive @param {Manifest} manifest @param {Status} before
+ * @param {Context} context @param {BackupArchive} archive @param {Manifest} manifest @param {Status} before
  */
 async function restoreBackend({ deployment, keepRegistry, confirm }, archive, manifest, before) {
   /** @type {Buffer} */

@@ -1,9 +1,9 @@
 // Uploads the pages of a backup during a restore, splitting them into pieces if a proxy limits the request size. Start
 // at `RestorePageSender.createByProbing`.
 
-/** @import { Deployment } from "./deployment.mjs" */
+/** @import { DeploymentClient } from "./deployment_client.mjs" */
 import { Failure, errorMessage, withRetries } from "../shared/failure.mjs";
-import { CommandRejection } from "./deployment.mjs";
+import { CommandRejection } from "./deployment_client.mjs";
 
 /** The number of bytes to reserve for the line of JSON that precedes the raw data in a request. */
 const FIELDS_BYTES = 1_024;
@@ -25,10 +25,10 @@ export class RestorePageSender {
    * Creates a sender after finding the largest request that reaches the deployment. Sends a probe for each later step
    * of a restore, and throws if one is blocked in transit. Call this before `restore-begin`, which takes the deployment
    * out of service.
-   * @param {Deployment} deployment @param {Buffer} largestPage
+   * @param {DeploymentClient} deployment @param {Buffer} largestPage
    */
   static async createByProbing(deployment, largestPage) {
-    /** @param {Parameters<Deployment["callWithDataOnce"]>[0]} step */
+    /** @param {Parameters<DeploymentClient["callWithDataOnce"]>[0]} step */
     const probeRequest = (step, bytes = 0) =>
       deployment.callWithDataOnce(step, NO_RESTORE, Buffer.concat([largestPage], bytes)).catch((error) => {
         if (!(error instanceof CommandRejection)) throw error;
@@ -53,7 +53,7 @@ export class RestorePageSender {
     }
   }
 
-  /** @private @param {Deployment} deployment @param {number} pieceBytes */
+  /** @private @param {DeploymentClient} deployment @param {number} pieceBytes */
   constructor(deployment, pieceBytes) {
     this.#deployment = deployment;
     this.#pieceBytes = pieceBytes;

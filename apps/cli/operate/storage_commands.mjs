@@ -1,9 +1,9 @@
 // The commands that report storage usage and free up space.
 
 /** @import { Context } from "./commands.mjs" */
-/** @import { Deployment, Usage } from "./deployment.mjs" */
+/** @import { DeploymentClient, Usage } from "./deployment_client.mjs" */
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
-import { forEachInParallel } from "./deployment.mjs";
+import { forEachInParallel } from "./deployment_client.mjs";
 import { reshardWarnings } from "./reshard.mjs";
 import { showProgress, formatSize, formatTable } from "../shared/terminal.mjs";
 
@@ -157,7 +157,7 @@ export async function deleteFile(/** @type {Context} */ { deployment, allArgumen
   return { json: { deleted }, text: `Files deleted: ${deleted.toLocaleString("en")}` };
 }
 
-async function fetchShards(/** @type {Deployment} */ deployment) {
+async function fetchShards(/** @type {DeploymentClient} */ deployment) {
   const { objects } = await deployment.call("status");
   return objects.map(({ name }) => name).filter((name) => name.startsWith("shard-"));
 }

@@ -1,4 +1,4 @@
 // Re-exports the client's helpers for describing errors thrown by other code. In the published package,
-// `tools/assemble.mjs` replaces this file with the re-exported module.
+// `tools/assemble_package.mjs` replaces this file with the re-exported module.
 
 export { describeError, printableAddress } from "../../../web-client/ts/rules/util/foreign_error.js";

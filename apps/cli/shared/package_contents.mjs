@@ -1,4 +1,4 @@
-// Locates the contents of the installed package, which `tools/assemble.mjs` puts together.
+// Locates the contents of the installed package, which `tools/assemble_package.mjs` puts together.
 
 /** @import { WorkerConfig } from "./runtime_config.mjs" */
 import fs from "node:fs";

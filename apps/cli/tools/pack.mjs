@@ -11,7 +11,7 @@ import { parseArgs } from "node:util";
 import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, createTempFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, NOTICES, manifest } from "../shared/package_contents.mjs";
-import { assemblePackage } from "./assemble.mjs";
+import { assemblePackage } from "./assemble_package.mjs";
 import { setRepositoryField, parseRepositoryUrl } from "./repository_url.mjs";
 
 const { version, license } = manifest;
@@ -33,7 +33,7 @@ for (const [name, folder, source] of [
   ["@conclave/agent", "target/npm-agent", "apps/agent"],
 ]) {
   copy(path.join(folder, archiveName(name)), path.join(output, archiveName(name)));
-  linkToSource(name, source);
+  recordRepositoryInArchive(name, source);
 }
 packCli(values.gateway.map(packGateway));
 writeChecksums(output);
@@ -73,7 +73,7 @@ function packGateway(/** @type {string} */ argument) {
   for (const file of ["CHANGELOG.md", "README.md", NOTICES]) copy(`apps/gateway/${file}`, path.join(folder, file));
   const description = `Native gRPC for the conclave command, on ${platform}.`;
   pack(folder, { name, version, description, license, os: [os], cpu: [cpu], preferUnplugged: true });
-  linkToSource(name, "apps/gateway");
+  recordRepositoryInArchive(name, "apps/gateway");
   return name;
 }
 
@@ -84,14 +84,14 @@ function packCli(/** @type {string[]} */ gateways) {
   // npm.
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));
   pack(folder, { ...manifest, ...(values["for-npm"] ? { optionalDependencies } : { private: true }) });
-  linkToSource("conclave", "apps/cli");
+  recordRepositoryInArchive("conclave", "apps/cli");
 }
 
 /**
  * Records the repository URL and the folder `source` in the archive of the package `name`. Does nothing unless the
  * release is for npm.
  */
-function linkToSource(/** @type {string} */ name, /** @type {string} */ source) {
+function recordRepositoryInArchive(/** @type {string} */ name, /** @type {string} */ source) {
   if (repository !== undefined) setRepositoryField(path.join(output, archiveName(name)), repository, source);
 }
 

@@ -11,7 +11,7 @@ import { asksForHelp, EXIT } from "../shared/command_line.mjs";
 import { createTempFolder } from "../shared/files.mjs";
 import { PACKAGE } from "../shared/package_contents.mjs";
 import { GATEWAY_PACKAGE } from "../shared/native_binaries.mjs";
-import { checkoutPath } from "./checkout.mjs";
+import { checkoutPath } from "./checkout_path.mjs";
 import { unpack } from "./unpack.mjs";
 
 const RELEASE = "target/packages";
@@ -32,7 +32,7 @@ const FROM_BUILD = {
   remedy: "cargo xtask build",
   async install() {
     const folder = path.join(createTempNodeModules(), "conclave");
-    (await import("./assemble.mjs")).assemblePackage(folder);
+    (await import("./assemble_package.mjs")).assemblePackage(folder);
     return folder;
   },
 };

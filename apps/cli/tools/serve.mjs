@@ -51,7 +51,7 @@ async function serveEachBuild(server, variables) {
     try {
       const backend = readBackendConfig(variables);
       const built = buildFingerprint(backend);
-      if (built !== served) await server.load(backend);
+      if (built !== served) await server.loadBuild(backend);
       console.error(built === served ? "serving the new site; the worker is unchanged" : "serving the new build");
       served = built;
     } catch (error) {

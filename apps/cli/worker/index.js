@@ -8,7 +8,7 @@
 import { WorkerEntrypoint } from "cloudflare:workers";
 import backend, * as objects from "#backend";
 import verifyPage from "#verify-page";
-import { validateLogin, BackendMount } from "./mount.js";
+import { validateLogin, BackendMount } from "./backend_mount.js";
 import { AGENT_NAME_HEADER, withLocalAgentWebhooks } from "./local_agent_webhooks.js";
 
 /**

@@ -15,14 +15,14 @@ use hyper_util::client::legacy;
 use tokio::time::{Instant, sleep_until};
 
 use crate::{
-    Body,
+    BoxBody,
     address::set_client_header,
-    drain::{DrainWatch, Phase},
+    drain::{DrainWatch, ShutdownPhase},
     headers::{remove_hop_by_hop_headers, rewrite_for_native_grpc, rewrite_for_upstream},
     local_responses,
     log::CallLog,
     quota::{Permit, QuotaPool},
-    request_body::{RejectionSlot, RequestBody},
+    request_body::{AbortReasonSlot, RequestBody},
     request_kind::{RequestKind, header_str},
     response_body::{
         CallLifecycle, ClientProtocol, ResponseBody, deadline_exceeded_status, shutting_down_status,
@@ -31,9 +31,10 @@ use crate::{
         BIDIRECTIONAL_PATH, CALLS_PER_PERMIT, DEADLINE_GRACE, FILE_UPLOAD_TIMEOUT, RESPONSE_TIMEOUT, Settings,
     },
     throttle::Throttle,
-    tunnel, upload,
-    upstream::Backend,
+    upload,
+    upstream::BackendClient,
     websocket_messages::MessageBuffer,
+    websocket_tunnel,
 };
 
 /// The remote end of an accepted connection.
@@ -58,7 +59,7 @@ pub(crate) struct AdmittedCall {
 #[derive(Debug)]
 pub(crate) struct CallHandler {
     pub(crate) settings: Settings,
-    backend: Backend,
+    backend: BackendClient,
     pub(crate) drain: DrainWatch,
     call_slots: QuotaPool,
     upload_bytes: QuotaPool,
@@ -71,7 +72,7 @@ impl CallHandler {
             call_slots: QuotaPool::new(settings.max_calls, settings.max_calls_per_address),
             upload_bytes: QuotaPool::new(settings.max_upload_bytes, settings.max_upload_bytes / 2),
             throttle: Throttle::new(settings.max_calls_per_address.div_ceil(CALLS_PER_PERMIT)),
-            backend: Backend::new(),
+            backend: BackendClient::new(),
             settings,
             drain,
         }
@@ -83,7 +84,7 @@ impl CallHandler {
         self: Arc<Self>,
         request: Request<Incoming>,
         peer: Arc<Peer>,
-    ) -> Result<Response<Body>, Infallible> {
+    ) -> Result<Response<BoxBody>, Infallible> {
         let kind = RequestKind::classify(&request);
         let log = CallLog::new(request.uri().path());
         Ok(match (kind, self.admit(peer, request.headers())) {
@@ -94,7 +95,9 @@ impl CallHandler {
             (_, Err(status)) => {
                 local_responses::error_response(kind, &status, StatusCode::SERVICE_UNAVAILABLE, log, None)
             }
-            (RequestKind::Upgrade, Ok(admitted)) => tunnel::open(&self, request, admitted, log).await,
+            (RequestKind::Upgrade, Ok(admitted)) => {
+                websocket_tunnel::open(&self, request, admitted, log).await
+            }
             (_, Ok(admitted)) => self.forward(kind, request, admitted, log).await,
         })
     }
@@ -128,7 +131,7 @@ impl CallHandler {
     /// Sends a request to the backend as soon as the client's throttle allows it.
     pub(crate) async fn send(
         &self,
-        mut request: Request<Body>,
+        mut request: Request<BoxBody>,
         admitted: &AdmittedCall,
     ) -> Result<Response<Incoming>, legacy::Error> {
         set_client_header(request.headers_mut(), admitted.address);
@@ -154,7 +157,7 @@ impl CallHandler {
         request: Request<Incoming>,
         admitted: AdmittedCall,
         mut log: CallLog,
-    ) -> Response<Body> {
+    ) -> Response<BoxBody> {
         let (mut parts, body) = request.into_parts();
         let asked = (kind == RequestKind::Preflight).then(|| parts.headers.clone());
         let deadline = client_deadline(kind, &parts.headers);
@@ -162,7 +165,7 @@ impl CallHandler {
             (RequestKind::Plain, &Method::PUT) => Instant::now() + FILE_UPLOAD_TIMEOUT,
             _ => response_deadline(Instant::now(), deadline),
         };
-        let rejection = RejectionSlot::default();
+        let rejection = AbortReasonSlot::default();
         let relay = (kind == RequestKind::Native).then(|| FrameRelay::new(self.settings.max_message_bytes));
         let (body, call) = RequestBody::new(body, parts.version, relay, rejection.clone());
         rewrite_for_upstream(&mut parts, kind, self.settings.upstream.authority());
@@ -195,7 +198,7 @@ impl CallHandler {
                 },
             },
             () = sleep_until(response_deadline) => (deadline_exceeded_status(), StatusCode::GATEWAY_TIMEOUT),
-            () = self.drain.clone().wait_for(Phase::Cancelling) => (shutting_down_status(), StatusCode::SERVICE_UNAVAILABLE),
+            () = self.drain.clone().wait_for(ShutdownPhase::Cancelling) => (shutting_down_status(), StatusCode::SERVICE_UNAVAILABLE),
         };
         local_responses::error_response(kind, &failed.0, failed.1, log, None)
     }
@@ -206,7 +209,7 @@ impl CallHandler {
         kind: RequestKind,
         backend_response: Response<Incoming>,
         lifecycle: CallLifecycle,
-    ) -> Response<Body> {
+    ) -> Response<BoxBody> {
         let (mut parts, body) = backend_response.into_parts();
         let encoding = header_str(&parts.headers, CONTENT_TYPE).and_then(Encoding::from_content_type);
         let form = match (kind, encoding) {
@@ -257,7 +260,7 @@ pub(crate) fn backend_error_response(
     kind: RequestKind,
     error: &legacy::Error,
     log: CallLog,
-) -> Response<Body> {
+) -> Response<BoxBody> {
     let status = Status::unavailable(if error.is_connect() {
         "the backend cannot be reached"
     } else {

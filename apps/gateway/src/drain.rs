@@ -4,7 +4,7 @@ use tokio::sync::watch;
 
 /// The phases of a shutdown, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Phase {
+pub(crate) enum ShutdownPhase {
     /// Normal operation.
     Serving,
     /// New calls are rejected and streams end. Responses in progress may finish.
@@ -15,33 +15,33 @@ pub(crate) enum Phase {
 
 /// A handle that shuts a gateway down.
 #[derive(Clone, Debug)]
-pub struct Drain {
-    phase: watch::Sender<Phase>,
+pub struct DrainHandle {
+    phase: watch::Sender<ShutdownPhase>,
 }
 
-impl Default for Drain {
-    fn default() -> Drain {
-        Drain::new()
+impl Default for DrainHandle {
+    fn default() -> DrainHandle {
+        DrainHandle::new()
     }
 }
 
-impl Drain {
+impl DrainHandle {
     /// Creates a handle for a running gateway.
     #[must_use]
-    pub fn new() -> Drain {
-        Drain {
-            phase: watch::Sender::new(Phase::Serving),
+    pub fn new() -> DrainHandle {
+        DrainHandle {
+            phase: watch::Sender::new(ShutdownPhase::Serving),
         }
     }
 
     /// Starts a graceful shutdown. The listener closes, and calls in flight have `Settings::drain_timeout` to
     /// finish.
     pub fn start(&self) {
-        self.advance(Phase::Draining);
+        self.advance(ShutdownPhase::Draining);
     }
 
     /// Advances to phase `to`. Does nothing if the shutdown has already reached it.
-    pub(crate) fn advance(&self, to: Phase) {
+    pub(crate) fn advance(&self, to: ShutdownPhase) {
         self.phase.send_if_modified(|phase| {
             let is_later = to > *phase;
             *phase = (*phase).max(to);
@@ -59,17 +59,17 @@ impl Drain {
 /// Observes the shutdown phase.
 #[derive(Clone, Debug)]
 pub(crate) struct DrainWatch {
-    phase: watch::Receiver<Phase>,
+    phase: watch::Receiver<ShutdownPhase>,
 }
 
 impl DrainWatch {
     /// Returns whether shutdown has started, in which case new work is rejected.
     pub(crate) fn has_started(&self) -> bool {
-        *self.phase.borrow() >= Phase::Draining
+        *self.phase.borrow() >= ShutdownPhase::Draining
     }
 
-    /// Waits for `phase` or a later one. Never resolves if every `Drain` is dropped first.
-    pub(crate) async fn wait_for(mut self, phase: Phase) {
+    /// Waits for `phase` or a later one. Never resolves if every `DrainHandle` is dropped first.
+    pub(crate) async fn wait_for(mut self, phase: ShutdownPhase) {
         if self.phase.wait_for(|now| *now >= phase).await.is_err() {
             std::future::pending::<()>().await;
         }

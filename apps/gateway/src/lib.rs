@@ -10,7 +10,7 @@
 //! - [`server`]: accepts HTTP/1.1 and HTTP/2 connections, using [`tls`] and [`http_version`] detection;
 //! - [`call_handler`]: handles a request (start here); [`request_kind`] classifies it and [`headers`]
 //!   rewrites its headers;
-//! - [`request_body`], [`response_body`]: the two directions of a call; [`tunnel`]: WebSockets;
+//! - [`request_body`], [`response_body`]: the two directions of a call; [`websocket_tunnel`]: WebSockets;
 //! - [`upload`]: buffers a whole request before it is forwarded; [`websocket_messages`] does the same for
 //!   WebSocket messages, whose frames [`websocket_frames`] parses;
 //! - [`address`]: identifies a client; [`quota`] and [`throttle`] limit each client; [`fd_limit`] sets the
@@ -39,18 +39,18 @@ pub mod settings;
 mod throttle;
 #[cfg(feature = "tls")]
 mod tls;
-mod tunnel;
 mod upload;
 mod upstream;
 mod websocket_frames;
 mod websocket_messages;
+mod websocket_tunnel;
 
 use std::error::Error;
 
 use bytes::Bytes;
 use http_body_util::combinators::UnsyncBoxBody;
 
-pub use drain::Drain;
+pub use drain::DrainHandle;
 pub use server::serve;
 #[cfg(feature = "tls")]
 pub use server::serve_tls;
@@ -62,4 +62,4 @@ pub use tls::{Certificate, TlsError};
 pub(crate) type BoxError = Box<dyn Error + Send + Sync>;
 
 /// The body of a request or of a response.
-pub(crate) type Body = UnsyncBoxBody<Bytes, BoxError>;
+pub(crate) type BoxBody = UnsyncBoxBody<Bytes, BoxError>;

@@ -14,17 +14,17 @@ use hyper::{
 };
 
 use crate::{
-    Body,
+    BoxBody,
     headers::{NATIVE_CONTENT_TYPE, to_http_trailers},
     log::CallLog,
     request_kind::{RequestKind, header_str},
 };
 
-pub(crate) fn empty_body() -> Body {
+pub(crate) fn empty_body() -> BoxBody {
     Empty::new().map_err(|never| match never {}).boxed_unsync()
 }
 
-pub(crate) fn full_body(bytes: impl Into<Bytes>) -> Body {
+pub(crate) fn full_body(bytes: impl Into<Bytes>) -> BoxBody {
     Full::new(bytes.into())
         .map_err(|never| match never {})
         .boxed_unsync()
@@ -38,7 +38,7 @@ pub(crate) fn error_response(
     http_status: StatusCode,
     mut log: CallLog,
     cause: Option<&dyn Error>,
-) -> Response<Body> {
+) -> Response<BoxBody> {
     let id = new_request_id();
     log.request_id = Some(id.clone());
     log.log_end(status, cause);
@@ -58,7 +58,7 @@ pub(crate) fn error_response(
 }
 
 /// Builds a headers-only native gRPC error response.
-pub(crate) fn grpc_error_response(status: &Status) -> Response<Body> {
+pub(crate) fn grpc_error_response(status: &Status) -> Response<BoxBody> {
     let mut response = Response::new(empty_body());
     *response.headers_mut() = to_http_trailers(&Trailers::from_status(status));
     response.headers_mut().insert(CONTENT_TYPE, NATIVE_CONTENT_TYPE);
@@ -66,7 +66,7 @@ pub(crate) fn grpc_error_response(status: &Status) -> Response<Body> {
 }
 
 /// Builds a headers-only gRPC-Web error response that any origin can read.
-fn grpc_web_error_response(encoding: Encoding, status: &Status) -> Response<Body> {
+fn grpc_web_error_response(encoding: Encoding, status: &Status) -> Response<BoxBody> {
     let mut response = grpc_error_response(status);
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(encoding.content_type()));
@@ -84,7 +84,7 @@ pub(crate) fn trailer_frame(encoding: Encoding, status: &Status) -> Bytes {
 }
 
 /// Builds a plain-text response for a request that is not an RPC.
-pub(crate) fn plain_text_response(status: StatusCode, message: &str) -> Response<Body> {
+pub(crate) fn plain_text_response(status: StatusCode, message: &str) -> Response<BoxBody> {
     let mut response = Response::new(full_body(format!("{message}\n")));
     *response.status_mut() = status;
     response.headers_mut().insert(
@@ -96,7 +96,7 @@ pub(crate) fn plain_text_response(status: StatusCode, message: &str) -> Response
 
 /// Responds to a CORS preflight when the backend cannot, so that the browser makes the actual call and sees
 /// its error.
-pub(crate) fn preflight_response(headers: &HeaderMap) -> Response<Body> {
+pub(crate) fn preflight_response(headers: &HeaderMap) -> Response<BoxBody> {
     let mut response = Response::new(empty_body());
     *response.status_mut() = StatusCode::NO_CONTENT;
     for (name, value) in cors::preflight_headers(header_str(headers, "access-control-request-headers")) {

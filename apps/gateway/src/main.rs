@@ -4,10 +4,10 @@ use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 
 use clap::Parser;
 use conclave_gateway::{
-    Drain, Settings,
+    DrainHandle, Settings,
     settings::{
         DRAIN_TIMEOUT, MAX_CALLS, MAX_CONNECTIONS, MAX_MESSAGE_BYTES, MAX_PER_ADDRESS,
-        MAX_SOCKET_MESSAGE_BYTES, MAX_UPLOAD_BYTES, TrustedProxies, Upstream,
+        MAX_SOCKET_MESSAGE_BYTES, MAX_UPLOAD_BYTES, TrustedProxies, UpstreamAddress,
     },
 };
 use tokio::{
@@ -38,7 +38,7 @@ struct Arguments {
     listen: SocketAddr,
     /// Where workerd listens, as http://HOST:PORT.
     #[arg(long, env = "CONCLAVE_GATEWAY_UPSTREAM", value_name = "URL")]
-    upstream: Upstream,
+    upstream: UpstreamAddress,
     /// The certificate chain in PEM format, starting with the server's own certificate. Omit it to disable
     /// TLS.
     #[arg(
@@ -143,7 +143,7 @@ async fn run(arguments: Arguments) -> Result<(), String> {
         .await
         .map_err(|error| format!("cannot listen on {}: {error}", arguments.listen))?;
     let address = listener.local_addr().map_err(|error| error.to_string())?;
-    let drain = Drain::new();
+    let drain = DrainHandle::new();
     drain_on_signal(&drain)?;
     match arguments.tls_certificate.zip(arguments.tls_key) {
         None => {
@@ -162,7 +162,7 @@ async fn serve_tls(
     chain: &std::path::Path,
     key: &std::path::Path,
     settings: Settings,
-    drain: Drain,
+    drain: DrainHandle,
 ) -> Result<(), String> {
     let certificate = conclave_gateway::Certificate::read(chain, key).map_err(|error| error.to_string())?;
     reload_on_sighup(certificate.clone())?;
@@ -178,13 +178,13 @@ async fn serve_tls(
     _: &std::path::Path,
     _: &std::path::Path,
     _: Settings,
-    _: Drain,
+    _: DrainHandle,
 ) -> Result<(), String> {
     Err("this build does not support TLS".to_owned())
 }
 
 /// Starts a graceful shutdown on SIGTERM or SIGINT.
-fn drain_on_signal(drain: &Drain) -> Result<(), String> {
+fn drain_on_signal(drain: &DrainHandle) -> Result<(), String> {
     let watch = |kind| signal(kind).map_err(|error| format!("cannot watch for signals: {error}"));
     let mut terminate = watch(SignalKind::terminate())?;
     let mut interrupt = watch(SignalKind::interrupt())?;

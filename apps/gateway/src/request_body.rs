@@ -18,7 +18,7 @@ use crate::{BoxError, settings::DISCARD_TIMEOUT};
 /// A shared slot for the reason that a request body ended early: the gateway rejected it, or the client
 /// disconnected. Either breaks the connection to the backend, which must not be reported as a backend
 /// failure.
-pub(crate) type RejectionSlot = Arc<OnceLock<Status>>;
+pub(crate) type AbortReasonSlot = Arc<OnceLock<Status>>;
 
 /// A handle that the response side of a call holds. Dropping it stops forwarding the request body.
 pub(crate) type ForwardingGuard = oneshot::Sender<()>;
@@ -32,7 +32,7 @@ pub(crate) struct RequestBody {
     should_drain_on_drop: bool,
     /// Tracks the frames of a native call, to reject oversized messages.
     relay: Option<FrameRelay>,
-    rejection: RejectionSlot,
+    rejection: AbortReasonSlot,
     call: oneshot::Receiver<()>,
 }
 
@@ -51,7 +51,7 @@ impl RequestBody {
         incoming: Incoming,
         version: Version,
         relay: Option<FrameRelay>,
-        rejection: RejectionSlot,
+        rejection: AbortReasonSlot,
     ) -> (RequestBody, ForwardingGuard) {
         let (handle, call) = oneshot::channel();
         let body = RequestBody {

@@ -21,11 +21,11 @@ use tokio::time::{Instant, Sleep, sleep_until};
 use crate::{
     BoxError,
     call_handler::AdmittedCall,
-    drain::{DrainWatch, Phase},
+    drain::{DrainWatch, ShutdownPhase},
     headers::to_http_trailers,
     local_responses,
     log::CallLog,
-    request_body::{ForwardingGuard, RejectionSlot, client_disconnected_status, discard_rest},
+    request_body::{AbortReasonSlot, ForwardingGuard, client_disconnected_status, discard_rest},
 };
 
 /// The protocol that the client expects.
@@ -45,7 +45,7 @@ pub(crate) struct CallLifecycle {
     /// The gateway's shutdown phase.
     pub(crate) drain: DrainWatch,
     /// Set if the request body ended early.
-    pub(crate) rejection: RejectionSlot,
+    pub(crate) rejection: AbortReasonSlot,
     /// Stops the request body when dropped.
     pub(crate) call: ForwardingGuard,
     /// The permit that counts this call towards `max_calls`.
@@ -63,8 +63,8 @@ pub(crate) struct ResponseBody {
     deadline: Option<Pin<Box<Sleep>>>,
     drain: DrainWatch,
     /// The next shutdown phase, and the future that waits for it.
-    phase: (Phase, BoxFuture),
-    rejection: RejectionSlot,
+    phase: (ShutdownPhase, BoxFuture),
+    rejection: AbortReasonSlot,
     /// Whether any message bytes have been forwarded to the client.
     has_started: bool,
     log: CallLog,
@@ -120,7 +120,7 @@ impl ResponseBody {
             upstream: Some(upstream),
             frames,
             deadline: lifecycle.deadline.map(|deadline| Box::pin(sleep_until(deadline))),
-            phase: drain_phase_future(&lifecycle.drain, Phase::Draining),
+            phase: drain_phase_future(&lifecycle.drain, ShutdownPhase::Draining),
             drain: lifecycle.drain,
             rejection: lifecycle.rejection,
             has_started: false,
@@ -138,15 +138,15 @@ impl ResponseBody {
             return Some(deadline_exceeded_status());
         }
         while self.phase.1.as_mut().poll(context).is_ready() {
-            if self.phase.0 == Phase::Cancelling {
+            if self.phase.0 == ShutdownPhase::Cancelling {
                 self.phase.1 = Box::pin(std::future::pending());
                 return Some(shutting_down_status());
             }
-            self.phase = drain_phase_future(&self.drain, Phase::Cancelling);
+            self.phase = drain_phase_future(&self.drain, ShutdownPhase::Cancelling);
         }
         // While draining, end an idle stream, which could wait forever. Let a response in progress finish.
         let is_stream_at_rest = self.has_started && self.frames.is_between_frames();
-        (self.phase.0 == Phase::Cancelling && is_stream_at_rest).then(shutting_down_status)
+        (self.phase.0 == ShutdownPhase::Cancelling && is_stream_at_rest).then(shutting_down_status)
     }
 
     /// Ends the call with `status`, or aborts the body if the client could not read a status here.
@@ -344,7 +344,7 @@ impl FramingState {
     }
 }
 
-fn drain_phase_future(drain: &DrainWatch, phase: Phase) -> (Phase, BoxFuture) {
+fn drain_phase_future(drain: &DrainWatch, phase: ShutdownPhase) -> (ShutdownPhase, BoxFuture) {
     (phase, Box::pin(drain.clone().wait_for(phase)))
 }
 

@@ -1,4 +1,4 @@
-//! Accepts and serves HTTP/1.1 and HTTP/2 connections, with or without TLS. Start at `serve_with`.
+//! Accepts and serves HTTP/1.1 and HTTP/2 connections, with or without TLS. Start at `run_accept_loop`.
 
 use std::{
     future::pending,
@@ -28,7 +28,7 @@ use tokio::{
 use crate::tls::Certificate;
 use crate::{
     call_handler::{CallHandler, Peer},
-    drain::{Drain, DrainWatch, Phase},
+    drain::{DrainHandle, DrainWatch, ShutdownPhase},
     http_version::{self, HttpVersion},
     log,
     quota::QuotaPool,
@@ -44,7 +44,7 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Whether connections start with a TLS handshake.
 #[derive(Clone)]
-enum Handshake {
+enum TlsMode {
     Plain,
     #[cfg(feature = "tls")]
     Tls(Certificate),
@@ -53,22 +53,27 @@ enum Handshake {
 /// Serves `listener` without TLS until `drain` starts a shutdown and the calls in flight have ended.
 ///
 /// Requires a tokio runtime with I/O and time enabled.
-pub async fn serve(listener: TcpListener, settings: Settings, drain: Drain) {
-    serve_with(listener, Handshake::Plain, settings, drain).await;
+pub async fn serve(listener: TcpListener, settings: Settings, drain: DrainHandle) {
+    run_accept_loop(listener, TlsMode::Plain, settings, drain).await;
 }
 
 /// Like [`serve`], with TLS. The handshake selects HTTP/2 or HTTP/1.1.
 #[cfg(feature = "tls")]
-pub async fn serve_tls(listener: TcpListener, certificate: Certificate, settings: Settings, drain: Drain) {
-    serve_with(listener, Handshake::Tls(certificate), settings, drain).await;
+pub async fn serve_tls(
+    listener: TcpListener,
+    certificate: Certificate,
+    settings: Settings,
+    drain: DrainHandle,
+) {
+    run_accept_loop(listener, TlsMode::Tls(certificate), settings, drain).await;
 }
 
-async fn serve_with(listener: TcpListener, handshake: Handshake, settings: Settings, drain: Drain) {
+async fn run_accept_loop(listener: TcpListener, handshake: TlsMode, settings: Settings, drain: DrainHandle) {
     let connection_slots = QuotaPool::new(settings.max_connections, settings.max_connections_per_address);
     let drain_timeout = settings.drain_timeout;
     let calls = Arc::new(CallHandler::new(settings, drain.watch()));
     let mut connections = JoinSet::new();
-    let drain_started = drain.watch().wait_for(Phase::Draining);
+    let drain_started = drain.watch().wait_for(ShutdownPhase::Draining);
     tokio::pin!(drain_started);
     loop {
         let accepted = tokio::select! {
@@ -111,7 +116,7 @@ async fn serve_with(listener: TcpListener, handshake: Handshake, settings: Setti
         .await
         .is_err()
     {
-        drain.advance(Phase::Cancelling);
+        drain.advance(ShutdownPhase::Cancelling);
         let _ = timeout(FLUSH_TIMEOUT, wait_for_all(&mut connections)).await;
         log::info(format_args!("forcibly closed {} connections", connections.len()));
     }
@@ -125,19 +130,19 @@ async fn wait_for_all(connections: &mut JoinSet<()>) {
 async fn serve_connection(
     stream: TcpStream,
     peer: Arc<Peer>,
-    handshake: Handshake,
+    handshake: TlsMode,
     calls: Arc<CallHandler>,
     drain: DrainWatch,
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let head_deadline = Instant::now() + FIRST_REQUEST_TIMEOUT;
     match handshake {
-        Handshake::Plain => {
+        TlsMode::Plain => {
             let (stream, protocol) = timeout_at(head_deadline, http_version::detect(stream)).await??;
             serve_http(TokioIo::new(stream), protocol, peer, head_deadline, calls, drain).await
         }
         #[cfg(feature = "tls")]
-        Handshake::Tls(certificate) => {
+        TlsMode::Tls(certificate) => {
             let (stream, protocol) = timeout_at(head_deadline, certificate.accept(stream)).await??;
             serve_http(TokioIo::new(stream), protocol, peer, head_deadline, calls, drain).await
         }
@@ -161,7 +166,7 @@ where
         asks.store(true, Ordering::Relaxed);
         calls.clone().handle(request, peer.clone())
     });
-    let drain_started = drain.wait_for(Phase::Draining);
+    let drain_started = drain.wait_for(ShutdownPhase::Draining);
     // On shutdown, a connection stops taking requests and closes after answering the current ones. One that
     // never sent a request gets a short timeout, because it may never finish its HTTP/2 handshake.
     macro_rules! drive {

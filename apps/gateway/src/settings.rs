@@ -80,7 +80,7 @@ pub(crate) const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// Where the backend listens.
-    pub upstream: Upstream,
+    pub upstream: UpstreamAddress,
     /// Maximum message size in either direction, in bytes; at most [`MAX_MESSAGE_BYTES`].
     pub max_message_bytes: usize,
     /// Maximum size of a WebSocket message from a client, in bytes.
@@ -104,7 +104,7 @@ pub struct Settings {
 impl Settings {
     /// Returns the default settings for the backend at `upstream`.
     #[must_use]
-    pub fn new(upstream: Upstream) -> Settings {
+    pub fn new(upstream: UpstreamAddress) -> Settings {
         Settings {
             upstream,
             max_message_bytes: MAX_MESSAGE_BYTES,
@@ -122,7 +122,7 @@ impl Settings {
 
 /// Where the backend listens: a host and a port, without TLS.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Upstream {
+pub struct UpstreamAddress {
     authority: Authority,
 }
 
@@ -131,17 +131,17 @@ pub struct Upstream {
 #[error("{0:?} is not of the form http://HOST:PORT")]
 pub struct InvalidUpstream(String);
 
-impl Upstream {
+impl UpstreamAddress {
     /// Returns the backend's host and port.
     pub(crate) fn authority(&self) -> &Authority {
         &self.authority
     }
 }
 
-impl std::str::FromStr for Upstream {
+impl std::str::FromStr for UpstreamAddress {
     type Err = InvalidUpstream;
 
-    fn from_str(text: &str) -> Result<Upstream, InvalidUpstream> {
+    fn from_str(text: &str) -> Result<UpstreamAddress, InvalidUpstream> {
         let uri: Uri = text.parse().map_err(|_| InvalidUpstream(text.to_owned()))?;
         let is_bare = uri.scheme() == Some(&Scheme::HTTP) && uri.path() == "/" && uri.query().is_none();
         uri.into_parts()
@@ -149,7 +149,7 @@ impl std::str::FromStr for Upstream {
             .filter(|authority| {
                 is_bare && authority.port_u16().is_some() && !authority.as_str().contains('@')
             })
-            .map(|authority| Upstream { authority })
+            .map(|authority| UpstreamAddress { authority })
             .ok_or_else(|| InvalidUpstream(text.to_owned()))
     }
 }
@@ -165,7 +165,7 @@ mod tests {
             "http://[::1]:1/",
             "http://backend.internal:80",
         ] {
-            assert!(good.parse::<Upstream>().is_ok(), "{good}");
+            assert!(good.parse::<UpstreamAddress>().is_ok(), "{good}");
         }
         for bad in [
             "",
@@ -177,7 +177,7 @@ mod tests {
             "http://user@127.0.0.1:8081",
             "http://127.0.0.1:99999",
         ] {
-            let error = bad.parse::<Upstream>().expect_err(bad);
+            let error = bad.parse::<UpstreamAddress>().expect_err(bad);
             assert!(error.to_string().contains("http://HOST:PORT"), "{error}");
         }
     }

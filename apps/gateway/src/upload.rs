@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{
     quota::Permit,
-    request_body::{RejectionSlot, RequestBody, client_disconnected_status},
+    request_body::{AbortReasonSlot, RequestBody, client_disconnected_status},
     settings::{UPLOAD_BYTES_PER_SECOND_MIN, UPLOAD_PAUSE_MAX, UPLOAD_TIMEOUT},
 };
 
@@ -20,7 +20,7 @@ const FRAMING_BYTES: usize = 64;
 
 /// A buffer for an incoming request body or WebSocket message. It counts against the client's memory quota
 /// until the backend has read it.
-pub(crate) struct Upload {
+pub(crate) struct UploadBuffer {
     bytes: Vec<u8>,
     memory: Permit,
     /// The time by which more bytes must arrive. Received bytes extend it, up to a cap that keeps a fast
@@ -28,9 +28,9 @@ pub(crate) struct Upload {
     deadline: Instant,
 }
 
-impl Upload {
-    pub(crate) fn start(memory: Permit) -> Upload {
-        Upload {
+impl UploadBuffer {
+    pub(crate) fn start(memory: Permit) -> UploadBuffer {
+        UploadBuffer {
             bytes: Vec::new(),
             memory,
             deadline: Instant::now() + UPLOAD_TIMEOUT,
@@ -62,7 +62,7 @@ impl Upload {
     }
 }
 
-impl AsRef<[u8]> for Upload {
+impl AsRef<[u8]> for UploadBuffer {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }
@@ -76,13 +76,13 @@ impl AsRef<[u8]> for Upload {
 /// client's memory quota.
 pub(crate) async fn read(
     mut body: RequestBody,
-    rejection: &RejectionSlot,
+    rejection: &AbortReasonSlot,
     memory: Permit,
     max_message_bytes: usize,
 ) -> Result<Bytes, (Status, StatusCode)> {
     // Allow for the message being base64-encoded.
     let max_bytes = max_message_bytes.div_ceil(3) * 4 + FRAMING_BYTES;
-    let mut upload = Upload::start(memory);
+    let mut upload = UploadBuffer::start(memory);
     loop {
         let data = match timeout_at(upload.deadline(), body.frame()).await {
             Ok(None) => return Ok(upload.finish()),
@@ -124,7 +124,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn single_bytes_do_not_keep_a_large_upload_alive_and_a_slow_link_does() {
         for (bytes_per_second, is_alive) in [(1, false), (4_096, true)] {
-            let mut upload = Upload::start(QuotaPool::new(2 << 20, 2 << 20).empty_permit(None));
+            let mut upload = UploadBuffer::start(QuotaPool::new(2 << 20, 2 << 20).empty_permit(None));
             assert!(upload.push(&vec![0; 1 << 20]));
             for _ in 0..60 {
                 tokio::time::advance(Duration::from_secs(1)).await;

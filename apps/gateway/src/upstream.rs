@@ -24,40 +24,40 @@ use tokio::{net::TcpStream, time::timeout};
 use tower_service::Service;
 
 use crate::{
-    Body,
+    BoxBody,
     settings::{CONNECT_TIMEOUT, MAX_IDLE_CONNECTIONS, POOL_IDLE_TIMEOUT, SEND_BUFFER_BYTES},
 };
 
 /// An HTTP client for the backend, which reuses an idle connection or opens a new one for each request.
 #[derive(Clone, Debug)]
-pub(crate) struct Backend {
-    client: Client<Connector, Body>,
+pub(crate) struct BackendClient {
+    client: Client<BackendConnector, BoxBody>,
 }
 
-impl Backend {
+impl BackendClient {
     /// Creates an empty pool. Connections are opened on demand.
-    pub(crate) fn new() -> Backend {
+    pub(crate) fn new() -> BackendClient {
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(POOL_IDLE_TIMEOUT)
             .pool_max_idle_per_host(MAX_IDLE_CONNECTIONS)
             .http1_max_buf_size(SEND_BUFFER_BYTES)
             .set_host(false)
-            .build(Connector);
-        Backend { client }
+            .build(BackendConnector);
+        BackendClient { client }
     }
 
     /// Sends a request, retrying only if none of it was written. Dropping the future or the response body
     /// closes the connection immediately.
-    pub(crate) async fn send(&self, request: Request<Body>) -> Result<Response<Incoming>, legacy::Error> {
+    pub(crate) async fn send(&self, request: Request<BoxBody>) -> Result<Response<Incoming>, legacy::Error> {
         self.client.request(request).await
     }
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Connector;
+struct BackendConnector;
 
-impl Service<Uri> for Connector {
+impl Service<Uri> for BackendConnector {
     type Response = BackendStream;
     type Error = io::Error;
     type Future = Pin<Box<dyn Future<Output = io::Result<BackendStream>> + Send>>;

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::{
     address::ClientKey,
     quota::QuotaPool,
-    upload::Upload,
+    upload::UploadBuffer,
     websocket_frames::{FrameHead, FrameParser, Opcode},
 };
 
@@ -21,7 +21,7 @@ const CONTROL_BYTES_MAX: u64 = 125;
 
 /// Why the gateway closes a WebSocket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Violation {
+pub(crate) enum CloseReason {
     Malformed,
     TooSlow,
     TooLong,
@@ -29,14 +29,14 @@ pub(crate) enum Violation {
     QuotaExceeded,
 }
 
-impl Violation {
+impl CloseReason {
     /// Returns the registered WebSocket close code for this violation (RFC 6455, section 11.7).
     pub(crate) fn close_code(self) -> u16 {
         match self {
-            Violation::Malformed => 1002,
-            Violation::TooSlow => 1008,
-            Violation::TooLong => 1009,
-            Violation::QuotaExceeded => 1013,
+            CloseReason::Malformed => 1002,
+            CloseReason::TooSlow => 1008,
+            CloseReason::TooLong => 1009,
+            CloseReason::QuotaExceeded => 1013,
         }
     }
 }
@@ -50,7 +50,7 @@ pub(crate) enum CompleteMessage {
 }
 
 struct PartialMessage {
-    upload: Upload,
+    upload: UploadBuffer,
     frames: usize,
     announced_bytes: u64,
 }
@@ -91,7 +91,7 @@ impl MessageBuffer {
     /// # Errors
     /// Fails if the client violates the protocol or a limit. An oversized message is rejected as soon as a
     /// frame header declares its length. Close the socket after any error.
-    pub(crate) fn next_message(&mut self, input: &mut &[u8]) -> Result<Option<CompleteMessage>, Violation> {
+    pub(crate) fn next_message(&mut self, input: &mut &[u8]) -> Result<Option<CompleteMessage>, CloseReason> {
         while let Some(piece) = self.frames.parse_next(input) {
             if piece.payload.is_none() {
                 self.start_frame(&piece.head)?;
@@ -106,7 +106,7 @@ impl MessageBuffer {
                 continue;
             };
             if !message.upload.push(bytes) {
-                return Err(Violation::QuotaExceeded);
+                return Err(CloseReason::QuotaExceeded);
             }
             if let Some(message) = self
                 .message
@@ -118,22 +118,22 @@ impl MessageBuffer {
         Ok(None)
     }
 
-    fn start_frame(&mut self, head: &FrameHead) -> Result<(), Violation> {
+    fn start_frame(&mut self, head: &FrameHead) -> Result<(), CloseReason> {
         let is_short = head.is_final() && head.payload_bytes() <= CONTROL_BYTES_MAX;
         let message = match (head.opcode(), &mut self.message) {
             (Opcode::Close | Opcode::PingOrPong, _) if is_short => return Ok(()),
             (Opcode::Continuation, Some(message)) => message,
             (Opcode::First, none @ None) => none.insert(PartialMessage {
-                upload: Upload::start(self.memory.empty_permit(Some(self.client))),
+                upload: UploadBuffer::start(self.memory.empty_permit(Some(self.client))),
                 frames: 0,
                 announced_bytes: 0,
             }),
-            _ => return Err(Violation::Malformed),
+            _ => return Err(CloseReason::Malformed),
         };
         message.frames += 1;
         message.announced_bytes = message.announced_bytes.saturating_add(head.payload_bytes());
         if message.frames > FRAMES_MAX || message.announced_bytes > self.max_message_bytes as u64 {
-            return Err(Violation::TooLong);
+            return Err(CloseReason::TooLong);
         }
         Ok(())
     }
@@ -165,7 +165,7 @@ mod tests {
         [head(first, length as u64), vec![0x88; length]].concat()
     }
 
-    fn feed(messages: &mut MessageBuffer, mut input: &[u8]) -> Result<Vec<CompleteMessage>, Violation> {
+    fn feed(messages: &mut MessageBuffer, mut input: &[u8]) -> Result<Vec<CompleteMessage>, CloseReason> {
         std::iter::from_fn(|| messages.next_message(&mut input).transpose()).collect()
     }
 
@@ -196,22 +196,22 @@ mod tests {
     fn a_frame_is_rejected_at_its_head() {
         let empty_parts = frame(0x00, 0).repeat(FRAMES_MAX);
         for (stream, violation) in [
-            (head(0x82, MAX as u64 + 1), Violation::TooLong),
+            (head(0x82, MAX as u64 + 1), CloseReason::TooLong),
             (
                 [frame(0x02, 1), head(0x80, MAX as u64)].concat(),
-                Violation::TooLong,
+                CloseReason::TooLong,
             ),
             (
                 [frame(0x02, 1), head(0x80, u64::MAX)].concat(),
-                Violation::TooLong,
+                CloseReason::TooLong,
             ),
-            ([frame(0x02, 0), empty_parts].concat(), Violation::TooLong),
+            ([frame(0x02, 0), empty_parts].concat(), CloseReason::TooLong),
             // A compressed frame (RSV1 set).
-            (head(0xc2, 10), Violation::Malformed),
-            (head(0x89, 126), Violation::Malformed),
-            (head(0x09, 1), Violation::Malformed),
-            (head(0x80, 1), Violation::Malformed),
-            ([frame(0x02, 1), head(0x82, 1)].concat(), Violation::Malformed),
+            (head(0xc2, 10), CloseReason::Malformed),
+            (head(0x89, 126), CloseReason::Malformed),
+            (head(0x09, 1), CloseReason::Malformed),
+            (head(0x80, 1), CloseReason::Malformed),
+            ([frame(0x02, 1), head(0x82, 1)].concat(), CloseReason::Malformed),
         ] {
             let mut messages = messages(&QuotaPool::new(1 << 20, 1 << 20));
             assert_eq!(feed(&mut messages, &stream), Err(violation));
@@ -226,7 +226,7 @@ mod tests {
         assert_eq!(feed(&mut first, &message[..600]), Ok(Vec::new()));
         assert_eq!(
             feed(&mut messages(&memory), &message),
-            Err(Violation::QuotaExceeded)
+            Err(CloseReason::QuotaExceeded)
         );
         drop(first);
         assert!(feed(&mut messages(&memory), &message).is_ok());

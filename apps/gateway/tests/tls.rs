@@ -7,7 +7,7 @@ use std::{
 };
 
 use crate::support::with_timeout;
-use conclave_gateway::{Certificate, Drain, Settings, TlsError};
+use conclave_gateway::{Certificate, DrainHandle, Settings, TlsError};
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -72,7 +72,7 @@ async fn serve(certificate: Certificate) -> SocketAddr {
         listener,
         certificate,
         settings,
-        Drain::new(),
+        DrainHandle::new(),
     ));
     address
 }

@@ -1,6 +1,6 @@
 //! Parses and formats the addresses `agent:NAME` and `group:NAME,NAME,…` ("Addresses and membership").
 //!
-//! Start at `Destination`. Parsing needs only the local name. Resolving needs each named agent's verified
+//! Start at `ParsedAddress`. Parsing needs only the local name. Resolving needs each named agent's verified
 //! card, which the caller looks up.
 
 use conclave_crypto::agent_card::AgentCard;
@@ -72,13 +72,13 @@ impl AddressError {
 
 /// A parsed address: the local agent's name and the names of the other members.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Destination {
+pub struct ParsedAddress {
     local: AgentName,
     /// The names of the other members (1 to 31), sorted in ASCII order.
     others: Vec<AgentName>,
 }
 
-impl Destination {
+impl ParsedAddress {
     /// Parses an address from the viewpoint of the agent `local`. Does not look up or store anything.
     ///
     /// # Errors

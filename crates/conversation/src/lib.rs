@@ -17,7 +17,7 @@
 //! | [`verification`] | checks well-formed values against a membership |
 //! | [`compact`] | a binary form of posts and signatures, for the store and the wire |
 //! | [`outer_message`] | encrypts messages to the members, and decrypts them |
-//! | [`host_message`] | the host's view of a certified record |
+//! | [`delivered_message`] | the host's view of a certified record |
 //! | [`binding`] | maps conversations onto the backend: topics, framing, invitations |
 //! | [`store`] | an endpoint's tables, and the transitions that change them |
 //! | [`engine`] | turns each input into transitions to commit and effects to run; start here |
@@ -31,9 +31,9 @@ pub mod address;
 pub mod binding;
 pub mod certificates;
 pub mod compact;
+pub mod delivered_message;
 pub mod engine;
 pub mod export;
-pub mod host_message;
 pub mod membership;
 pub mod outer_message;
 pub mod store;

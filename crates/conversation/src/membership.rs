@@ -14,9 +14,9 @@ use conclave_crypto::wire_version::WireVersions;
 
 use crate::certificates::quorum;
 use crate::values::{
-    ClosedValue, ConversationId, ConversationIdentityInput, ConversationIdentityKind, GenesisAnchorBody,
-    GenesisAnchorBodyKind, MEMBERS_MAX, MEMBERS_MIN, MembershipDescriptor, MembershipDescriptorKind,
-    MembershipHash, ValueError,
+    ClosedSchemaValue, ConversationId, ConversationIdentityInput, ConversationIdentityKind,
+    GenesisAnchorBody, GenesisAnchorBodyKind, MEMBERS_MAX, MEMBERS_MIN, MembershipDescriptor,
+    MembershipDescriptorKind, MembershipHash, ValueError,
 };
 
 /// The reason why a list of agent cards or a descriptor is not a valid membership.

@@ -7,7 +7,7 @@ use conclave_crypto::agent_card::AgentCard;
 use conclave_crypto::identifiers::{AgentId, MessageId};
 use conclave_crypto::key::AgentKey;
 use conclave_crypto::randomness::{Randomness, random_array};
-use conclave_crypto::sealed_body::{self, Seal};
+use conclave_crypto::sealed_body::{self, SealingMaterial};
 use conclave_crypto::signed_message::{EncodedSignedMessage, SignedMessage};
 use conclave_crypto::wire_version::{WireVersion, WireVersions};
 
@@ -79,8 +79,8 @@ pub fn seal_outer_message(
     Ok(seal_and_sign(plaintext, membership, card, key, version, randomness)?.0)
 }
 
-/// Like [`seal_outer_message`], but also returns the `Seal`: the random values used to encrypt the body,
-/// which must be kept as secret as the plaintext.
+/// Like [`seal_outer_message`], but also returns the `SealingMaterial`: the random values used to encrypt the
+/// body, which must be kept as secret as the plaintext.
 pub(crate) fn seal_and_sign(
     plaintext: &[u8],
     membership: &Membership,
@@ -88,12 +88,13 @@ pub(crate) fn seal_and_sign(
     key: &AgentKey,
     version: WireVersion,
     randomness: &mut (impl Randomness + ?Sized),
-) -> Result<(SignedMessage, Seal), OuterMessageError> {
+) -> Result<(SignedMessage, SealingMaterial), OuterMessageError> {
     if membership.card(&card.agent_id()) != Some(card) {
         return Err(OuterMessageError::NotAMember);
     }
     let message_id = MessageId::from_bytes(random_array(randomness));
-    let seal = Seal::generate(membership.cards(), randomness).map_err(|_| OuterMessageError::NotSigned)?;
+    let seal = SealingMaterial::generate(membership.cards(), randomness)
+        .map_err(|_| OuterMessageError::NotSigned)?;
     let body = seal.encrypt_body(plaintext, card.agent_id(), message_id);
     let body = body.map_err(|_| OuterMessageError::NotSigned)?;
     let signed = SignedMessage::sign(card, key, &membership.agent_ids(), message_id, &body, version);

@@ -20,16 +20,16 @@ pub enum Caller {
     /// The holder of the API key with this name. The name may be logged (AUTH-028).
     ApiKey(String),
     /// The bearer of a verified token with these claims.
-    Token(TextClaims),
+    Token(StringClaims),
 }
 
 /// The names and values of a verified token's string claims. `Debug` shows none of them (AUTH-027).
 #[derive(Clone, PartialEq, Eq)]
-pub struct TextClaims(pub Vec<(String, String)>);
+pub struct StringClaims(pub Vec<(String, String)>);
 
-impl std::fmt::Debug for TextClaims {
+impl std::fmt::Debug for StringClaims {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.debug_tuple("TextClaims").finish_non_exhaustive()
+        out.debug_tuple("StringClaims").finish_non_exhaustive()
     }
 }
 
@@ -109,6 +109,8 @@ impl<'a> Authenticator<'a> {
     ) -> Result<Caller, Rejection> {
         let token = token.into_verified(is_valid)?;
         self.0.requirements.check(&token, now_seconds)?;
-        Ok(Caller::Token(TextClaims(self.0.requirements.text_claims(&token))))
+        Ok(Caller::Token(StringClaims(
+            self.0.requirements.text_claims(&token),
+        )))
     }
 }

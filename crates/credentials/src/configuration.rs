@@ -90,7 +90,7 @@ impl JwksUrl {
     /// Returns the full URL for fetching the key set. Never log it, because it may contain a secret.
     #[must_use]
     pub fn expose_secret(&self) -> &str {
-        self.0.expose()
+        self.0.expose_full_url()
     }
 
     /// Returns the host and port, the only parts that may be logged (AUTH-027).

@@ -115,7 +115,7 @@ pub struct FetchLease(u64);
 
 /// A marker for the arrival of a request, used to tell which key set fetches started after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ArrivalMarker {
+pub struct RequestArrivalMarker {
     fetches_started: u64,
 }
 
@@ -227,8 +227,8 @@ impl KeySetCache {
 
     /// Returns a marker for a request that arrives now, to pass to [`KeySetCache::next_step_for_key`].
     #[must_use]
-    pub fn mark_arrival(&self) -> ArrivalMarker {
-        ArrivalMarker {
+    pub fn request_arrival_marker(&self) -> RequestArrivalMarker {
+        RequestArrivalMarker {
             fetches_started: self.leases,
         }
     }
@@ -238,7 +238,7 @@ impl KeySetCache {
     /// A set that lacks that key is returned only if its fetch started after `arrival`, because the issuer
     /// may have added the key since an older set was fetched. While fetches are failing, the step for an
     /// unknown key is [`FetchStep::Unavailable`].
-    pub fn next_step_for_key(&mut self, kid: &str, arrival: ArrivalMarker, now_ms: u64) -> FetchStep {
+    pub fn next_step_for_key(&mut self, kid: &str, arrival: RequestArrivalMarker, now_ms: u64) -> FetchStep {
         let step = self.next_step(now_ms);
         let is_conclusive = self.keys.as_ref().is_some_and(|fetched| {
             fetched.lease.0 > arrival.fetches_started

@@ -172,7 +172,7 @@ fn a_process_that_slept_fetches_before_it_uses_its_keys_again() {
 #[test]
 fn an_unknown_key_is_fetched_at_once_and_known_keys_do_not_wait() {
     let mut source = source_with("a");
-    let arrival = source.mark_arrival();
+    let arrival = source.request_arrival_marker();
     let lease = expect_fetch(source.next_step_for_key("b", arrival, START));
     assert_eq!(source.next_step_for_key("b", arrival, START), FetchStep::Wait);
     assert_eq!(source.next_step_for_key("a", arrival, START), use_step("a"));
@@ -183,9 +183,9 @@ fn an_unknown_key_is_fetched_at_once_and_known_keys_do_not_wait() {
 #[test]
 fn only_a_fetch_that_began_after_the_request_proves_that_a_key_is_missing() {
     let mut source = source_with("a");
-    let early = source.mark_arrival();
+    let early = source.request_arrival_marker();
     let lease = expect_fetch(source.next_step_for_key("b", early, START));
-    let late = source.mark_arrival();
+    let late = source.request_arrival_marker();
     source.finish_fetch(lease, Some(key_set_with("a")), START, 0);
     assert_eq!(source.next_step_for_key("b", early, START), use_step("a"));
     let next = START + UNKNOWN_KEY_REFRESH_MS;
@@ -202,7 +202,7 @@ fn a_flood_of_invented_key_ids_causes_one_fetch_a_second() {
     let mut fetches = 0;
     for now in START..START + 10_000 {
         if let FetchStep::Fetch(lease) =
-            source.next_step_for_key(&now.to_string(), source.mark_arrival(), now)
+            source.next_step_for_key(&now.to_string(), source.request_arrival_marker(), now)
         {
             source.finish_fetch(lease, Some(key_set_with("a")), now, 0);
             fetches += 1;
@@ -214,7 +214,7 @@ fn a_flood_of_invented_key_ids_causes_one_fetch_a_second() {
 #[test]
 fn an_unknown_key_is_unavailable_from_a_failed_fetch_until_the_retry() {
     let mut source = source_with("a");
-    let arrival = source.mark_arrival();
+    let arrival = source.request_arrival_marker();
     let lease = expect_fetch(source.next_step_for_key("b", arrival, START));
     source.finish_fetch(lease, None, START, 0);
     for now in [START, START + RETRY_MS - 1] {
@@ -298,7 +298,7 @@ fn a_process_that_slept_through_its_own_fetch_fetches_before_it_uses_its_keys_ag
 #[test]
 fn an_unknown_key_does_not_put_off_the_attempts_that_are_due() {
     let mut source = source_with("a");
-    let lease = expect_fetch(source.next_step_for_key("b", source.mark_arrival(), START + 295_000));
+    let lease = expect_fetch(source.next_step_for_key("b", source.request_arrival_marker(), START + 295_000));
     source.finish_fetch(lease, None, START + 295_000, 0);
     assert_eq!(source.next_step(START + 304_999), use_step("a"));
     assert!(matches!(

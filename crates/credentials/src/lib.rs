@@ -26,7 +26,7 @@ pub mod bearer;
 pub mod claims;
 pub mod configuration;
 #[cfg(test)]
-mod hostile_tokens;
+mod forged_token_tests;
 pub mod inline_key;
 mod json;
 pub mod key_set;

@@ -101,7 +101,12 @@ pub fn verify(
     }
     let card = signers
         .iter()
-        .find_map(|signer| claims.card.verify(signer, &WireVersions::history()).ok())
+        .find_map(|signer| {
+            claims
+                .card
+                .verify(signer, &WireVersions::for_stored_history())
+                .ok()
+        })
         .ok_or(ProofError::Card)?;
     card.public_key()
         .verify(signed.as_bytes(), &signature)

@@ -3,7 +3,7 @@
 
 use crate::{
     base64url, canonical_json, precomputed_tables,
-    test_hook::{self, Operation},
+    test_hook::{self, CryptoOperation},
     x25519,
 };
 use curve25519_dalek::{EdwardsPoint, edwards::CompressedEdwardsY, scalar::Scalar};
@@ -128,7 +128,7 @@ impl PublicKey {
     ///
     /// Fails if the signature is invalid or the key is not a curve point.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), SignatureVerificationError> {
-        test_hook::run(Operation::Verify(&self.0, message, &signature.0), || {
+        test_hook::run(CryptoOperation::Verify(&self.0, message, &signature.0), || {
             let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
             // `verify_strict` is unsuitable because it rejects a small-order `R`, which the specification
             // allows.
@@ -143,7 +143,7 @@ impl PublicKey {
     ///
     /// A key and its negation map to the same X25519 key.
     pub fn to_x25519(&self) -> Option<[u8; 32]> {
-        test_hook::run(Operation::Decode("X25519 key", &[&self.0]), || {
+        test_hook::run(CryptoOperation::Decode("X25519 key", &[&self.0]), || {
             Some(self.point_without_sign()?.to_montgomery().to_bytes())
         })
     }
@@ -322,7 +322,7 @@ impl AgentKey {
 
     /// Signs `message`. Signatures are deterministic.
     pub fn sign(&self, message: &[u8]) -> Signature {
-        test_hook::run(Operation::Sign(self.public.as_bytes(), message), || {
+        test_hook::run(CryptoOperation::Sign(self.public.as_bytes(), message), || {
             Signature(self.signing.sign(message).to_bytes())
         })
     }

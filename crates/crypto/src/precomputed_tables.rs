@@ -21,10 +21,10 @@ const USES_BEFORE_TABLE: u32 = 64;
 
 thread_local! {
     /// The cached recipient keys and their usage, least recently used first.
-    static KEYS: RefCell<Vec<([u8; 32], KeyUsage)>> = const { RefCell::new(Vec::new()) };
+    static KEYS: RefCell<Vec<([u8; 32], TableCacheEntry)>> = const { RefCell::new(Vec::new()) };
 }
 
-enum KeyUsage {
+enum TableCacheEntry {
     /// The number of uses since the key entered the cache.
     Counted(u32),
     Busy(Rc<PrecomputedTable>),
@@ -62,14 +62,16 @@ pub(crate) fn record_key_use(
 ) -> Option<Rc<PrecomputedTable>> {
     KEYS.with_borrow_mut(|keys| {
         let index = keys.iter().position(|(known, _)| known == key);
-        let usage = match index.map_or(KeyUsage::Counted(0), |index| keys.remove(index).1) {
-            KeyUsage::Counted(USES_BEFORE_TABLE) => KeyUsage::Busy(Rc::new(PrecomputedTable::new(&point()?))),
-            KeyUsage::Counted(uses) => KeyUsage::Counted(uses + 1),
-            busy @ KeyUsage::Busy(_) => busy,
+        let usage = match index.map_or(TableCacheEntry::Counted(0), |index| keys.remove(index).1) {
+            TableCacheEntry::Counted(USES_BEFORE_TABLE) => {
+                TableCacheEntry::Busy(Rc::new(PrecomputedTable::new(&point()?)))
+            }
+            TableCacheEntry::Counted(uses) => TableCacheEntry::Counted(uses + 1),
+            busy @ TableCacheEntry::Busy(_) => busy,
         };
         let table = match &usage {
-            KeyUsage::Counted(_) => None,
-            KeyUsage::Busy(table) => Some(Rc::clone(table)),
+            TableCacheEntry::Counted(_) => None,
+            TableCacheEntry::Busy(table) => Some(Rc::clone(table)),
         };
         if keys.len() == KEYS_MAX {
             keys.remove(0);

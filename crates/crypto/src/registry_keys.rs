@@ -6,7 +6,7 @@
 
 use crate::key::{AgentKey, PublicKey, Signature};
 
-/// The length of a [`Rotation`], in bytes.
+/// The length of an [`EncodedKeyRotation`], in bytes.
 pub const ROTATION_BYTES: usize = 128;
 
 /// The maximum number of key rotations for one Registry.
@@ -22,10 +22,10 @@ const DOMAIN: &[u8] = b"conclave/registry/v1/rotate\0";
 
 /// An encoded key rotation: the old key (32 bytes), the new key (32 bytes), and the old key's signature over
 /// both.
-pub type Rotation = [u8; ROTATION_BYTES];
+pub type EncodedKeyRotation = [u8; ROTATION_BYTES];
 
 /// Signs `new` as the successor of `old`.
-pub fn sign_rotation(old: &AgentKey, new: &PublicKey) -> Rotation {
+pub fn sign_rotation(old: &AgentKey, new: &PublicKey) -> EncodedKeyRotation {
     let mut rotation = [0; ROTATION_BYTES];
     let (keys, signature) = rotation.split_at_mut(64);
     keys[..32].copy_from_slice(old.public_key().as_bytes());
@@ -153,7 +153,7 @@ mod tests {
         AgentKey::from_seed([number; 32]).public_key()
     }
 
-    fn rotation(old: u8, new: u8) -> Rotation {
+    fn rotation(old: u8, new: u8) -> EncodedKeyRotation {
         sign_rotation(&AgentKey::from_seed([old; 32]), &key(new))
     }
 

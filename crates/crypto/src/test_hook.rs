@@ -6,7 +6,7 @@
 /// A description of a pure computation, including every input that its result depends on. Does not implement
 /// `Debug`, because some inputs are secret.
 #[derive(Clone, Copy)]
-pub enum Operation<'a> {
+pub enum CryptoOperation<'a> {
     /// Ed25519 signing. Holds the signer's public key and the message.
     Sign(&'a [u8; 32], &'a [u8]),
     /// Ed25519 verification. Holds the public key, the message and the signature.
@@ -19,11 +19,11 @@ pub enum Operation<'a> {
     Decode(&'static str, &'a [&'a [u8]]),
 }
 
-/// Calls `compute` to perform the operation and returns its result. Only test builds use the `Operation`
-/// argument.
+/// Calls `compute` to perform the operation and returns its result. Only test builds use the
+/// `CryptoOperation` argument.
 #[cfg(not(feature = "test-support"))]
 #[inline(always)]
-pub fn run<V>(_: Operation<'_>, compute: impl FnOnce() -> V) -> V {
+pub fn run<V>(_: CryptoOperation<'_>, compute: impl FnOnce() -> V) -> V {
     compute()
 }
 
@@ -32,12 +32,12 @@ pub use test_support::{Hook, install, run, signature_count, verification_count};
 
 #[cfg(feature = "test-support")]
 mod test_support {
-    use super::Operation;
+    use super::CryptoOperation;
     use std::{any::Any, cell::Cell, rc::Rc};
 
     /// A function that intercepts an operation. It must return the value that the closure would return, but
     /// may skip the call, for example by using a cache.
-    pub type Hook = fn(Operation<'_>, Box<dyn FnOnce() -> Rc<dyn Any> + '_>) -> Rc<dyn Any>;
+    pub type Hook = fn(CryptoOperation<'_>, Box<dyn FnOnce() -> Rc<dyn Any> + '_>) -> Rc<dyn Any>;
 
     thread_local! {
         static HOOK: Cell<Option<Hook>> = const { Cell::new(None) };
@@ -52,10 +52,10 @@ mod test_support {
 
     /// Performs `operation` by calling `compute`, or through the hook if one is installed. Counts signatures
     /// and verifications either way.
-    pub fn run<V: Clone + 'static>(operation: Operation<'_>, compute: impl FnOnce() -> V) -> V {
+    pub fn run<V: Clone + 'static>(operation: CryptoOperation<'_>, compute: impl FnOnce() -> V) -> V {
         match operation {
-            Operation::Sign(..) => SIGNATURES.set(signature_count() + 1),
-            Operation::Verify(..) => VERIFICATIONS.set(verification_count() + 1),
+            CryptoOperation::Sign(..) => SIGNATURES.set(signature_count() + 1),
+            CryptoOperation::Verify(..) => VERIFICATIONS.set(verification_count() + 1),
             _ => {}
         }
         let Some(hook) = HOOK.get() else { return compute() };

@@ -102,12 +102,12 @@ impl WireVersions {
     }
 
     /// Returns [`LIVE_WIRE_VERSIONS`], the set for outer envelopes.
-    pub fn live() -> Self {
+    pub fn for_live_messages() -> Self {
         Self::from_slice(LIVE_WIRE_VERSIONS)
     }
 
     /// Returns [`HISTORY_WIRE_VERSIONS`], the set for stored and nested values.
-    pub fn history() -> Self {
+    pub fn for_stored_history() -> Self {
         Self::from_slice(HISTORY_WIRE_VERSIONS)
     }
 
@@ -165,11 +165,11 @@ mod tests {
 
     #[test]
     fn every_live_version_stays_readable() {
-        assert!(WireVersions::live().contains(WIRE_VERSION));
+        assert!(WireVersions::for_live_messages().contains(WIRE_VERSION));
         assert!(
-            WireVersions::live()
+            WireVersions::for_live_messages()
                 .iter()
-                .all(|version| WireVersions::history().contains(version))
+                .all(|version| WireVersions::for_stored_history().contains(version))
         );
     }
 }

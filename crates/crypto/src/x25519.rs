@@ -1,6 +1,6 @@
 //! X25519 key agreement (RFC 7748). Rejects small-order public keys, which yield an all-zero shared secret.
 
-use crate::test_hook::{self, Operation};
+use crate::test_hook::{self, CryptoOperation};
 use curve25519_dalek::montgomery::MontgomeryPoint;
 use zeroize::Zeroizing;
 
@@ -14,7 +14,7 @@ pub const fn clamp(mut secret: [u8; 32]) -> [u8; 32] {
 
 /// Returns the X25519 public key for `secret`.
 pub fn public_key(secret: &[u8; 32]) -> [u8; 32] {
-    test_hook::run(Operation::PublicKey(secret), || {
+    test_hook::run(CryptoOperation::PublicKey(secret), || {
         MontgomeryPoint::mul_base_clamped(*secret).to_bytes()
     })
 }
@@ -34,7 +34,7 @@ pub(crate) fn shared_secret_with(
     public: &[u8; 32],
     multiply: impl FnOnce() -> MontgomeryPoint,
 ) -> Option<Zeroizing<[u8; 32]>> {
-    test_hook::run(Operation::SharedSecret(secret, public), || {
+    test_hook::run(CryptoOperation::SharedSecret(secret, public), || {
         let shared = Zeroizing::new(multiply().to_bytes());
         (*shared != [0; 32]).then_some(shared)
     })

@@ -24,11 +24,11 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    edition::{DecodedEnvelope, Editions},
     key_package::{MalformedKeyPackage, ParsedKeyPackage},
     mls::{ContentType, MalformedMls, MessageFraming},
-    signature::{PublishSignature, WrongLength},
+    signature::{FieldLengthError, PublishSignature},
     topic::{Topic, TopicError, TopicKind},
+    wire_format_edition::{DecodedEnvelope, WireFormatEditions},
 };
 
 /// The SHA-256 of an envelope's stored bytes (API-211).
@@ -83,7 +83,7 @@ pub enum AdmissionError {
     PlainEntryOnSignedTopic,
     /// A field of a signed envelope has the wrong length.
     #[error(transparent)]
-    Length(#[from] WrongLength),
+    Length(#[from] FieldLengthError),
     /// The key package does not parse, or its key is not valid for a topic.
     #[error(transparent)]
     KeyPackage(#[from] MalformedKeyPackage),
@@ -184,7 +184,7 @@ impl AdmittedEnvelope {
 
 fn group_message_metadata(
     message: &GroupMessage,
-    editions: Editions,
+    editions: WireFormatEditions,
 ) -> Result<DerivedMetadata, AdmissionError> {
     let framing = MessageFraming::parse(&message.data)?;
     let is_commit_or_proposal = match framing.content_type {

@@ -71,10 +71,10 @@ fn identity_update(inbox_id: &str) -> ClientEnvelope {
 }
 
 fn admit(envelope: &ClientEnvelope) -> Result<AdmittedEnvelope, AdmissionError> {
-    admit_bytes(&envelope.encode_to_vec(), Editions::Both)
+    admit_bytes(&envelope.encode_to_vec(), WireFormatEditions::Both)
 }
 
-fn admit_bytes(encoded: &[u8], editions: Editions) -> Result<AdmittedEnvelope, AdmissionError> {
+fn admit_bytes(encoded: &[u8], editions: WireFormatEditions) -> Result<AdmittedEnvelope, AdmissionError> {
     AdmittedEnvelope::from_decoded(
         &DecodedEnvelope::from_bytes(encoded.to_vec().into(), editions).expect("decodes"),
     )
@@ -367,7 +367,7 @@ fn the_fields_of_the_newest_edition_are_unknown_fields_in_an_envelope_of_the_con
         &[0x30, 1],
         &[0x32, 1, 0xaa],
     ];
-    for editions in [Editions::Contract, Editions::Both] {
+    for editions in [WireFormatEditions::Contract, WireFormatEditions::Both] {
         for addition in additions {
             for variant in [
                 [&canonical[..], addition].concat(),
@@ -420,7 +420,7 @@ fn a_signed_envelope_is_stored_with_its_signature_and_left_to_be_verified() {
             admitted.pending_validation(),
             Some(PendingValidation::Signature(_))
         ));
-        assert!(admit_bytes(admitted.stored_bytes(), Editions::Contract).is_err());
+        assert!(admit_bytes(admitted.stored_bytes(), WireFormatEditions::Contract).is_err());
     }
 }
 

@@ -7,7 +7,7 @@
 //! value or a typed error.
 //!
 //! - [`topic`]: parses and derives topics (TOPIC-001 to 003);
-//! - [`edition`]: decodes an envelope in either edition of XMTP's wire format;
+//! - [`wire_format_edition`]: decodes an envelope in either edition of XMTP's wire format;
 //! - [`signature`]: verifies the publish signatures of the newest edition;
 //! - [`limits`]: defines and validates the published limits and retention periods;
 //! - [`mls`]: parses the RFC 9420 structures of a group message;
@@ -16,15 +16,15 @@
 //! - [`request`]: checks whole requests against the limits and turns them into typed plans. Start here.
 
 pub mod admission;
-pub mod edition;
 pub mod key_package;
 pub mod limits;
 pub mod mls;
 pub mod request;
 pub mod signature;
 pub mod topic;
+pub mod wire_format_edition;
 
 pub use admission::{AdmissionError, AdmittedEnvelope, PendingValidation, Retention};
-pub use edition::Editions;
 pub use limits::{Limits, RetentionSeconds};
 pub use topic::{Topic, TopicError, TopicKind};
+pub use wire_format_edition::WireFormatEditions;

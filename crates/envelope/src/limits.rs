@@ -4,7 +4,7 @@
 
 use conclave_proto::xmtp::backend::v1::{LimitsConfiguration, RetentionConfiguration};
 
-use crate::{admission::Retention, edition::Editions};
+use crate::{admission::Retention, wire_format_edition::WireFormatEditions};
 
 /// The maximum size of a request or response that the transport carries, in bytes: 25 MiB (API-282,
 /// CONF-008).
@@ -53,12 +53,12 @@ macro_rules! limits {
             $($(#[$doc])* pub $name: $type,)*
             /// The editions of XMTP's wire format that the deployment supports. This is not published,
             /// because the API has no field for it.
-            pub editions: Editions,
+            pub editions: WireFormatEditions,
         }
 
         impl Default for Limits {
             fn default() -> Limits {
-                Limits { $($name: $default,)* editions: Editions::Both }
+                Limits { $($name: $default,)* editions: WireFormatEditions::Both }
             }
         }
 

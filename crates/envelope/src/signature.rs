@@ -23,7 +23,7 @@ const CIPHERTEXT_BYTES_MIN: usize = 16;
 /// REASON_MALFORMED_PAYLOAD.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the {field} must be {expected} bytes, not {actual}")]
-pub struct WrongLength {
+pub struct FieldLengthError {
     field: &'static str,
     actual: usize,
     expected: &'static str,
@@ -64,7 +64,7 @@ enum SignedContent {
 
 impl PublishSignature {
     /// Extracts the signature from a group message on the signed `topic`.
-    pub(crate) fn from_message(topic: Topic, message: &GroupMessage) -> Result<Self, WrongLength> {
+    pub(crate) fn from_message(topic: Topic, message: &GroupMessage) -> Result<Self, FieldLengthError> {
         let content = SignedContent::Message {
             data: message.data.clone(),
             sender_hmac: message.sender_hmac.clone(),
@@ -75,7 +75,7 @@ impl PublishSignature {
 
     /// Extracts the signature from a sealed commit-log entry and checks the entry's field lengths. `topic`
     /// must have been derived from the entry's id.
-    pub(crate) fn from_entry(topic: Topic, entry: &SealedCommitLogEntry) -> Result<Self, WrongLength> {
+    pub(crate) fn from_entry(topic: Topic, entry: &SealedCommitLogEntry) -> Result<Self, FieldLengthError> {
         let nonce = entry.nonce.clone();
         let ciphertext = entry.ciphertext.clone();
         if topic.signing_key().is_none() {
@@ -94,7 +94,7 @@ impl PublishSignature {
         )
     }
 
-    fn new(topic: Topic, content: SignedContent, signature: &[u8]) -> Result<Self, WrongLength> {
+    fn new(topic: Topic, content: SignedContent, signature: &[u8]) -> Result<Self, FieldLengthError> {
         let signature =
             Signature::from_slice(signature).map_err(|_| wrong_length("signature", signature, "64"))?;
         Ok(Self {
@@ -145,8 +145,8 @@ fn parse_key(bytes: [u8; KEY_BYTES]) -> Option<VerifyingKey> {
     (key.to_edwards().compress().to_bytes() == bytes && !key.is_weak()).then_some(key)
 }
 
-fn wrong_length(field: &'static str, actual: &[u8], expected: &'static str) -> WrongLength {
-    WrongLength {
+fn wrong_length(field: &'static str, actual: &[u8], expected: &'static str) -> FieldLengthError {
+    FieldLengthError {
         field,
         actual: actual.len(),
         expected,

@@ -8,7 +8,7 @@ use std::fmt;
 use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1 as wire;
 
-use crate::edition::Editions;
+use crate::wire_format_edition::WireFormatEditions;
 
 /// The length in bytes of a group id as the Backend API contract defines it, without publish signatures.
 pub const GROUP_ID_BYTES: usize = 16;
@@ -149,14 +149,14 @@ impl Topic {
     ///
     /// Returns the same errors as [`Topic::parse`], or [`TopicError::SignedNotServed`] for a signed topic
     /// that `editions` does not allow.
-    pub fn from_wire(topic: Option<&wire::Topic>, editions: Editions) -> Result<Topic, TopicError> {
+    pub fn from_wire(topic: Option<&wire::Topic>, editions: WireFormatEditions) -> Result<Topic, TopicError> {
         Topic::parse(topic.map_or(&[], |topic| &topic.topic))?.check_supported(editions)
     }
 
     /// Returns the topic unchanged, or an error if it is a signed topic and `editions` does not allow those.
-    pub(crate) fn check_supported(self, editions: Editions) -> Result<Topic, TopicError> {
+    pub(crate) fn check_supported(self, editions: WireFormatEditions) -> Result<Topic, TopicError> {
         match (editions, self.signing_key()) {
-            (Editions::Contract, Some(_)) => Err(TopicError::SignedNotServed),
+            (WireFormatEditions::Contract, Some(_)) => Err(TopicError::SignedNotServed),
             _ => Ok(self),
         }
     }
@@ -268,13 +268,13 @@ mod tests {
             assert_eq!((topic.kind(), topic.identifier()), (kind, &identifier[..]));
             assert_eq!(Topic::parse(topic.as_bytes()), Ok(topic));
             assert_eq!(
-                Topic::from_wire(Some(&topic.to_wire()), Editions::Both),
+                Topic::from_wire(Some(&topic.to_wire()), WireFormatEditions::Both),
                 Ok(topic)
             );
             let is_signed = length == 33 && [0x00, 0x04].contains(&byte);
             assert_eq!(topic.signing_key(), is_signed.then_some([0xab; 32]));
             assert_eq!(
-                Topic::from_wire(Some(&topic.to_wire()), Editions::Contract),
+                Topic::from_wire(Some(&topic.to_wire()), WireFormatEditions::Contract),
                 if is_signed {
                     Err(TopicError::SignedNotServed)
                 } else {
@@ -287,7 +287,10 @@ mod tests {
     #[test]
     fn a_named_topic_has_a_known_kind_and_the_length_of_that_kind() {
         assert_eq!(Topic::parse(&[]), Err(TopicError::Empty));
-        assert_eq!(Topic::from_wire(None, Editions::Both), Err(TopicError::Empty));
+        assert_eq!(
+            Topic::from_wire(None, WireFormatEditions::Both),
+            Err(TopicError::Empty)
+        );
         assert_eq!(Topic::parse(&[5; 33]), Err(TopicError::UnknownKind(5)));
         for kind in TopicKind::ALL {
             for length in (0..40).filter(|length| ![kind.identifier_bytes(), KEY_BYTES].contains(length)) {

@@ -126,17 +126,17 @@ pub fn put_trailers(out: &mut BytesMut, trailers: &Trailers) {
 
 /// The type of a frame's payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum FrameKind {
     Message,
     Trailers,
 }
 
-impl Kind {
+impl FrameKind {
     /// Parses the flag byte. A message may be compressed; trailers may not.
-    pub(crate) fn from_flags(flags: u8) -> Result<Kind, FrameError> {
+    pub(crate) fn from_flags(flags: u8) -> Result<FrameKind, FrameError> {
         match flags {
-            0 | FLAG_COMPRESSED => Ok(Kind::Message),
-            FLAG_TRAILERS => Ok(Kind::Trailers),
+            0 | FLAG_COMPRESSED => Ok(FrameKind::Message),
+            FLAG_TRAILERS => Ok(FrameKind::Trailers),
             _ if flags == FLAG_COMPRESSED | FLAG_TRAILERS => Err(FrameError::Compressed),
             _ => Err(FrameError::UnknownFlags(flags)),
         }
@@ -147,12 +147,12 @@ impl Kind {
 pub(crate) fn parse_header(
     header: [u8; HEADER_BYTES],
     max_message_bytes: usize,
-) -> Result<(Kind, usize), FrameError> {
+) -> Result<(FrameKind, usize), FrameError> {
     let [flags, length @ ..] = header;
-    let kind = Kind::from_flags(flags)?;
+    let kind = FrameKind::from_flags(flags)?;
     let max = match kind {
-        Kind::Message => max_message_bytes,
-        Kind::Trailers => MAX_TRAILER_BYTES,
+        FrameKind::Message => max_message_bytes,
+        FrameKind::Trailers => MAX_TRAILER_BYTES,
     };
     let length = u32::from_be_bytes(length);
     usize::try_from(length)
@@ -279,7 +279,7 @@ impl FrameDecoder {
         let Some(header) = self.buffer.first_chunk::<HEADER_BYTES>() else {
             return Ok(None);
         };
-        if header[0] & FLAG_COMPRESSED != 0 && Kind::from_flags(header[0]).is_ok() {
+        if header[0] & FLAG_COMPRESSED != 0 && FrameKind::from_flags(header[0]).is_ok() {
             return Err(FrameError::Compressed);
         }
         let (kind, length) = parse_header(*header, self.max_message_bytes)?;
@@ -292,7 +292,7 @@ impl FrameDecoder {
             // Copy the remaining bytes, which would otherwise keep the payload's allocation alive.
             self.buffer = BytesMut::from(&self.buffer[..]);
         }
-        Ok(Some(if kind == Kind::Trailers {
+        Ok(Some(if kind == FrameKind::Trailers {
             self.ended = true;
             Frame::Trailers(Trailers::decode(&payload))
         } else {

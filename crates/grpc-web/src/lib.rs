@@ -10,8 +10,8 @@
 //! - [`relay`]: parses the body for a proxy that forwards it;
 //! - [`deadline`]: the `grpc-timeout` header;
 //! - [`cors`]: the headers for cross-origin requests;
-//! - [`head_frame`], [`socket_calls`]: our extensions for calls without a CORS preflight and for calls over a
-//!   WebSocket;
+//! - [`head_frame`], [`websocket_call_budget`]: our extensions for calls without a CORS preflight and for
+//!   calls over a WebSocket;
 //! - [`server`]: the server side of a call. Start here.
 
 pub mod base64_text;
@@ -21,17 +21,17 @@ pub mod cors;
 pub mod deadline;
 pub mod frame;
 pub mod head_frame;
-mod percent;
+mod percent_encoding;
 pub mod relay;
 mod response_head;
 pub mod server;
-pub mod socket_calls;
 pub mod status;
 pub mod trailers;
+pub mod websocket_call_budget;
 
 pub use code::Code;
 pub use content_type::Encoding;
 pub use frame::{Frame, FrameDecoder, FrameError};
 pub use relay::{BodyPart, FrameRelay};
-pub use status::{Detail, Status};
+pub use status::{Status, StatusDetail};
 pub use trailers::Trailers;

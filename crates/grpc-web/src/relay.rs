@@ -7,7 +7,7 @@ use bytes::{Buf as _, Bytes, BytesMut};
 
 use crate::{
     FrameError, Trailers,
-    frame::{HEADER_BYTES, Kind, MAX_TRAILER_BYTES, parse_header},
+    frame::{FrameKind, HEADER_BYTES, MAX_TRAILER_BYTES, parse_header},
 };
 
 /// A part of a body, as returned by `FrameRelay::next_part`.
@@ -85,7 +85,7 @@ impl FrameRelay {
             match &mut self.state {
                 FramePosition::Header(header, have) => {
                     header[*have] = *next;
-                    if *have == 0 && Kind::from_flags(*next)? == Kind::Trailers {
+                    if *have == 0 && FrameKind::from_flags(*next)? == FrameKind::Trailers {
                         header[0] = 0;
                         self.state = FramePosition::Trailers(BytesMut::new(), HEADER_BYTES);
                         break;

@@ -22,7 +22,7 @@ pub struct Status {
 
 /// One typed detail of a [`Status`]: a `google.protobuf.Any`.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
-pub struct Detail {
+pub struct StatusDetail {
     /// The type of the detail: `type.googleapis.com/` followed by the message's full name.
     #[prost(string, tag = "1")]
     pub type_url: String,
@@ -39,7 +39,7 @@ struct RpcStatus {
     #[prost(string, tag = "2")]
     message: String,
     #[prost(message, repeated, tag = "3")]
-    details: Vec<Detail>,
+    details: Vec<StatusDetail>,
 }
 
 macro_rules! constructors {
@@ -99,7 +99,7 @@ impl Status {
     #[must_use]
     pub fn with_detail(mut self, type_url: impl Into<String>, encoded: impl Into<Bytes>) -> Status {
         let mut details = self.decode_details();
-        details.push(Detail {
+        details.push(StatusDetail {
             type_url: type_url.into(),
             value: encoded.into(),
         });
@@ -114,7 +114,7 @@ impl Status {
 
     /// Returns the details in order, or an empty list if there are none or they fail to decode.
     #[must_use]
-    pub fn decode_details(&self) -> Vec<Detail> {
+    pub fn decode_details(&self) -> Vec<StatusDetail> {
         RpcStatus::decode(self.details.clone())
             .map(|status| status.details)
             .unwrap_or_default()

@@ -6,7 +6,7 @@ use base64::{
 };
 use bytes::Bytes;
 
-use crate::{Code, Status, percent};
+use crate::{Code, Status, percent_encoding};
 
 /// The trailer that carries the status code.
 pub const GRPC_STATUS: &str = "grpc-status";
@@ -47,7 +47,10 @@ impl Trailers {
         let mut trailers = Trailers::default();
         trailers.push(GRPC_STATUS, status.code.number().to_string());
         if !status.message.is_empty() {
-            trailers.push(GRPC_MESSAGE, percent::encode(&status.message, MAX_MESSAGE_BYTES));
+            trailers.push(
+                GRPC_MESSAGE,
+                percent_encoding::encode(&status.message, MAX_MESSAGE_BYTES),
+            );
         }
         if (1..=MAX_DETAILS_BYTES).contains(&status.details.len()) {
             trailers.push(GRPC_STATUS_DETAILS, BINARY_METADATA.encode(&status.details));
@@ -93,7 +96,10 @@ impl Trailers {
     #[must_use]
     pub fn status(&self) -> Option<Status> {
         let code = Code::from_header(self.get(GRPC_STATUS)?);
-        let message = self.get(GRPC_MESSAGE).map(percent::decode).unwrap_or_default();
+        let message = self
+            .get(GRPC_MESSAGE)
+            .map(percent_encoding::decode)
+            .unwrap_or_default();
         let details = self
             .get(GRPC_STATUS_DETAILS)
             .and_then(|value| BINARY_METADATA.decode(value).ok())

@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 
 use conclave_identity::{StateCache, inbox_id, signature::SignedText, update::Update};
 use conclave_proto::xmtp::identity::associations::{IdentityUpdate, signature::Signature};
-use support::{Account, ActionSpec, Installation, Log, Signer as _, build_update};
+use support::{ActionSpec, EthereumAccountSigner, Installation, Log, Signer as _, build_update};
 
 const ROUNDS: usize = 31;
 
 /// Builds a log of `entries` updates and the next update. The first creates the inbox; the others add
 /// installations.
 fn build_log(entries: usize) -> (Log, IdentityUpdate) {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
     let mut log = Log {
         max_identity_entries: u32::MAX,

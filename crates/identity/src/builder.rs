@@ -26,15 +26,15 @@ pub trait Signer {
 }
 
 /// A test signer that represents an Ethereum account.
-pub struct Account(k256::ecdsa::SigningKey);
+pub struct EthereumAccountSigner(k256::ecdsa::SigningKey);
 
-impl Account {
-    pub fn new(seed: u8) -> Account {
-        Account(k256::ecdsa::SigningKey::from_slice(&[seed; 32]).expect("a scalar"))
+impl EthereumAccountSigner {
+    pub fn new(seed: u8) -> EthereumAccountSigner {
+        EthereumAccountSigner(k256::ecdsa::SigningKey::from_slice(&[seed; 32]).expect("a scalar"))
     }
 }
 
-impl Signer for Account {
+impl Signer for EthereumAccountSigner {
     fn identifier(&self) -> MemberIdentifier {
         let text = SignedText::new(String::new());
         text.check(&self.sign("")).expect("sound").verified.signer

@@ -3,9 +3,9 @@
 use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 
 use crate::{
-    handle::HandleRejection,
+    inbox_handle::HandleRejection,
     signature::{SignatureError, wallet::AccountId},
-    spec_choices::{BLOCK_NOT_FRESH, UNREADABLE_SIGNATURE},
+    spec_interpretations::{BLOCK_NOT_FRESH, UNREADABLE_SIGNATURE},
     state::StateError,
     update::StructureError,
 };

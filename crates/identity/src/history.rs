@@ -11,7 +11,7 @@ use crate::{
     failure::{IdentityFailure, Rejection},
     signature::VerifiedSignature,
     state::AssociationState,
-    state_cache::{PrefixHash, StateCache},
+    state_cache::{LogPrefixHash, StateCache},
     update::Update,
     validation::{as_verified, check_signatures},
 };
@@ -30,7 +30,7 @@ pub struct HistoryEntry {
 /// The result of replaying the log entries read so far.
 #[derive(Clone, Debug)]
 pub struct History {
-    prefix: PrefixHash,
+    prefix: LogPrefixHash,
     state: Option<Arc<AssociationState>>,
     server_ns: Vec<u64>,
 }
@@ -39,7 +39,7 @@ impl Default for History {
     /// Returns the empty history of an inbox that does not exist yet.
     fn default() -> History {
         History {
-            prefix: PrefixHash::EMPTY,
+            prefix: LogPrefixHash::EMPTY,
             state: None,
             server_ns: Vec::new(),
         }
@@ -104,7 +104,7 @@ impl History {
 
     /// Returns the hash of the replayed entries.
     #[must_use]
-    pub const fn prefix_hash(&self) -> PrefixHash {
+    pub const fn prefix_hash(&self) -> LogPrefixHash {
         self.prefix
     }
 

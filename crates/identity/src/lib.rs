@@ -12,26 +12,26 @@
 //!   covers;
 //! - [`signature`]: verifies a signature, or prepares the blockchain query that will verify it;
 //! - [`state`]: applies the actions to the inbox's association state;
-//! - [`handle`]: parses handles and checks claims;
+//! - [`inbox_handle`]: parses handles and checks claims;
 //! - [`history`]: replays an inbox's log; [`state_cache`] caches the results;
 //! - [`validation`]: runs all steps for one update. Start here;
 //! - [`update_conflicts`]: checks the updates of one request against each other;
 //! - [`lookup`]: the lookup keys for identifiers and handles;
 //! - [`failure`]: the errors and their reason codes;
-//! - [`spec_choices`]: our decisions where the contract and IDENT are silent;
+//! - [`spec_interpretations`]: our decisions where the contract and IDENT are silent;
 //! - `builder`: signs updates for tests (feature `building`).
 
 #[cfg(feature = "building")]
 pub mod builder;
 pub mod failure;
-pub mod handle;
 pub mod history;
 pub mod identifier;
+pub mod inbox_handle;
 pub mod inbox_id;
 pub mod lookup;
 pub mod signature;
 pub mod signature_text;
-pub mod spec_choices;
+pub mod spec_interpretations;
 pub mod state;
 pub mod state_cache;
 pub mod timestamp;
@@ -40,9 +40,9 @@ pub mod update_conflicts;
 pub mod validation;
 
 pub use failure::{IdentityFailure, Rejection};
-pub use handle::{Handle, HandleOwner, HandlePolicy};
 pub use history::{History, HistoryEntry};
 pub use identifier::{EthereumAddress, MemberIdentifier};
+pub use inbox_handle::{HandleOwner, HandlePolicy, InboxHandle};
 pub use lookup::{LookupError, LookupKey};
 pub use signature::wallet::{AccountId, WalletQuery, WalletVerdict, WalletVerdicts};
 pub use state::{AssociationChange, AssociationState, ChangeKind};

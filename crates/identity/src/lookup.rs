@@ -5,7 +5,9 @@
 
 use conclave_proto::xmtp::identity::associations::IdentifierKind;
 
-use crate::{handle::Handle, identifier::EthereumAddress, signature::passkey::KEY_BYTES as PASSKEY_BYTES};
+use crate::{
+    identifier::EthereumAddress, inbox_handle::InboxHandle, signature::passkey::KEY_BYTES as PASSKEY_BYTES,
+};
 
 /// The kinds of identifier that resolve to an inbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -31,7 +33,7 @@ pub enum LookupKey {
     /// Look up the inbox with this identifier's most recent unrevoked association.
     Identifier(IdentifierKey),
     /// Look up the inbox that claimed this handle.
-    Handle(Handle),
+    Handle(InboxHandle),
     /// An identifier that cannot belong to any inbox: a malformed address, a passkey that is not hexadecimal
     /// or has the wrong length, or an unknown kind. It is never looked up in storage.
     ///
@@ -71,7 +73,7 @@ impl LookupKey {
                 Ok(_) | Err(_) => LookupKey::Nothing,
             },
             Ok(IdentifierKind::Handle) => {
-                LookupKey::Handle(Handle::parse_any_case(identifier).ok_or(LookupError::Handle)?)
+                LookupKey::Handle(InboxHandle::parse_any_case(identifier).ok_or(LookupError::Handle)?)
             }
             Err(_) => LookupKey::Nothing,
         })
@@ -142,7 +144,7 @@ mod tests {
     // API-299
     #[test]
     fn a_handle_is_found_whatever_its_ascii_letter_case() {
-        let handle = Handle::parse("alice#0042").expect("a handle");
+        let handle = InboxHandle::parse("alice#0042").expect("a handle");
         for text in ["alice#0042", "ALICE#0042", "Alice#0042"] {
             assert_eq!(LookupKey::parse(text, 3), Ok(LookupKey::Handle(handle.clone())));
         }

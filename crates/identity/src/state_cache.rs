@@ -13,16 +13,16 @@ use crate::state::AssociationState;
 /// A hash chain over a prefix of an inbox's log: each entry's message hash is combined with the hash of the
 /// preceding entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct PrefixHash([u8; 32]);
+pub struct LogPrefixHash([u8; 32]);
 
-impl PrefixHash {
+impl LogPrefixHash {
     /// The hash of the empty prefix.
-    pub const EMPTY: PrefixHash = PrefixHash([0; 32]);
+    pub const EMPTY: LogPrefixHash = LogPrefixHash([0; 32]);
 
     /// Returns the hash of this prefix extended by one entry with the given message hash.
     #[must_use]
-    pub fn extended_with(&self, message_hash: &[u8; 32]) -> PrefixHash {
-        PrefixHash(
+    pub fn extended_with(&self, message_hash: &[u8; 32]) -> LogPrefixHash {
+        LogPrefixHash(
             Sha256::new()
                 .chain_update(self.0)
                 .chain_update(message_hash)
@@ -39,7 +39,7 @@ pub struct StateCache {
     budget_bytes: usize,
     used_bytes: usize,
     /// Each state with its size in bytes.
-    states: LruCache<PrefixHash, (Arc<AssociationState>, usize)>,
+    states: LruCache<LogPrefixHash, (Arc<AssociationState>, usize)>,
 }
 
 /// The approximate overhead of a cache entry, in bytes.
@@ -57,12 +57,12 @@ impl StateCache {
     }
 
     /// Returns the cached state that results from replaying the log prefix, if any.
-    pub fn get(&mut self, prefix: &PrefixHash) -> Option<Arc<AssociationState>> {
+    pub fn get(&mut self, prefix: &LogPrefixHash) -> Option<Arc<AssociationState>> {
         self.states.get(prefix).map(|(state, _)| Arc::clone(state))
     }
 
     /// Caches the state that results from replaying a log prefix, which must already have been verified.
-    pub fn put(&mut self, prefix: PrefixHash, state: Arc<AssociationState>) {
+    pub fn put(&mut self, prefix: LogPrefixHash, state: Arc<AssociationState>) {
         let bytes = ENTRY_BYTES + state.approximate_bytes();
         if bytes > self.budget_bytes {
             return;

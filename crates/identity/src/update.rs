@@ -4,7 +4,7 @@ use conclave_proto::xmtp::identity::associations::{
     self as wire, identity_action::Kind, signature::Signature as WireSignature,
 };
 
-use crate::{handle::Handle, identifier::MemberIdentifier};
+use crate::{identifier::MemberIdentifier, inbox_handle::InboxHandle};
 
 /// Maximum number of actions in one update (IDENT-094).
 pub const MAX_ACTIONS: usize = 100;
@@ -59,7 +59,7 @@ pub enum Action<S> {
     /// Claims a handle for the inbox.
     ClaimHandle {
         /// The handle to claim.
-        handle: Handle,
+        handle: InboxHandle,
         /// A member's signature.
         member_signature: S,
     },
@@ -140,7 +140,7 @@ impl Update<WireSignature> {
 
 impl<S> Update<S> {
     /// Returns the handles that the update claims.
-    pub fn claimed_handles(&self) -> impl Iterator<Item = &Handle> {
+    pub fn claimed_handles(&self) -> impl Iterator<Item = &InboxHandle> {
         self.actions.iter().filter_map(|action| match action {
             Action::ClaimHandle { handle, .. } => Some(handle),
             _ => None,
@@ -279,7 +279,7 @@ fn parse_action(
             recovery_signature: signature(&change.existing_recovery_identifier_signature)?,
         },
         Kind::ClaimHandle(claim) => Action::ClaimHandle {
-            handle: Handle::parse(&claim.handle).ok_or(StructureError::Handle { action: index })?,
+            handle: InboxHandle::parse(&claim.handle).ok_or(StructureError::Handle { action: index })?,
             member_signature: signature(&claim.signature)?,
         },
     })

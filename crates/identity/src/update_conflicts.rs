@@ -2,7 +2,7 @@
 
 use conclave_proto::xmtp::identity::associations::{IdentityUpdate, identity_action::Kind};
 
-use crate::handle::Handle;
+use crate::inbox_handle::InboxHandle;
 
 /// The parts of an identity update that the conflict checks need. Pass them in request order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub struct UpdateSummary {
     /// The hash of the update's bytes as they would be stored.
     pub message_hash: [u8; 32],
     /// The handle that the update claims, if any.
-    pub handle: Option<Handle>,
+    pub handle: Option<InboxHandle>,
 }
 
 impl UpdateSummary {
@@ -35,13 +35,13 @@ impl UpdateSummary {
             index,
             inbox,
             message_hash,
-            handle: claim.and_then(|claim| Handle::parse(&claim.handle)),
+            handle: claim.and_then(|claim| InboxHandle::parse(&claim.handle)),
         }
     }
 }
 
 /// Returns the index of the first update that follows a different update for the same inbox (API-233).
-/// Updates that are already stored count too ([`crate::spec_choices::STORED_DUPLICATES_COUNT`]).
+/// Updates that are already stored count too ([`crate::spec_interpretations::STORED_DUPLICATES_COUNT`]).
 #[must_use]
 pub fn find_inbox_conflict(updates: &[UpdateSummary]) -> Option<usize> {
     let mut first: std::collections::HashMap<&[u8; 32], &[u8; 32]> = std::collections::HashMap::new();
@@ -73,7 +73,7 @@ mod tests {
             index,
             inbox: [inbox; 32],
             message_hash: [hash; 32],
-            handle: handle.and_then(Handle::parse),
+            handle: handle.and_then(InboxHandle::parse),
         }
     }
 

@@ -23,8 +23,8 @@ use conclave_proto::xmtp::identity::associations::{IdentityUpdate, signature::Si
 
 use crate::{
     failure::{IdentityFailure, Rejection},
-    handle::{Handle, HandleOwner, HandlePolicy},
     history::History,
+    inbox_handle::{HandleOwner, HandlePolicy, InboxHandle},
     signature::{
         LocallyCheckedSignature, SignatureError, SignedText, VerifiedSignature,
         wallet::{WalletQuery, WalletVerdict, WalletVerdicts},
@@ -55,7 +55,7 @@ pub struct ValidatedUpdate {
     /// The changes to apply to the identifier lookup index.
     pub changes: Vec<AssociationChange>,
     /// The handle that the update claims, if any.
-    pub claimed_handle: Option<Handle>,
+    pub claimed_handle: Option<InboxHandle>,
 }
 
 /// A well-formed update whose signatures are verified, except for wallet signatures, which must still be
@@ -99,7 +99,7 @@ impl CandidateUpdate {
 
     /// Returns the handle that the update claims, if any.
     #[must_use]
-    pub fn claimed_handle(&self) -> Option<&Handle> {
+    pub fn claimed_handle(&self) -> Option<&InboxHandle> {
         self.update.claimed_handles().next()
     }
 

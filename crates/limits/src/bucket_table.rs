@@ -10,7 +10,7 @@ use crate::{Rate, Rates, TokenBucket, rate::RATES_MAX};
 const CLOCK_JITTER_NS: u64 = 1_000_000_000;
 
 /// A key's token buckets, one for each of its rates.
-type Buckets = [TokenBucket; RATES_MAX];
+type TokenBuckets = [TokenBucket; RATES_MAX];
 
 /// The error for a set of charges that would exceed a rate limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub struct LimitExceeded {
 /// soonest, so a flood of new keys neither locks anyone out nor resets a heavy user's limit.
 #[derive(Debug)]
 pub struct BucketTable<K> {
-    entries: BTreeMap<K, Buckets>,
+    entries: BTreeMap<K, TokenBuckets>,
     /// The keys of `entries`, ordered by the time at which all of a key's buckets will be full.
     by_time: BTreeSet<(u64, K)>,
     entries_max: usize,
@@ -133,7 +133,7 @@ impl<K: Ord + Clone> BucketTable<K> {
 
     /// Calls `change` for each of a key's rates, passing the rate, its bucket and the table's current time.
     fn update(&mut self, key: &K, rates: Rates, change: impl Fn(Rate, &mut TokenBucket, u64)) {
-        let latest = |buckets: &Buckets| buckets.iter().map(|bucket| bucket.full_at()).fold(0, u64::max);
+        let latest = |buckets: &TokenBuckets| buckets.iter().map(|bucket| bucket.full_at()).fold(0, u64::max);
         let buckets = self.entries.entry(key.clone()).or_default();
         self.by_time.remove(&(latest(buckets), key.clone()));
         for (rate, bucket) in rates.iter().zip(buckets.iter_mut()) {

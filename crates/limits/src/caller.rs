@@ -10,7 +10,7 @@ use std::{
 use conclave_crypto::{AgentId, AgentName, EncodedAgentCard, UserId, base64url};
 use sha2::{Digest as _, Sha256};
 
-use crate::Login;
+use crate::LoginStatus;
 
 /// Maximum length of a name, issuer or subject that appears verbatim in a [`CallerId`], in bytes. Longer ones
 /// are replaced by their hash.
@@ -23,7 +23,7 @@ const HASH_MARK: char = '~';
 pub enum CallerKind {
     /// Identified by an API key.
     ApiKey,
-    /// Identified by a token's subject, or by a [`Login`].
+    /// Identified by a token's subject, or by a [`LoginStatus`].
     Jwt,
     /// Identified by an agent's signed proof of identity.
     Agent,
@@ -284,7 +284,7 @@ enum Role {
         account: CallerId,
         address: Option<CallerId>,
         claims: Vec<(String, String)>,
-        login: Login,
+        login: LoginStatus,
         is_guest: bool,
     },
 }
@@ -340,7 +340,7 @@ impl Caller {
             account,
             address,
             claims,
-            login: Login::NotOffered,
+            login: LoginStatus::NotOffered,
             is_guest: false,
         };
         Self {
@@ -354,7 +354,7 @@ impl Caller {
     /// and addresses. So is one of the app's own programs, whose IP address is discarded because the program
     /// may run in the deployment's own Worker.
     #[must_use]
-    pub fn with_login(mut self, login: Login) -> Self {
+    pub fn with_login(mut self, login: LoginStatus) -> Self {
         if let Role::Client {
             account,
             address,
@@ -363,9 +363,9 @@ impl Caller {
         } = &mut self.role
         {
             match &login {
-                Login::User(user) => *account = CallerId::user(user),
-                Login::Program(name) => (*account, *address) = (CallerId::program(name), None),
-                Login::NotOffered | Login::Absent => {}
+                LoginStatus::User(user) => *account = CallerId::user(user),
+                LoginStatus::Program(name) => (*account, *address) = (CallerId::program(name), None),
+                LoginStatus::NotOffered | LoginStatus::Absent => {}
             }
             *own = login;
         }
@@ -391,9 +391,9 @@ impl Caller {
 
     /// Returns the caller's login status in the app. The operator is never a user.
     #[must_use]
-    pub const fn login(&self) -> &Login {
+    pub const fn login(&self) -> &LoginStatus {
         match &self.role {
-            Role::Operator => &Login::NotOffered,
+            Role::Operator => &LoginStatus::NotOffered,
             Role::Client { login, .. } => login,
         }
     }

@@ -3,7 +3,9 @@
 
 use conclave_grpc_web::Status;
 
-use crate::{BucketTable, CallerId, CallerKind, Category, LimitScale, RateSettings, Rates, limited_category};
+use crate::{
+    BucketTable, CallerId, CallerKind, LimitScale, RateLimitCategory, RateSettings, Rates, limited_category,
+};
 
 /// Worst-case memory use of one caller in one category, in bytes: the longest caller id plus its entries in
 /// two half-full B-trees.
@@ -36,7 +38,7 @@ pub struct LimitCounters {
 pub struct Limiter {
     settings: RateSettings,
     scale: LimitScale,
-    table: BucketTable<(Category, CallerId)>,
+    table: BucketTable<(RateLimitCategory, CallerId)>,
     rejections: Vec<RejectionCount>,
 }
 
@@ -60,7 +62,7 @@ impl Limiter {
     pub fn spend(
         &mut self,
         callers: &[CallerId],
-        category: Category,
+        category: RateLimitCategory,
         cost: u64,
         now_ns: u64,
     ) -> Result<(), u64> {
@@ -73,19 +75,25 @@ impl Limiter {
     }
 
     /// Charges `cost` to all `callers`, even if that exceeds their limits.
-    pub fn overdraw(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
+    pub fn overdraw(&mut self, callers: &[CallerId], category: RateLimitCategory, cost: u64, now_ns: u64) {
         let spends = self.build_charges(callers, category, cost);
         self.table.overdraw(&spends, now_ns);
     }
 
     /// Refunds a `cost` that was charged to all `callers` in advance.
-    pub fn refund(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
+    pub fn refund(&mut self, callers: &[CallerId], category: RateLimitCategory, cost: u64, now_ns: u64) {
         let spends = self.build_charges(callers, category, cost);
         self.table.refund(&spends, now_ns);
     }
 
     /// Returns the milliseconds until [`Limiter::spend`] would succeed, or 0 if it would succeed now.
-    pub fn delay_ms(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) -> u64 {
+    pub fn delay_ms(
+        &mut self,
+        callers: &[CallerId],
+        category: RateLimitCategory,
+        cost: u64,
+        now_ns: u64,
+    ) -> u64 {
         let spends = self.build_charges(callers, category, cost);
         self.table
             .check(&spends, now_ns)
@@ -96,7 +104,9 @@ impl Limiter {
     /// Counts `status` in the rejection metrics if it comes from a limit enforced outside this limiter, such
     /// as a shard's storage budget.
     pub fn count_external_rejection(&mut self, status: &Status, kind: CallerKind) {
-        if let Some(category) = limited_category(status).filter(|name| Category::from_name(name).is_none()) {
+        if let Some(category) =
+            limited_category(status).filter(|name| RateLimitCategory::from_name(name).is_none())
+        {
             self.count_rejection(&category, kind);
         }
     }
@@ -113,9 +123,9 @@ impl Limiter {
     fn build_charges(
         &self,
         callers: &[CallerId],
-        category: Category,
+        category: RateLimitCategory,
         cost: u64,
-    ) -> Vec<((Category, CallerId), Rates, u64)> {
+    ) -> Vec<((RateLimitCategory, CallerId), Rates, u64)> {
         let counts = callers
             .iter()
             .flat_map(|caller| self.settings.rates_to_charge(category, caller));
@@ -159,7 +169,7 @@ mod tests {
         let agents: Vec<_> = (0..20).map(agent_in_the_office).collect();
         for second in (0..3_600).step_by(10) {
             for agent in &agents {
-                for category in [Category::Request, Category::Publish] {
+                for category in [RateLimitCategory::Request, RateLimitCategory::Publish] {
                     let spent =
                         limiter.spend(agent, category, 10 * ENVELOPES_PER_SECOND, second * 1_000_000_000);
                     assert_eq!(spent, Ok(()), "at second {second}");
@@ -173,7 +183,7 @@ mod tests {
         let mut limiter = Limiter::new(RateSettings::default(), LimitScale::default());
         let spend = |agent| {
             limiter
-                .spend(&agent_in_the_office(agent), Category::Publish, 12_000, 0)
+                .spend(&agent_in_the_office(agent), RateLimitCategory::Publish, 12_000, 0)
                 .is_ok()
         };
         assert_eq!(
@@ -192,7 +202,8 @@ mod tests {
     fn the_scale_raises_a_limit_or_turns_it_off() {
         for (is_enabled, factor, admitted) in [(true, 1, 1), (true, 3, 3), (false, 1, 10)] {
             let mut limiter = Limiter::new(RateSettings::default(), LimitScale { is_enabled, factor });
-            let spends = (0..10).map(|_| limiter.spend(&agent_in_the_office(0), Category::Upload, 120, 0));
+            let spends =
+                (0..10).map(|_| limiter.spend(&agent_in_the_office(0), RateLimitCategory::Upload, 120, 0));
             assert_eq!(spends.flatten().count(), admitted);
         }
     }
@@ -205,7 +216,7 @@ mod tests {
         let mut limiter = Limiter::new(settings, LimitScale::default());
         let spend = |caller: &String| {
             limiter
-                .spend(&[caller.parse().unwrap()], Category::Upload, 120, 0)
+                .spend(&[caller.parse().unwrap()], RateLimitCategory::Upload, 120, 0)
                 .is_ok()
         };
         callers.filter(spend).count()

@@ -6,7 +6,7 @@
 //! [guests](crate::Caller::is_guest) together can hold at most half, and never use the reserve.
 
 mod eviction;
-mod transfer;
+mod transfer_lease;
 
 use std::{
     cell::RefCell,
@@ -16,7 +16,7 @@ use std::{
 
 use crate::CallerId;
 pub use eviction::{Evictable, EvictionLevel, has_stalled};
-pub use transfer::Transfer;
+pub use transfer_lease::TransferLease;
 
 /// The divisor that gives the size of a pool's reserve from its capacity. The reserve is extra capacity for
 /// callers that hold very little.
@@ -105,7 +105,7 @@ impl LeasePool {
 
     /// Returns the number of units currently leased.
     #[must_use]
-    pub fn used(&self) -> u64 {
+    pub fn used_units(&self) -> u64 {
         self.0.borrow().used
     }
 }
@@ -246,10 +246,10 @@ mod tests {
     fn one_caller_gets_a_third_however_it_splits_its_leases() {
         let pool = LeasePool::new(3_000);
         let leases: Vec<_> = std::iter::from_fn(|| acquire(&pool, "greedy", 10)).collect();
-        assert_eq!(pool.used(), 1_000);
+        assert_eq!(pool.used_units(), 1_000);
         assert!(acquire(&pool, "other", 1_000).is_some());
         drop(leases);
-        assert_eq!(pool.used(), 0);
+        assert_eq!(pool.used_units(), 0);
         assert!(pool.0.borrow().by_caller.is_empty());
     }
 
@@ -276,7 +276,7 @@ mod tests {
             guests.collect::<Vec<_>>()
         };
         let guests = fill();
-        assert_eq!(pool.used(), (3_840 + 480) / 2);
+        assert_eq!(pool.used_units(), (3_840 + 480) / 2);
         assert!(acquire(&pool, "0", 1_280).is_some());
         drop(guests);
         let _large = ["a", "b", "c"].map(|name| acquire(&pool, name, 1_280).expect("a quota"));
@@ -297,12 +297,12 @@ mod tests {
         let abandoned = acquire(&pool, "a", 50);
         let mut renewed = acquire(&pool, "a", 7).expect("room");
         for check in 1..=2 {
-            assert_eq!(pool.used(), 57);
+            assert_eq!(pool.used_units(), 57);
             renewed.resize(7);
             drop(pool.lease(None, check * CHECK_INTERVAL_NS));
         }
-        assert_eq!(pool.used(), 7);
+        assert_eq!(pool.used_units(), 7);
         drop(abandoned);
-        assert_eq!(pool.used(), 7);
+        assert_eq!(pool.used_units(), 7);
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{CallerId, CallerKind, Category, Rates, TransferKind};
+use crate::{CallerId, CallerKind, RateLimitCategory, Rates, TransferKind};
 
 /// The wildcard issuer. An override that uses it matches the JWT subject regardless of the issuer.
 const ANY_ISSUER: &str = "*";
@@ -19,9 +19,9 @@ pub struct RateSettings {
     pub max_memory_mib: u32,
     /// The configured rates, by category and caller kind. An entry without a kind applies to every kind that
     /// has no entry of its own.
-    rates: Vec<(Category, Option<CallerKind>, Rates)>,
+    rates: Vec<(RateLimitCategory, Option<CallerKind>, Rates)>,
     /// The per-caller overrides, keyed by the text form of the caller id.
-    overrides: BTreeMap<String, Vec<(Category, Rates)>>,
+    overrides: BTreeMap<String, Vec<(RateLimitCategory, Rates)>>,
 }
 
 impl Default for RateSettings {
@@ -49,7 +49,7 @@ impl RateSettings {
             .into_iter()
             .find_map(without_kind)
             .unwrap_or((name, None));
-        let category = Category::ALL
+        let category = RateLimitCategory::ALL
             .into_iter()
             .find(|category| category.name().to_ascii_uppercase() == name)
             .ok_or("does not match any rate limit category")?;
@@ -82,30 +82,33 @@ impl RateSettings {
     /// /48) or API key. Otherwise both the caller and its site are charged.
     pub(crate) fn rates_to_charge(
         &self,
-        category: Category,
+        category: RateLimitCategory,
         caller: &CallerId,
     ) -> impl Iterator<Item = (CallerId, Rates)> + use<> {
         let overridden = |name: CallerId| self.find_override(category, &name).map(|rates| (name, rates));
         // Agents have no rate limit on envelopes that their streams skip. An agent's rates are lower than an
         // anonymous caller's, so such a caller could otherwise end the agent's stream by flooding one topic.
-        let counts =
-            if (category, caller.kind()) == (Category::Transfer(TransferKind::Skipped), CallerKind::Agent) {
-                [None, None]
-            } else if !self.overrides.is_empty()
-                && let Some(count) = caller.aliases().find_map(overridden)
-            {
-                [Some(count), None]
-            } else {
-                let rates = self.rates_for_kind(category, caller.kind());
-                let site = caller
-                    .ipv6_site()
-                    .map(|site| (site, rates.scaled_by(QUOTAS_PER_SITE)));
-                [Some((caller.clone(), rates)), site]
-            };
+        let counts = if (category, caller.kind())
+            == (
+                RateLimitCategory::Transfer(TransferKind::Skipped),
+                CallerKind::Agent,
+            ) {
+            [None, None]
+        } else if !self.overrides.is_empty()
+            && let Some(count) = caller.aliases().find_map(overridden)
+        {
+            [Some(count), None]
+        } else {
+            let rates = self.rates_for_kind(category, caller.kind());
+            let site = caller
+                .ipv6_site()
+                .map(|site| (site, rates.scaled_by(QUOTAS_PER_SITE)));
+            [Some((caller.clone(), rates)), site]
+        };
         counts.into_iter().flatten()
     }
 
-    fn find_override(&self, category: Category, caller: &CallerId) -> Option<Rates> {
+    fn find_override(&self, category: RateLimitCategory, caller: &CallerId) -> Option<Rates> {
         let of_caller = |caller: &str| {
             let mut rates = self.overrides.get(caller)?.iter();
             rates.find_map(|(other, rates)| (other.name() == category.name()).then_some(*rates))
@@ -118,7 +121,7 @@ impl RateSettings {
 
     /// Returns the rates configured for `kind` in `category`, falling back to those of the whole category and
     /// then to the defaults.
-    fn rates_for_kind(&self, category: Category, kind: CallerKind) -> Rates {
+    fn rates_for_kind(&self, category: RateLimitCategory, kind: CallerKind) -> Rates {
         let set_for = |kind| {
             let mut rates = self.rates.iter();
             rates.find_map(|(other, of, rates)| {
@@ -139,12 +142,14 @@ fn parse_rates(text: &str) -> Result<Rates, String> {
     Ok(rates)
 }
 
-fn parse_override<'a>(words: impl Iterator<Item = &'a str>) -> Result<Vec<(Category, Rates)>, String> {
+fn parse_override<'a>(
+    words: impl Iterator<Item = &'a str>,
+) -> Result<Vec<(RateLimitCategory, Rates)>, String> {
     let mut all = Vec::new();
     for word in words {
         let (category, rates) = word
             .split_once('=')
-            .and_then(|(name, rates)| Some((Category::from_name(name)?, rates)))
+            .and_then(|(name, rates)| Some((RateLimitCategory::from_name(name)?, rates)))
             .ok_or_else(|| format!("{word:?} is not of the form <category>=<rates>"))?;
         if all.iter().any(|(other, _)| *other == category) {
             return Err(format!("{} is set twice", category.name()));
@@ -186,10 +191,10 @@ mod tests {
             "api_key:ann",
         ];
         assert_eq!(
-            callers.map(|caller| rates(Category::Upload, caller)),
+            callers.map(|caller| rates(RateLimitCategory::Upload, caller)),
             ["1/1", "2/1", "3/1", "4/1", "unlimited"]
         );
-        assert_eq!(rates(Category::Push, "jwt:a#ann"), "2000/60,20000/3600");
+        assert_eq!(rates(RateLimitCategory::Push, "jwt:a#ann"), "2000/60,20000/3600");
     }
 
     #[test]

@@ -5,7 +5,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::registry::v1::{Device, device::State};
 use conclave_registry::{Registry, RegistryConfiguration, SCHEMA};
 use conclave_sql::Sql;
-use conclave_topiclog::command::{Body, Command, CommandStep, RestorePlan};
+use conclave_topiclog::command::{CommandMessageBody, CommandStep, OperatorCommand, RestorePlan};
 use prost::bytes::Bytes;
 use serde_json::{Value, json};
 
@@ -21,49 +21,49 @@ pub fn handle(
     now_ns: u64,
     randomness: &mut dyn Randomness,
 ) -> Result<Vec<u8>, Status> {
-    let Some(command) = Command::from_call(method, request)? else {
+    let Some(command) = OperatorCommand::from_call(method, request)? else {
         return registry.handle(method, request, now_ns, randomness);
     };
     let changed = |is_changed: bool| json!({ "changed": is_changed });
     let response = match command {
-        Command::SuspendName(name) => changed(registry.suspend(&name)?),
-        Command::ResumeName(name) => changed(registry.resume(&name)?),
-        Command::SuspendCaller(caller) => changed(registry.suspend_caller(&caller)?),
-        Command::ResumeCaller(caller) => changed(registry.resume_caller(&caller)?),
-        Command::Suspended => {
+        OperatorCommand::SuspendName(name) => changed(registry.suspend(&name)?),
+        OperatorCommand::ResumeName(name) => changed(registry.resume(&name)?),
+        OperatorCommand::SuspendCaller(caller) => changed(registry.suspend_caller(&caller)?),
+        OperatorCommand::ResumeCaller(caller) => changed(registry.resume_caller(&caller)?),
+        OperatorCommand::Suspended => {
             json!({ "names": registry.suspended_names()?, "callers": registry.suspended_callers()? })
         }
-        Command::Devices(user) => {
+        OperatorCommand::Devices(user) => {
             let user = registry.user_devices(&user, now_ns)?;
             json!({ "devices": Vec::from_iter(user.devices.iter().map(describe_device)), "hasMore": user.has_more })
         }
-        Command::RetireDevice(name) => changed(registry.retire_device(&name, None, now_ns)?),
-        Command::RetireUser { user, after } => {
+        OperatorCommand::RetireDevice(name) => changed(registry.retire_device(&name, None, now_ns)?),
+        OperatorCommand::RetireUser { user, after } => {
             let page = registry.retire_user(&user, after.as_ref(), now_ns)?;
             json!({ "devices": page.names, "next": page.next })
         }
-        Command::EraseUser { user, listed } => {
+        OperatorCommand::EraseUser { user, listed } => {
             let erased = registry.erase_user(&user, listed)?;
             json!({ "devices": erased.devices, "wasSuspended": erased.was_suspended })
         }
-        Command::Step(CommandStep::Keys) => json!({
+        OperatorCommand::Step(CommandStep::Keys) => json!({
             "firstKey": registry.signer().thumbprint_uri(),
-            "isPinned": registry.is_pinned(),
+            "isPinned": registry.is_key_pinned(),
             "configuredKey": registry.configured_key().map(|key| key.thumbprint_uri()),
             "schemaVersion": SCHEMA.current_version(),
             "wireVersion": WIRE_VERSION.to_string(),
         }),
-        Command::NameToken { name, seconds } => {
+        OperatorCommand::NameToken { name, seconds } => {
             json!({ "token": registry.issue_token(&name, seconds, now_ns, randomness)? })
         }
-        Command::RotateKey { now } => {
+        OperatorCommand::RotateKey { now } => {
             let notice_seconds = if now { 0 } else { ROTATION_NOTICE_SECONDS };
             let rotated = registry.rotate_key(notice_seconds, now_ns, randomness)?;
             json!({ "key": rotated.key.thumbprint_uri(), "signsFromMs": rotated.signs_from_ns / 1_000_000 })
         }
         _ => return Err(command.unimplemented_error()),
     };
-    Ok(Body::from(response).encode())
+    Ok(CommandMessageBody::from(response).encode())
 }
 
 fn describe_device(device: &Device) -> Value {
@@ -90,7 +90,7 @@ fn describe_device(device: &Device) -> Value {
 /// FAILED_PRECONDITION if the restored Registry would fail to open.
 pub fn check_restore(configuration: &RegistryConfiguration, plan: &RestorePlan) -> Result<(), Status> {
     if let Some(first_key) = plan.first_key.as_deref()
-        && let Some(pinned) = configuration.mismatched_pin(first_key)
+        && let Some(pinned) = configuration.mismatched_pinned_key(first_key)
     {
         return Err(Status::failed_precondition(format!(
             "the backup has the key {first_key}, but CONCLAVE_REGISTRY_KEY is {pinned}"

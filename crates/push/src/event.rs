@@ -11,7 +11,7 @@ use conclave_proto::{
 use hmac::Mac as _;
 use prost::Message;
 
-use crate::{target::Channel, webhook::hmac};
+use crate::{target::PushChannel, webhook::hmac};
 
 pub(crate) const HMAC_KEY_BYTES: usize = 42;
 pub(crate) const HMAC_KEYS_MAX: usize = 3;
@@ -25,7 +25,7 @@ const HASHED_BYTES_MAX: usize = 16 << 20;
 
 /// A stored envelope that is eligible for a push, reduced to what the Dispatcher needs.
 #[derive(Clone, PartialEq, Message)]
-pub struct Event {
+pub struct PushEvent {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) topic: Bytes,
     #[prost(uint64, tag = "2")]
@@ -46,7 +46,7 @@ pub struct Event {
     inviter: Bytes,
 }
 
-impl Event {
+impl PushEvent {
     /// Returns the envelope's topic.
     #[must_use]
     pub fn topic(&self) -> &[u8] {
@@ -109,7 +109,7 @@ pub(crate) fn is_welcome(topic: &[u8]) -> bool {
 
 /// A recipient's stored subscription to one topic.
 pub(crate) struct Subscriber {
-    pub(crate) channel: Channel,
+    pub(crate) channel: PushChannel,
     /// The sequence id at which the subscription starts. Only envelopes with a higher id trigger a push
     /// (PUSH-216).
     pub(crate) start: u64,
@@ -124,7 +124,7 @@ impl Subscriber {
     /// `None` unless the subscriber is a browser, `topic` is an invitation topic, and the subscription has a
     /// key.
     pub(crate) fn allowlist_key(&self, topic: &[u8]) -> Option<&[u8; HMAC_KEY_BYTES]> {
-        let applies = self.channel == Channel::WebPush && invitation_topic::owner(topic).is_some();
+        let applies = self.channel == PushChannel::WebPush && invitation_topic::owner(topic).is_some();
         self.keys.first_chunk().filter(|_| applies)
     }
 }
@@ -140,12 +140,12 @@ pub(crate) enum WakeDecision {
 /// A filter that decides which subscribers an event wakes, and caps the hashing spent on recognising the
 /// sender.
 pub(crate) struct SubscriberFilter<'a> {
-    pub(crate) event: &'a Event,
+    pub(crate) event: &'a PushEvent,
     hashed_bytes: usize,
 }
 
 impl<'a> SubscriberFilter<'a> {
-    pub(crate) const fn new(event: &'a Event) -> Self {
+    pub(crate) const fn new(event: &'a PushEvent) -> Self {
         Self {
             event,
             hashed_bytes: 0,
@@ -159,7 +159,7 @@ impl<'a> SubscriberFilter<'a> {
         let is_for_programs = !is_welcome(&event.topic) && event.sender_hmac.is_empty();
         if event.sequence_id <= subscriber.start
             || (event.is_commit_or_proposal && !subscriber.include_commits)
-            || (is_for_programs && subscriber.channel == Channel::WebPush)
+            || (is_for_programs && subscriber.channel == PushChannel::WebPush)
         {
             return WakeDecision::Skip;
         }
@@ -190,8 +190,8 @@ mod tests {
 
     const KEY: [u8; HMAC_KEY_BYTES] = [9; HMAC_KEY_BYTES];
 
-    fn sent_in(epoch: u64, data: Vec<u8>) -> Event {
-        Event {
+    fn sent_in(epoch: u64, data: Vec<u8>) -> PushEvent {
+        PushEvent {
             topic: vec![0; 17].into(),
             sequence_id: 1,
             server_ns: epoch * EPOCH_NS,
@@ -204,7 +204,7 @@ mod tests {
 
     fn with_key_of_epoch_6() -> Subscriber {
         Subscriber {
-            channel: Channel::Webhook,
+            channel: PushChannel::Webhook,
             start: 0,
             include_commits: false,
             epoch_base: 5,

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::Subscription;
 use prost::Message;
 
-use crate::{event::Event, target::Target};
+use crate::{event::PushEvent, target::PushTarget};
 
 /// A push recipient's id, with the proof that the caller registered that recipient.
 #[derive(Clone, PartialEq, Message)]
@@ -18,7 +18,7 @@ pub struct RecipientAuth {
 
 /// The caller whose limits a request counts against.
 #[derive(Clone, PartialEq, Message)]
-pub struct Payer {
+pub struct ChargedCaller {
     /// The caller's account id, in text form.
     #[prost(string, tag = "1")]
     pub account: String,
@@ -31,14 +31,14 @@ pub struct Payer {
 #[derive(Clone, PartialEq, Message)]
 pub struct RecipientRegistration {
     /// Where to send the recipient's pushes. Always `Some`.
-    #[prost(oneof = "Target", tags = "1, 2")]
-    pub target: Option<Target>,
+    #[prost(oneof = "PushTarget", tags = "1, 2")]
+    pub target: Option<PushTarget>,
     /// The recipient to register, and the proof of ownership.
     #[prost(message, required, tag = "3")]
     pub owner: RecipientAuth,
     /// The caller whose limits the request counts against.
     #[prost(message, required, tag = "4")]
-    pub payer: Payer,
+    pub payer: ChargedCaller,
 }
 
 /// The validated additions and removals of an UpdateSubscriptions request.
@@ -61,7 +61,7 @@ pub struct SubscriptionUpdate {
     pub owner: RecipientAuth,
     /// The caller whose limits the request counts against.
     #[prost(message, required, tag = "3")]
-    pub payer: Payer,
+    pub payer: ChargedCaller,
 }
 
 /// Topics that a shard should start or stop watching for envelopes that are eligible for a push.
@@ -91,5 +91,5 @@ pub struct TopicHeads {
 pub struct EventBatch {
     /// One event per envelope, ordered by sequence id.
     #[prost(message, repeated, tag = "1")]
-    pub events: Vec<Event>,
+    pub events: Vec<PushEvent>,
 }

@@ -7,7 +7,9 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use conclave_envelope::{Editions, Topic, TopicKind, request::repeated_fields::RepeatedFieldEntries};
+use conclave_envelope::{
+    Topic, TopicKind, WireFormatEditions, request::repeated_fields::RepeatedFieldEntries,
+};
 use conclave_grpc_web::Status;
 use conclave_proto::{
     conclave::push::v1 as web,
@@ -20,7 +22,7 @@ use crate::{
     PushSettings,
     event::{HMAC_KEY_BYTES, HMAC_KEYS_MAX},
     internal_messages::{RecipientAuth, SubscriptionChanges},
-    target::Target,
+    target::PushTarget,
     web_push::{self, WebPush},
     webhook::Webhook,
 };
@@ -50,11 +52,11 @@ pub struct ParsedRequest<T> {
 ///
 /// # Errors
 /// INVALID_ARGUMENT if the request cannot be decoded, or its id or secret has the wrong length.
-pub fn parse_register(message: Bytes, settings: &PushSettings) -> Result<ParsedRequest<Target>, Status> {
+pub fn parse_register(message: Bytes, settings: &PushSettings) -> Result<ParsedRequest<PushTarget>, Status> {
     let request: wire::RegisterRequest = decode(message)?;
     let owner = parse_recipient_auth(request.recipient_id, &request.recipient_secret)?;
     let content = match request.delivery {
-        Some(Delivery::Http(delivery)) => Webhook::parse(delivery, settings).map(Target::Webhook),
+        Some(Delivery::Http(delivery)) => Webhook::parse(delivery, settings).map(PushTarget::Webhook),
         _ => Err(Status::failed_precondition(
             "this deployment only delivers over HTTPS; APNs and FCM are not supported",
         )),
@@ -66,10 +68,13 @@ pub fn parse_register(message: Bytes, settings: &PushSettings) -> Result<ParsedR
 ///
 /// # Errors
 /// Same as [`parse_register`].
-pub fn parse_register_web(message: Bytes, settings: &PushSettings) -> Result<ParsedRequest<Target>, Status> {
+pub fn parse_register_web(
+    message: Bytes,
+    settings: &PushSettings,
+) -> Result<ParsedRequest<PushTarget>, Status> {
     let request: web::RegisterRequest = decode(message)?;
     let owner = parse_recipient_auth(request.recipient_id.clone(), &request.recipient_secret)?;
-    let content = WebPush::parse(request, settings).map(Target::WebPush);
+    let content = WebPush::parse(request, settings).map(PushTarget::WebPush);
     Ok(ParsedRequest { owner, content })
 }
 
@@ -115,7 +120,7 @@ pub fn decode_update(message: Bytes) -> Result<wire::UpdateSubscriptionsRequest,
 /// INVALID_ARGUMENT if the id or secret has the wrong length.
 pub fn validate_update(
     request: wire::UpdateSubscriptionsRequest,
-    editions: Editions,
+    editions: WireFormatEditions,
 ) -> Result<ParsedRequest<SubscriptionChanges>, Status> {
     let owner = parse_recipient_auth(request.recipient_id, &request.recipient_secret)?;
     let changes = SubscriptionChanges {
@@ -126,7 +131,7 @@ pub fn validate_update(
     Ok(ParsedRequest { owner, content })
 }
 
-fn check_changes(changes: &SubscriptionChanges, editions: Editions) -> Result<(), Status> {
+fn check_changes(changes: &SubscriptionChanges, editions: WireFormatEditions) -> Result<(), Status> {
     let mut seen = BTreeSet::new();
     let mut check_topic = |topic: &Bytes| {
         let topic = wire::Topic { topic: topic.clone() };

@@ -5,7 +5,7 @@ use conclave_url::{HttpUrl, Origin};
 
 use crate::{
     allowed_hosts::{self, AddressError, AllowedDomains, LocalOrigins},
-    target::Channel,
+    target::PushChannel,
 };
 
 /// The minimum configurable lifetime of a push recipient, in seconds (CONF-091).
@@ -66,10 +66,10 @@ pub(crate) struct PushDestination {
 }
 
 impl PushSettings {
-    pub(crate) fn is_channel_enabled(&self, channel: Channel) -> bool {
+    pub(crate) fn is_channel_enabled(&self, channel: PushChannel) -> bool {
         match channel {
-            Channel::Webhook => !self.webhook_domains.is_empty() || !self.local_origins.is_empty(),
-            Channel::WebPush => self.is_web_enabled,
+            PushChannel::Webhook => !self.webhook_domains.is_empty() || !self.local_origins.is_empty(),
+            PushChannel::WebPush => self.is_web_enabled,
         }
     }
 
@@ -77,7 +77,7 @@ impl PushSettings {
     /// and again before each attempt (PUSH-256).
     pub(crate) fn resolve_destination(
         &self,
-        channel: Channel,
+        channel: PushChannel,
         url: &str,
     ) -> Result<PushDestination, AddressError> {
         let origin = HttpUrl::parse(url)?.origin().clone();
@@ -87,8 +87,8 @@ impl PushSettings {
             false => allowed_hosts::public_https_domain(&origin)?.to_owned(),
         };
         let is_listed = match channel {
-            Channel::Webhook => self.webhook_domains.contains(&host),
-            Channel::WebPush => {
+            PushChannel::Webhook => self.webhook_domains.contains(&host),
+            PushChannel::WebPush => {
                 origin.port().is_none()
                     && WEB_PUSH_HOSTS
                         .iter()

@@ -26,7 +26,7 @@ pub struct PushRequest {
 /// The URL that a recipient's pushes are sent to, with the keys to sign or encrypt them. Built by
 /// [`crate::request`].
 #[derive(Clone, PartialEq, prost::Oneof)]
-pub enum Target {
+pub enum PushTarget {
     /// A webhook, which the PUSH specification calls the HTTPS channel.
     #[prost(message, tag = "1")]
     Webhook(Webhook),
@@ -37,11 +37,11 @@ pub enum Target {
 
 #[derive(Message)]
 struct StoredTarget {
-    #[prost(oneof = "Target", tags = "1, 2")]
-    target: Option<Target>,
+    #[prost(oneof = "PushTarget", tags = "1, 2")]
+    target: Option<PushTarget>,
 }
 
-impl Target {
+impl PushTarget {
     pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
         StoredTarget::decode(bytes).ok()?.target
     }
@@ -52,10 +52,10 @@ impl Target {
         bytes
     }
 
-    pub(crate) const fn channel(&self) -> Channel {
+    pub(crate) const fn channel(&self) -> PushChannel {
         match self {
-            Self::Webhook(_) => Channel::Webhook,
-            Self::WebPush(_) => Channel::WebPush,
+            Self::Webhook(_) => PushChannel::Webhook,
+            Self::WebPush(_) => PushChannel::WebPush,
         }
     }
 
@@ -68,7 +68,7 @@ impl Target {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Channel {
+pub(crate) enum PushChannel {
     Webhook,
     WebPush,
 }
@@ -89,7 +89,7 @@ pub(crate) enum AttemptOutcome {
     Terminal,
 }
 
-impl Channel {
+impl PushChannel {
     pub(crate) const fn from_is_web(is_web: bool) -> Self {
         if is_web { Self::WebPush } else { Self::Webhook }
     }

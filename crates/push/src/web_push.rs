@@ -22,7 +22,7 @@ use sha2::Sha256;
 use crate::{
     PushSettings,
     settings::PushDestination,
-    target::{Channel, PushRequest},
+    target::{PushChannel, PushRequest},
 };
 
 /// The length of an uncompressed P-256 point.
@@ -62,7 +62,7 @@ impl WebPush {
         let invalid = |text: String| Status::invalid_argument(text);
         check_enabled(settings)?;
         settings
-            .resolve_destination(Channel::WebPush, &request.endpoint)
+            .resolve_destination(PushChannel::WebPush, &request.endpoint)
             .map_err(|error| invalid(format!("endpoint {error}")))?;
         if request.p256dh.len() != PUBLIC_KEY_BYTES || PublicKey::from_sec1_bytes(&request.p256dh).is_err() {
             return Err(invalid("p256dh is not an uncompressed P-256 point".to_owned()));
@@ -155,7 +155,7 @@ impl WebPush {
 }
 
 pub(crate) fn check_enabled(settings: &PushSettings) -> Result<(), Status> {
-    match settings.is_channel_enabled(Channel::WebPush) {
+    match settings.is_channel_enabled(PushChannel::WebPush) {
         true => Ok(()),
         false => Err(Status::failed_precondition(
             "this deployment's operator has turned Web Push off",

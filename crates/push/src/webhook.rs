@@ -12,7 +12,7 @@ use sha2::Sha256;
 
 use crate::{
     PushSettings,
-    target::{Channel, PushRequest},
+    target::{PushChannel, PushRequest},
 };
 
 const SIGNING_KEY_BYTES: RangeInclusive<usize> = 16..=64;
@@ -36,13 +36,13 @@ pub(crate) struct Notification<'a> {
 impl Webhook {
     pub(crate) fn parse(delivery: HttpDelivery, settings: &PushSettings) -> Result<Self, Status> {
         let HttpDelivery { url, signing_key } = delivery;
-        if !settings.is_channel_enabled(Channel::Webhook) {
+        if !settings.is_channel_enabled(PushChannel::Webhook) {
             return Err(Status::failed_precondition(
                 "webhooks are disabled on this deployment: its operator has not allowed any domains",
             ));
         }
         settings
-            .resolve_destination(Channel::Webhook, &url)
+            .resolve_destination(PushChannel::Webhook, &url)
             .map_err(|error| Status::invalid_argument(format!("url {error}")))?;
         if !SIGNING_KEY_BYTES.contains(&signing_key.len()) {
             return Err(Status::invalid_argument(format!(

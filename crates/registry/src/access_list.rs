@@ -23,7 +23,7 @@ impl<S: Sql> Registry<S> {
                 .collect(),
             suspended: [self.suspended_agents()?, self.suspended_callers()?].concat(),
             retired: self
-                .recently_retired(now_ns)?
+                .recently_retired_devices(now_ns)?
                 .iter()
                 .map(|agent| agent.as_bytes().to_vec().into())
                 .collect(),

@@ -1,6 +1,6 @@
 //! The operator's settings for the Registry: the signing seeds, and who may register which name.
 
-use conclave_limits::{Login, Rate, Rates};
+use conclave_limits::{LoginStatus, Rate, Rates};
 use sha2::{Digest, Sha256};
 use std::fmt;
 
@@ -51,13 +51,13 @@ impl NamePolicy {
     /// Determines a caller's login from the string `claims` of its verified token. Pass an empty slice for a
     /// caller without a token.
     #[must_use]
-    pub fn login_from_claims(&self, claims: &[(String, String)]) -> Login {
+    pub fn login_from_claims(&self, claims: &[(String, String)]) -> LoginStatus {
         let Self::User(claim) = self else {
-            return Login::NotOffered;
+            return LoginStatus::NotOffered;
         };
         let value = claims.iter().find(|(name, _)| name == claim);
         let user = value.and_then(|(_, value)| value.parse().ok());
-        user.map_or(Login::Absent, Login::User)
+        user.map_or(LoginStatus::Absent, LoginStatus::User)
     }
 }
 
@@ -114,7 +114,7 @@ impl RegistryConfiguration {
 
     /// Returns the pinned key if it differs from `first_key`. Both are thumbprint URIs.
     #[must_use]
-    pub fn mismatched_pin(&self, first_key: &str) -> Option<&str> {
+    pub fn mismatched_pinned_key(&self, first_key: &str) -> Option<&str> {
         self.pinned_key.as_deref().filter(|pinned| *pinned != first_key)
     }
 }
@@ -259,14 +259,14 @@ mod tests {
         };
         assert_eq!(
             policy.login_from_claims(&claims("auth0|5f7c")),
-            Login::User("auth0|5f7c".parse().unwrap())
+            LoginStatus::User("auth0|5f7c".parse().unwrap())
         );
         for claims in [&claims("")[..], &claims(&"x".repeat(257)), &claims("dana")[..1]] {
-            assert_eq!(policy.login_from_claims(claims), Login::Absent);
+            assert_eq!(policy.login_from_claims(claims), LoginStatus::Absent);
         }
         assert_eq!(
             NamePolicy::Claim("sub".into()).login_from_claims(&claims("dana")),
-            Login::NotOffered
+            LoginStatus::NotOffered
         );
         for text in ["user", "user:", "user: sub", "users:sub"] {
             assert_eq!(text.parse::<NamePolicy>(), Err(NamePolicyError), "{text}");

@@ -10,7 +10,7 @@ use crate::{
     Registry,
     device_list::{self, DeviceList, LISTED_DEVICES_MAX, StoredDevice},
     failure::Failure,
-    request::{UserKey, VerifiedSender},
+    request::{UserLookupKey, VerifiedSender},
     to_milliseconds,
 };
 
@@ -62,7 +62,7 @@ impl<S: Sql> Registry<S> {
                 card.agent_id().as_bytes().as_slice().into(),
                 user_id_blob(user),
                 Value::integer(registered_ms)?,
-                Value::integer(next_opened_ms(self.last_opened_device(user)?.as_ref(), now_ms))?,
+                Value::integer(monotonic_last_opened_ms(self.last_opened_device(user)?.as_ref(), now_ms))?,
             ],
         )?)
     }
@@ -88,7 +88,7 @@ impl<S: Sql> Registry<S> {
                 self.sql.execute(
                     "UPDATE device SET opened_ms = ? WHERE agent_name = ? AND retired_ms IS NULL",
                     &[
-                        Value::integer(next_opened_ms(last.as_ref(), now_ms))?,
+                        Value::integer(monotonic_last_opened_ms(last.as_ref(), now_ms))?,
                         name.as_str().into(),
                     ],
                 )?;
@@ -122,19 +122,19 @@ impl<S: Sql> Registry<S> {
     /// # Errors
     /// `INTERNAL` if storage fails.
     pub fn user_devices(&self, user: &UserId, now_ns: u64) -> Result<User, Status> {
-        self.lookup_user(&UserKey::UserId(user.clone()), Some(user), now_ns)
+        self.lookup_user(&UserLookupKey::UserId(user.clone()), Some(user), now_ns)
     }
 
     /// Looks up a user and their devices, limited to what `reader` may see.
     pub(crate) fn lookup_user(
         &self,
-        key: &UserKey,
+        key: &UserLookupKey,
         reader: Option<&UserId>,
         now_ns: u64,
     ) -> Result<User, Status> {
         let (user, asked) = match key {
-            UserKey::UserId(user) => (user.clone(), None),
-            UserKey::Device(name) => match (self.device_owner(name)?, self.device(name)?) {
+            UserLookupKey::UserId(user) => (user.clone(), None),
+            UserLookupKey::Device(name) => match (self.device_owner(name)?, self.device(name)?) {
                 (Some(user), asked) => (user, asked),
                 (None, erased) => return Ok(device_list::response_without_user(erased)),
             },
@@ -165,7 +165,7 @@ impl<S: Sql> Registry<S> {
 
     /// Returns the retired devices whose proofs may still be cached in a Worker isolate, most recently
     /// retired first.
-    pub(crate) fn recently_retired(&self, now_ns: u64) -> Result<Vec<AgentId>, Failure> {
+    pub(crate) fn recently_retired_devices(&self, now_ns: u64) -> Result<Vec<AgentId>, Failure> {
         let since_ms = to_milliseconds(now_ns).saturating_sub(RECENTLY_RETIRED_MS);
         let devices = self.query_devices(
             "retired_ms > ? ORDER BY retired_ms DESC LIMIT ?",
@@ -225,7 +225,7 @@ impl<S: Sql> Registry<S> {
 
 /// Returns the last-opened time to store for a device. It is always later than that of `last`, the user's
 /// most recently used device, even if the clock has stalled or moved backwards.
-fn next_opened_ms(last: Option<&StoredDevice>, now_ms: u64) -> u64 {
+fn monotonic_last_opened_ms(last: Option<&StoredDevice>, now_ms: u64) -> u64 {
     last.map_or(now_ms, |last| now_ms.max(last.opened_ms + 1))
 }
 

@@ -5,7 +5,7 @@ use crate::{NANOSECONDS_PER_SECOND, Registry, RegistryConfiguration, RegistryOpe
 use conclave_crypto::{
     AgentKey, PublicKey, Randomness, RegistryKeys, TrustedKeys,
     randomness::random_array,
-    registry_keys::{Rotation, sign_rotation},
+    registry_keys::{EncodedKeyRotation, sign_rotation},
 };
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql, Value};
@@ -133,7 +133,7 @@ impl<S: Sql> Registry<S> {
         };
         let newest = AgentKey::from_seed(seed);
         let key = newest.public_key();
-        let rotation: Rotation = sign_rotation(&signers.newest, &key);
+        let rotation: EncodedKeyRotation = sign_rotation(&signers.newest, &key);
         let mut keys = signers.keys.clone();
         if !keys
             .apply_rotations(&rotation)

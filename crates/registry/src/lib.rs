@@ -12,9 +12,9 @@
 //! | `request` | parses and validates requests |
 //! | `registration` | assigns names and keys, and issues agent cards |
 //! | `devices`, `device_list` | store users' devices, and decide which are active |
-//! | `readmission` | restores the agent card of a device that is missing from a backup |
+//! | `device_readmission` | restores the agent card of a device that is missing from a backup |
 //! | `erasure` | removes a user's id |
-//! | `name_token`, `registration_rate_limit` | one-time tokens, and the registration rate limit per caller |
+//! | `name_registration_token`, `registration_rate_limit` | one-time tokens, and the registration rate limit per caller |
 //! | `suspension`, `caller_suspension` | suspend names and callers |
 //! | `key_rotation` | rotates the key that signs agent cards |
 //! | `directory` | looks up and lists agent cards |
@@ -27,13 +27,13 @@ mod access_list;
 mod caller_suspension;
 pub mod configuration;
 mod device_list;
+mod device_readmission;
 mod devices;
 mod directory;
 mod erasure;
 mod failure;
 mod key_rotation;
-mod name_token;
-mod readmission;
+mod name_registration_token;
 mod registration;
 mod registration_rate_limit;
 mod request;
@@ -66,7 +66,7 @@ pub use devices::{IS_RETIRED_METHOD, RECENTLY_RETIRED_MAX};
 pub use directory::LIST_PAGE_LENGTH;
 pub use erasure::{DevicePage, ErasureResult};
 pub use key_rotation::RotationResult;
-pub use name_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
+pub use name_registration_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
 pub use registration::AGENT_ID_ATTEMPTS_MAX;
 pub use request::REQUEST_BYTES_MAX;
 pub use storage::{RegistryOpenError, SCHEMA};
@@ -142,7 +142,7 @@ impl<S: Sql> Registry<S> {
 
     /// Returns whether the configuration pins the Registry's first key, which prevents a new Registry from
     /// being created if the database is lost.
-    pub fn is_pinned(&self) -> bool {
+    pub fn is_key_pinned(&self) -> bool {
         self.configuration.pinned_key.is_some()
     }
 

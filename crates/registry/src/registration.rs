@@ -15,7 +15,7 @@ use conclave_crypto::{
     user::{DEVICE_NAME_PREFIX, device_name},
 };
 use conclave_grpc_web::Status;
-use conclave_limits::Login;
+use conclave_limits::LoginStatus;
 use conclave_proto::conclave::registry::v1::register_response::{Refusal, Result as RegisterResult};
 use conclave_sql::{Sql, Value};
 use sha2::{Digest, Sha256};
@@ -109,9 +109,9 @@ impl<S: Sql> Registry<S> {
             .iter()
             .any(|reserved| reserved == name.as_str());
         Ok(match (&attempt.login, &self.configuration.policy) {
-            (Login::Program(_), _) => Some(Refusal::NameNotClaimed),
+            (LoginStatus::Program(_), _) => Some(Refusal::NameNotClaimed),
             // A user who could choose a name could pose as one of the app's programs.
-            (Login::User(_), _) | (_, NamePolicy::Token) => Some(Refusal::TokenRequired),
+            (LoginStatus::User(_), _) | (_, NamePolicy::Token) => Some(Refusal::TokenRequired),
             (_, NamePolicy::User(_)) if !attempt.has_api_key => Some(Refusal::TokenRequired),
             (_, NamePolicy::Claim(claim)) if !attempt.name_matches_claim(claim) => {
                 Some(Refusal::NameNotClaimed)
@@ -232,10 +232,10 @@ fn has_foreign_principal(attempt: &RegistrationAttempt) -> bool {
     let asked = attempt.request.principal_id;
     let own = attempt.device_owner().map(UserId::principal_id);
     match attempt.login {
-        Login::NotOffered => false,
+        LoginStatus::NotOffered => false,
         // A device registration without a logged-in user is rejected later for the missing login, which is
         // the more helpful reason.
-        Login::Absent | Login::Program(_) if attempt.is_for_device() => false,
+        LoginStatus::Absent | LoginStatus::Program(_) if attempt.is_for_device() => false,
         _ => asked != PRINCIPAL_ID_DEFAULT && Some(asked) != own,
     }
 }

@@ -6,7 +6,7 @@ use conclave_crypto::{
     user::{device_name, new_device_name},
 };
 use conclave_grpc_web::Status;
-use conclave_limits::Login;
+use conclave_limits::LoginStatus;
 use conclave_proto::{
     Rpc,
     conclave::internal::v1::{
@@ -34,7 +34,7 @@ pub(crate) struct RegistrationAttempt {
     pub(crate) caller: String,
     /// The string claims of the caller's verified token.
     pub(crate) claims: Vec<Claim>,
-    pub(crate) login: Login,
+    pub(crate) login: LoginStatus,
     pub(crate) has_api_key: bool,
 }
 
@@ -52,7 +52,7 @@ impl RegistrationAttempt {
 
     /// Returns whether the app has authenticated the caller as a program with exactly the requested name.
     pub(crate) fn is_authenticated_program(&self) -> bool {
-        matches!(&self.login, Login::Program(name) if *name == self.request.agent_name)
+        matches!(&self.login, LoginStatus::Program(name) if *name == self.request.agent_name)
     }
 
     /// Returns whether the token claim called `name` exactly equals the requested agent name. Normalising the
@@ -70,7 +70,7 @@ pub(crate) enum LookupKey {
 }
 
 /// The key for looking up a user: either the user id or the name of one of their devices.
-pub(crate) enum UserKey {
+pub(crate) enum UserLookupKey {
     UserId(UserId),
     Device(AgentName),
 }
@@ -134,10 +134,10 @@ pub(crate) fn parse_registration(call: &[u8]) -> Result<RegistrationAttempt, Sta
         )
     })?;
     let login = match &call.standing {
-        Some(Standing::UserId(user)) => Login::User(parse_field("the user id", user)?),
-        Some(Standing::ProgramName(name)) => Login::Program(parse_field("the program's name", name)?),
-        _ if call.has_users => Login::Absent,
-        _ => Login::NotOffered,
+        Some(Standing::UserId(user)) => LoginStatus::User(parse_field("the user id", user)?),
+        Some(Standing::ProgramName(name)) => LoginStatus::Program(parse_field("the program's name", name)?),
+        _ if call.has_users => LoginStatus::Absent,
+        _ => LoginStatus::NotOffered,
     };
     Ok(RegistrationAttempt {
         request: RegistrationRequest {
@@ -177,13 +177,13 @@ pub(crate) fn parse_user_call<R: Rpc>(call: &[u8]) -> Result<(R::Request, Verifi
     Ok((decode::<R>(&call.request)?, sender))
 }
 
-pub(crate) fn parse_user_key(request: LookupUserRequest) -> Result<UserKey, Status> {
+pub(crate) fn parse_user_key(request: LookupUserRequest) -> Result<UserLookupKey, Status> {
     match request.by {
-        Some(UserBy::UserId(text)) => parse_field("user_id", &text).map(UserKey::UserId),
+        Some(UserBy::UserId(text)) => parse_field("user_id", &text).map(UserLookupKey::UserId),
         Some(UserBy::AgentId(text)) => parse_field("agent_id", &text)
             .map(device_name)
-            .map(UserKey::Device),
-        Some(UserBy::AgentName(text)) => parse_field("agent_name", &text).map(UserKey::Device),
+            .map(UserLookupKey::Device),
+        Some(UserBy::AgentName(text)) => parse_field("agent_name", &text).map(UserLookupKey::Device),
         None => Err(Status::invalid_argument(
             "exactly one of user_id, agent_id and agent_name is required",
         )),

@@ -174,7 +174,7 @@ pub(crate) fn open<S: Sql>(
             None if configuration.pinned_key.is_some() => return Err(RegistryOpenError::Lost),
             None => create(sql, configuration.signing_seed, wire_version, randomness)?,
         };
-        if let Some(pinned) = configuration.mismatched_pin(&first_thumbprint) {
+        if let Some(pinned) = configuration.mismatched_pinned_key(&first_thumbprint) {
             return Err(RegistryOpenError::PinMismatch {
                 stored: first_thumbprint,
                 pinned: pinned.to_owned(),

@@ -15,7 +15,7 @@ use prost::{
     encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint},
 };
 
-use crate::redirect;
+use crate::shard_count_redirect;
 
 /// The result of a call to a Durable Object, in decoded form.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -135,7 +135,7 @@ pub(crate) fn decode_message<T: Message + Default>(message: impl Buf) -> Result<
 /// at any depth, because a newer sender may have used that field for a precondition or a usage charge, which
 /// must not be ignored.
 pub(crate) fn decode_request<T: Message + Default>(request: Bytes) -> Result<T, Status> {
-    let length = request.len() - redirect::shard_count_len(&request);
+    let length = request.len() - shard_count_redirect::shard_count_len(&request);
     let decoded: T = decode_message(request)?;
     // prost drops unknown fields and our encoder writes no redundant bytes, so a shorter re-encoding reveals
     // an unknown field.

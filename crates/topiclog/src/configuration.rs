@@ -8,8 +8,8 @@ use conclave_proto::xmtp::backend::v1 as wire;
 use conclave_push::PushSettings;
 
 use crate::{
-    archive::ArchiveSettings, budgets::Budgets, chain_routes::ChainRoutes, files::FileSettings,
-    host::PAGE_ROWS, session::output_queue::OUTPUT_BYTES_MAX,
+    archive::ArchiveSettings, chain_node_routes::ChainNodeRoutes, files::FileSettings, host::PAGE_ROWS,
+    resource_budgets::ResourceBudgets, session::output_queue::OUTPUT_BYTES_MAX,
 };
 
 /// The shard count of a new deployment if `CONCLAVE_SHARDS` is unset.
@@ -51,7 +51,7 @@ pub struct Configuration {
     /// Minimum time to keep each kind of envelope, in seconds.
     pub retention: RetentionSeconds,
     /// The limits on storage and memory.
-    pub budgets: Budgets,
+    pub budgets: ResourceBudgets,
     /// The settings for archiving old envelope bodies outside their shard.
     pub archive: ArchiveSettings,
     /// The push notification settings, such as which destinations are allowed.
@@ -79,7 +79,7 @@ pub struct Configuration {
     /// The oldest client version that may connect, in SemVer 2.0.0 format, or empty for no minimum.
     pub min_libxmtp_version: String,
     /// The blockchains on which wallet signatures can be verified, and their node URLs.
-    pub chains: ChainRoutes,
+    pub chains: ChainNodeRoutes,
     /// MLS settings recommended to clients. The backend does not enforce them.
     pub mls: MlsSettings,
     /// A label that the operator changes after rolling back the deployment's storage, or empty. Each distinct
@@ -120,7 +120,7 @@ impl Default for Configuration {
             rates: RateSettings::default(),
             limit_scale: LimitScale::default(),
             retention: RetentionSeconds::default(),
-            budgets: Budgets::default(),
+            budgets: ResourceBudgets::default(),
             archive: ArchiveSettings::default(),
             push: PushSettings::default(),
             files: FileSettings::default(),
@@ -132,7 +132,7 @@ impl Default for Configuration {
             max_call_duration_ms: DEFAULT_MAX_CALL_DURATION_MS,
             handles: HandlePolicy::default(),
             min_libxmtp_version: String::new(),
-            chains: ChainRoutes::default(),
+            chains: ChainNodeRoutes::default(),
             mls: MlsSettings::default(),
             restored: String::new(),
             auth: wire::AuthConfiguration::default(),

@@ -19,11 +19,10 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    Configuration, call_result,
+    Configuration, call_result, grpc_status,
     platform::{ObjectName, ObjectPlatform, Platform},
-    redirect,
-    routing::Routing,
-    status,
+    routing::ShardRouting,
+    shard_count_redirect,
 };
 
 pub(crate) const TABLE: &str =
@@ -86,21 +85,21 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
     /// Fails with a [moved] error if the encoded `request` assumes a shard count that differs from the
     /// record's.
     pub(crate) async fn check_shard_count(&self, request: &[u8]) -> Result<(), Status> {
-        let Some(named) = redirect::parse_shard_count(request) else {
+        let Some(named) = shard_count_redirect::parse_shard_count(request) else {
             return Ok(());
         };
         match self.get_or_init().await?.shard_count {
             count if count == named => Ok(()),
-            count => Err(redirect::moved_error(count)),
+            count => Err(shard_count_redirect::moved_error(count)),
         }
     }
 
     /// Returns the topic routing for the record's shard count. Call [`Self::get_or_init`] first.
-    pub(crate) fn routing(&self) -> Result<Routing, Status> {
+    pub(crate) fn routing(&self) -> Result<ShardRouting, Status> {
         let record = self
             .cached()
             .ok_or_else(|| Status::internal("the deployment record is not loaded"))?;
-        Ok(Routing::initial(record.shard_count))
+        Ok(ShardRouting::initial(record.shard_count))
     }
 
     /// Returns the deployment record if this object has already loaded it and can use it.
@@ -137,9 +136,9 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         // This object is not needed at the record's shard count, so the caller must have guessed the count
         // wrong. Store no record, so that the object can join the deployment later.
         if self.name.is_surplus(record.shard_count) {
-            return Err(redirect::moved_error(record.shard_count));
+            return Err(shard_count_redirect::moved_error(record.shard_count));
         }
-        store(self.platform.sql(), &record).map_err(status::from_sql_error)?;
+        store(self.platform.sql(), &record).map_err(grpc_status::from_sql_error)?;
         self.record.replace(Some(record));
         self.current.replace(Some(Ok(Rc::clone(&current))));
         Ok(current)
@@ -168,7 +167,7 @@ fn create(platform: &impl Platform, configuration: &Configuration) -> Deployment
         identifier: configuration.identifier.clone(),
         shard_count: configuration.shard_count,
         router_instance: generate_router_instance(platform),
-        slot_table: Routing::initial(configuration.shard_count).to_bytes().into(),
+        slot_table: ShardRouting::initial(configuration.shard_count).to_bytes().into(),
     }
 }
 
@@ -212,7 +211,7 @@ fn effective_record(
             record.identifier, configuration.identifier
         )));
     }
-    if record.slot_table != Routing::initial(record.shard_count).to_bytes() {
+    if record.slot_table != ShardRouting::initial(record.shard_count).to_bytes() {
         return Err(Status::unavailable(
             "this deployment's slot table does not match the one that this build uses for routing",
         ));
@@ -238,7 +237,7 @@ pub(crate) fn store_with_shard_count(
 ) -> Result<(), SqlError> {
     let record = DeploymentRecord {
         shard_count,
-        slot_table: Routing::initial(shard_count).to_bytes().into(),
+        slot_table: ShardRouting::initial(shard_count).to_bytes().into(),
         ..record
     };
     store(sql, &record)

@@ -2,12 +2,12 @@
 
 use bytes::Bytes;
 use conclave_identity::{
-    Handle,
+    InboxHandle,
     lookup::{IdentifierKey, LookupKind},
 };
 
 /// Returns the storage key for the claim on `handle`.
-pub(crate) fn for_handle(handle: &Handle) -> Bytes {
+pub(crate) fn for_handle(handle: &InboxHandle) -> Bytes {
     tagged_key("handle", handle.as_str().as_bytes())
 }
 

@@ -11,7 +11,7 @@ const DETAIL: &str = "type.googleapis.com/conclave.internal.v1.Oversize";
 
 /// A shard's rejection of a read whose envelope bodies exceed the request's `max_bytes`. Nothing was loaded.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-pub(crate) struct OversizedRead {
+pub(crate) struct OversizedReadRejection {
     /// The total size of the bodies, including archived ones.
     #[prost(uint64, tag = "1")]
     pub(crate) bytes: u64,
@@ -20,9 +20,9 @@ pub(crate) struct OversizedRead {
     pub(crate) count: u64,
 }
 
-impl OversizedRead {
-    /// Moves an `OversizedRead` rejection from a shard call's error into the inner `Result`. Other errors
-    /// stay in the outer one.
+impl OversizedReadRejection {
+    /// Moves an `OversizedReadRejection` rejection from a shard call's error into the inner `Result`. Other
+    /// errors stay in the outer one.
     pub(crate) fn extract<T>(result: Result<T, Status>) -> Result<Result<T, Self>, Status> {
         result
             .map(Ok)
@@ -30,8 +30,8 @@ impl OversizedRead {
     }
 }
 
-impl From<OversizedRead> for Status {
-    fn from(oversize: OversizedRead) -> Self {
+impl From<OversizedReadRejection> for Status {
+    fn from(oversize: OversizedReadRejection) -> Self {
         Status::out_of_range(format!("the read requires {} bytes", oversize.bytes))
             .with_detail(DETAIL, oversize.encode_to_vec())
     }

@@ -121,7 +121,7 @@ pub enum CallError {
 )]
 pub trait Platform: Clone + 'static {
     /// An open message stream to a shard.
-    type Upstream: Upstream;
+    type Upstream: ShardStream;
 
     /// Returns whether the platform is ready to serve requests, for example whether it has its authentication
     /// keys (OPS-005). Used only by health checks.
@@ -199,9 +199,9 @@ impl EncodedBody for Bytes {
 }
 
 /// The Worker's end of a message stream to a shard. Dropping it must close the stream without another poll.
-pub trait Upstream: 'static {
-    /// Queues a message for the shard. Does nothing if the stream is broken, which [`Upstream::poll_receive`]
-    /// reports instead.
+pub trait ShardStream: 'static {
+    /// Queues a message for the shard. Does nothing if the stream is broken, which
+    /// [`ShardStream::poll_receive`] reports instead.
     fn send(&self, message: Vec<u8>);
 
     /// Polls for the next message, yielding `None` if the stream has ended for any reason. After returning
@@ -218,7 +218,7 @@ pub struct SocketId(pub u64);
 ///
 /// Every method has a timeout. An operation that fails with a [`CallError`] may still take effect.
 #[allow(async_fn_in_trait, reason = "as for Platform")]
-pub trait Bucket {
+pub trait BlobBucket {
     /// Writes a file, and resolves when it is durable.
     async fn put(&self, name: &str, data: Bytes) -> Result<(), CallError>;
 
@@ -246,7 +246,7 @@ pub trait ObjectPlatform: Platform {
     fn sql(&self) -> &Self::Sql;
 
     /// The object's folder in the deployment's bucket.
-    type Bucket: Bucket;
+    type Bucket: BlobBucket;
 
     /// Returns this object's folder in the deployment's bucket or, if `lender` is given, the folder of the
     /// shard with that index. Returns `None` if no bucket is bound.
@@ -254,7 +254,7 @@ pub trait ObjectPlatform: Platform {
 
     /// Returns the memory pool common to all objects that share memory with this one. The first of them to
     /// call this supplies the pool as `own`.
-    fn shared_memory(&self, own: LeasePool) -> LeasePool {
+    fn shared_memory_pool(&self, own: LeasePool) -> LeasePool {
         own
     }
 
@@ -270,7 +270,7 @@ pub trait ObjectPlatform: Platform {
 
     /// Sends a POST request to an external server, and returns the response's HTTP status. Returns `None` if
     /// no response arrives within `deadline_ms`, or if the address is not public (PUSH-256).
-    async fn post(&self, post: PushRequest, deadline_ms: u32) -> Option<u16>;
+    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<u16>;
 
     /// Sends a message on one of this object's streams. Does nothing if the stream has ended.
     fn send(&self, socket: SocketId, message: Vec<u8>);

@@ -22,11 +22,11 @@ pub fn hash_slot(topic: &[u8]) -> u16 {
 
 /// Maps topics to shards for a given shard count.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Routing {
+pub struct ShardRouting {
     shard_count: u16,
 }
 
-impl Routing {
+impl ShardRouting {
     /// Creates the routing for a deployment with `shard_count` shards. The count is clamped to between 1 and
     /// [`SHARD_COUNT_MAX`].
     #[must_use]
@@ -74,7 +74,7 @@ mod tests {
     #[test]
     fn every_shard_count_spreads_topics_over_all_of_its_shards_and_no_other() {
         for count in [1, 2, 4, 16, SHARD_COUNT_MAX] {
-            let routing = Routing::initial(count);
+            let routing = ShardRouting::initial(count);
             let mut seen: Vec<u32> = (0..20_000u32)
                 .map(|n| routing.shard_for(&n.to_be_bytes()))
                 .collect();
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn the_slot_table_keeps_the_form_that_deployments_have_stored() {
         assert_eq!(
-            Routing::initial(4).to_bytes(),
+            ShardRouting::initial(4).to_bytes(),
             [0, 0, 0, 1, 0, 2, 0, 3].repeat(256)
         );
     }

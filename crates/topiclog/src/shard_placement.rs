@@ -5,7 +5,7 @@
 
 use conclave_proto::conclave::internal::v1::StoreRequest;
 
-use crate::routing::Routing;
+use crate::routing::ShardRouting;
 
 /// The shard of each item in a [`StoreRequest`]. Each list is in the same order as the request's list of the
 /// same name.
@@ -20,7 +20,7 @@ pub struct ShardPlacement {
 impl ShardPlacement {
     /// Computes the shard of every item in `request`.
     #[must_use]
-    pub fn compute(request: &StoreRequest, routing: &Routing) -> Self {
+    pub fn compute(request: &StoreRequest, routing: &ShardRouting) -> Self {
         // Destructure without `..`, so that adding a field is a compile error until it is handled here.
         let StoreRequest {
             envelopes,

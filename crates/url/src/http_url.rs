@@ -32,7 +32,7 @@ impl HttpUrl {
         if text.contains(|letter: char| letter.is_control() || letter.is_whitespace() || letter == '\\') {
             return Err(UrlError::Characters);
         }
-        let (origin, rest) = Origin::split(text)?;
+        let (origin, rest) = Origin::split_from_url(text)?;
         if !matches!(origin.scheme(), "http" | "https") {
             return Err(UrlError::Scheme);
         }
@@ -61,7 +61,7 @@ impl HttpUrl {
 
     /// Returns the full URL, for making a request. Never log it, because it may contain a secret.
     #[must_use]
-    pub fn expose(&self) -> &str {
+    pub fn expose_full_url(&self) -> &str {
         &self.text
     }
 
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn a_url_is_kept_as_it_was_written() {
         let url = HttpUrl::parse("https://App.example:443/a/../ü?b=1@2#c").unwrap();
-        assert_eq!(url.expose(), "https://App.example:443/a/../ü?b=1@2#c");
+        assert_eq!(url.expose_full_url(), "https://App.example:443/a/../ü?b=1@2#c");
         assert_eq!(url.after_origin(), "/a/../ü?b=1@2#c");
         assert_eq!(format!("{url:?}"), "HttpUrl(…)");
     }

@@ -28,7 +28,7 @@ impl Origin {
     /// Fails if the URL is relative or contains credentials, or if its scheme, host or port is invalid or
     /// unusually spelled.
     pub fn from_url(url: &str) -> Result<Self, UrlError> {
-        Self::split(url).map(|(origin, _)| origin)
+        Self::split_from_url(url).map(|(origin, _)| origin)
     }
 
     /// Returns the origin of an absolute URL and the text that follows it, which is empty or starts with `/`,
@@ -36,7 +36,7 @@ impl Origin {
     ///
     /// # Errors
     /// Fails in the same cases as [`Origin::from_url`].
-    pub fn split(text: &str) -> Result<(Self, &str), UrlError> {
+    pub fn split_from_url(text: &str) -> Result<(Self, &str), UrlError> {
         let (scheme, rest) = text.split_once("://").ok_or(UrlError::Scheme)?;
         let (authority, rest) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
         Ok((Self::from_parts(scheme, authority)?, rest))
@@ -153,7 +153,7 @@ impl FromStr for Origin {
 
     /// Parses a bare origin, as in the `Origin` header. Even a trailing slash is an error.
     fn from_str(text: &str) -> Result<Self, UrlError> {
-        match Self::split(text)? {
+        match Self::split_from_url(text)? {
             (origin, "") => Ok(origin),
             _ => Err(UrlError::NotAnOrigin),
         }

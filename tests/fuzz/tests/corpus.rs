@@ -64,7 +64,8 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
     }
     let registry = PublicKey::from_bytes(REGISTRY).expect("a key");
     for name in ["two_members", "signed"] {
-        let mut verifier = ExportVerifier::new(registry, WireVersions::history(), ExportStart::Genesis);
+        let mut verifier =
+            ExportVerifier::new(registry, WireVersions::for_stored_history(), ExportStart::Genesis);
         let file = seed(&format!("exported_history/{name}"));
         for line in file.trim_ascii_end().split(|byte| *byte == b'\n') {
             verifier.verify_line(line).expect("a valid line");

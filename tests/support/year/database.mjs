@@ -1,5 +1,5 @@
 // @ts-nocheck
-// A `Database` in memory, with the one table and the two kinds of lookup that `value_rows.ts` uses.
+// A `Database` in memory, with the one table and the two kinds of lookup that `key_value_row_store.ts` uses.
 
 /** No part of a key has a zero, so the joined keys sort like the keys. */
 const textOf = (key) => key.join("\0");

@@ -2,9 +2,9 @@
 // Stands in for one agent's store and engine. It outlives the agent's processes, and works while one of them runs.
 // `OPERATIONS` has the calls of `owner/local_endpoint.ts` that the features make.
 
-import { LiveState } from "../../../web-client/ts/owner/live_state.ts";
+import { LiveStateCache } from "../../../web-client/ts/owner/live_state_cache.ts";
 import { INBOX_PAGE_MAX } from "../../../web-client/ts/owner/raw_events.ts";
-import { ValueRows } from "../../../web-client/ts/owner/value_rows.ts";
+import { ValueRowStore } from "../../../web-client/ts/owner/key_value_row_store.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
 import { Topic } from "./conversation.mjs";
@@ -23,7 +23,7 @@ export class Engine {
   /** The agents whose conversations are deleted. */
   forgotten = new Set();
   processes = new Set();
-  live = new LiveState();
+  live = new LiveStateCache();
   /** The unacknowledged deliveries by their ids, oldest first. */
   inbox = new Map();
   /** When the engine has connected. It is `Infinity` while it is not online. */
@@ -59,7 +59,7 @@ export class Engine {
 
   attach(process) {
     if (this.processes.size === 0) {
-      this.live = new LiveState();
+      this.live = new LiveStateCache();
       this.hasViews = false;
       this.#emitConnection("connecting");
       for (const side of this.sides.values()) side.reportAll();
@@ -97,7 +97,7 @@ export class Engine {
     for (const resume of this.#waitingForConnection.splice(0)) resume();
   }
 
-  /** Like `activity_reporter.ts`, but without its throttle. */
+  /** Like `device_activity_reporter.ts`, but without its throttle. */
   reportOpened() {
     this.#isReportDue = !this.reachesDeployment;
     if (!this.#isReportDue) this.world.registry.reportOpened(this.address);
@@ -293,10 +293,10 @@ export const OPERATIONS = {
   startViewEvents: (engine) => void (engine.hasViews = true),
   arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
   waitingFor: (engine, address) => engine.storedAt(address)?.awaited,
-  readValue: ({ database }, key) => new ValueRows(database).read(key),
-  listValues: ({ database }, ...page) => new ValueRows(database).list(...page),
+  readValue: ({ database }, key) => new ValueRowStore(database).read(key),
+  listValues: ({ database }, ...page) => new ValueRowStore(database).list(...page),
   async writeValue(engine, key, json, options) {
-    const rows = new ValueRows(engine.database, { bytesMax: engine.world.limits.valuesBytes });
+    const rows = new ValueRowStore(engine.database, { bytesMax: engine.world.limits.valuesBytes });
     const result = await rows.write({ key, json }, options).catch((error) => {
       if (error.code === "quota-exceeded") engine.world.noteLimit("valuesBytes");
       throw error;

@@ -3,7 +3,7 @@
 // those in `events.mjs`.
 
 import * as fc from "fast-check";
-import { withContext } from "../../../web-client/ts/rules/content/context.ts";
+import { withContext } from "../../../web-client/ts/rules/content/post_context.ts";
 import { unsignedPost } from "./conversation.mjs";
 import { Engine } from "./engine.mjs";
 import { pickOpenDevice, which } from "./events.mjs";

@@ -3,11 +3,11 @@
 // sleeps.
 
 import { eraseUser } from "../../../web-client/ts/cloudflare/erasure.ts";
-import { AgentSuccessionStore } from "../../../web-client/ts/cloudflare/agent_succession.ts";
+import { AgentSuccessionStore } from "../../../web-client/ts/cloudflare/agent_succession_store.ts";
 import { ReplyBudget } from "../../../web-client/ts/cloudflare/reply_budget.ts";
 import { StorageCleanup } from "../../../web-client/ts/cloudflare/storage_cleanup.ts";
 import { getClientServices } from "../../../web-client/ts/app/client_services.ts";
-import { Server } from "../../../web-client/ts/agents/server.ts";
+import { MessageServer } from "../../../web-client/ts/agents/server.ts";
 import { ObjectDatabase } from "../../../web-client/ts/hosts/durable_object/database.ts";
 import { SECOND } from "./scheduler.mjs";
 
@@ -20,7 +20,7 @@ export class SimulatedObject {
   constructor(storage, process, { name, previousNames }, app) {
     const { endpoint } = process;
     const lineage = new AgentSuccessionStore(storage);
-    const agent = lineage.storeFor(name, previousNames);
+    const agent = lineage.selectAgentStore(name, previousNames);
     lineage.recordOpened(agent, endpoint.clock.now());
     storage.onCommit = () => process.noteWrite();
 
@@ -29,7 +29,7 @@ export class SimulatedObject {
     this.#storage = storage;
     this.#database = `${agent.prefix}agent`;
     this.#opened = { parts, budget };
-    new Server(parts, app.onMessage, { replies: budget }).run().catch(app.onFailure);
+    new MessageServer(parts, app.onMessage, { replies: budget }).run().catch(app.onFailure);
     runUpkeep(new StorageCleanup(storage, endpoint.clock, app.onFailure), endpoint.clock).catch(app.onFailure);
   }
 

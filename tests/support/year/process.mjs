@@ -3,7 +3,7 @@
 
 import { Endpoint } from "../../../web-client/ts/endpoint/endpoint.ts";
 import { Clock } from "../../../web-client/ts/time/clock.ts";
-import { START_EVENT } from "../../../web-client/ts/owner/live_state.ts";
+import { START_EVENT } from "../../../web-client/ts/owner/live_state_cache.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Log } from "../../../web-client/ts/rules/log/log.ts";
 import { abortable } from "../../../web-client/ts/rules/util/abort.ts";

@@ -4,7 +4,7 @@
 // They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an
 // update.
 
-import { buildReportMessages } from "../../../web-client/ts/evidence/messages.ts";
+import { buildReportMessages } from "../../../web-client/ts/evidence/report_messages.ts";
 import { toHistoryEntry, readDescriptor } from "../../../web-client/ts/rules/evidence/history_lines.ts";
 import { isOverdue, SOON_MS } from "./checkers.mjs";
 import { postName } from "./page.mjs";

@@ -6,8 +6,8 @@ use conclave_conversation::values::ConversationId;
 use conclave_crypto::AgentCard;
 use wasm_bindgen::prelude::*;
 
-use super::driver::{Driver, Message};
-use super::handle::{Handle, registry_failure};
+use super::driver::{Driver, DriverMessage};
+use super::endpoint_handle::{EndpointHandle, registry_failure};
 use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::store::StoreFailure;
@@ -64,7 +64,7 @@ impl Driver {
 }
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Pins the card of the agent at `address`, so that later sends use it, and reports its key to the
     /// observer.
     pub async fn pin_key(&self, address: String) -> Result<(), Failure> {
@@ -91,7 +91,7 @@ impl Handle {
     pub async fn mark_transferred_out(&self, url: String) -> Result<(), Failure> {
         self.store.mark_transferred_out(url).await?;
         self.inbox
-            .send(Message::Ended(StoreFailure::transferred_out().into()));
+            .send(DriverMessage::Ended(StoreFailure::transferred_out().into()));
         Ok(())
     }
 }

@@ -7,7 +7,7 @@ use conclave_crypto::{AgentCard, AgentKey, agent_proof};
 use wasm_bindgen::prelude::*;
 
 use super::deployment_check::fetch_signer;
-use super::driver::{Driver, Message};
+use super::driver::{Driver, DriverMessage};
 use crate::transport::Transport;
 
 /// Signs the agent's proofs of identity on behalf of a transport, until it is dropped.
@@ -42,7 +42,7 @@ impl Driver {
                 if let Some(jwk) = fetch_signer(&registry, &observer).await
                     && let Err(failure) = registry.require_pinned(&jwk)
                 {
-                    inbox.send(Message::Ended(failure));
+                    inbox.send(DriverMessage::Ended(failure));
                 }
             }
         });

@@ -3,12 +3,12 @@
 //!
 //! Each post from another member gets the time of its *arrival* at the backend. A post that is waiting for
 //! members also gets the time of its conversation's last *advance* (a step towards certification). Each row
-//! is written in the same commit as the change that it timestamps. `ts/owner/arrival_times.ts` reads and
+//! is written in the same commit as the change that it timestamps. `ts/owner/post_arrival_times.ts` reads and
 //! deletes the rows.
 
 use std::collections::VecDeque;
 
-use conclave_conversation::engine::{CacheEvent, Effect, Step};
+use conclave_conversation::engine::{CacheEvent, Effect, EngineStep};
 use conclave_conversation::store::Key;
 use conclave_conversation::values::{ConversationId, PostIntentHash};
 
@@ -22,14 +22,14 @@ const SCOPE: &str = "arrival";
 /// quick succession.
 const ADVANCE_MS_MIN: u64 = 5_000;
 
-/// The capacity of [`RecentTimestamps`]. Evicting a post only costs an extra row write.
+/// The capacity of [`RecentArrivalTimes`]. Evicting a post only costs an extra row write.
 const RECENT_TIMES_MAX: usize = 64;
 
 /// The most recently stored timestamps and their posts, used to skip redundant writes.
 #[derive(Debug, Default)]
-pub(super) struct RecentTimestamps(VecDeque<(PostIntentHash, u64)>);
+pub(super) struct RecentArrivalTimes(VecDeque<(PostIntentHash, u64)>);
 
-impl RecentTimestamps {
+impl RecentArrivalTimes {
     fn add(&mut self, post: PostIntentHash, router_ms: u64) {
         self.0.push_front((post, router_ms));
         self.0.truncate(RECENT_TIMES_MAX);
@@ -44,7 +44,7 @@ impl RecentTimestamps {
 impl Driver {
     /// Returns the local rows that record the backend's timestamps for a step's arrivals (newly received
     /// posts) and advances (steps towards certification).
-    pub(super) fn build_timestamp_rows(&mut self, step: &Step) -> Vec<(Key, Vec<u8>)> {
+    pub(super) fn build_timestamp_rows(&mut self, step: &EngineStep) -> Vec<(Key, Vec<u8>)> {
         let mut times = Vec::new();
         for arrival in &step.arrivals {
             self.recent_times.add(arrival.hash, arrival.router_ms);
@@ -81,7 +81,7 @@ impl Driver {
     }
 
     /// Returns a conversation's address, even if `step` has just evicted the conversation from memory.
-    fn address_after_step(&self, step: &Step, id: &ConversationId) -> Option<String> {
+    fn address_after_step(&self, step: &EngineStep, id: &ConversationId) -> Option<String> {
         if let Some((address, _)) = self.address_and_members(id) {
             return Some(address);
         }

@@ -1,14 +1,14 @@
 //! Converts the host application's decision about an address (accept, block and so on) into the engine's
 //! `ConsentChoice`, which identifies members by their agent cards.
 
-use conclave_conversation::address::Destination;
+use conclave_conversation::address::ParsedAddress;
 use conclave_conversation::engine::ConsentChoice;
 use conclave_crypto::AgentCard;
 use futures_channel::oneshot;
 use wasm_bindgen::prelude::*;
 
-use super::driver::Message;
-use super::handle::{Handle, address_failure};
+use super::driver::DriverMessage;
+use super::endpoint_handle::{EndpointHandle, address_failure};
 use crate::error_codes::Code;
 use crate::failure::Failure;
 
@@ -16,7 +16,7 @@ use crate::failure::Failure;
 /// engine's `ConsentChoice` for details.
 #[wasm_bindgen]
 #[derive(Clone, Copy, Debug)]
-pub enum ChoiceKind {
+pub enum ConsentChoiceKind {
     /// Accept a conversation: read it, and mark its members as known.
     Accept = "accept",
     /// Admit an invitation: read its conversation without marking its members as known.
@@ -30,24 +30,29 @@ pub enum ChoiceKind {
 }
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Applies the host application's decision about the conversation, invitation or agent at `address`, and
     /// resolves once it is persisted. Admitting an invitation that no longer exists does nothing.
-    pub async fn apply_choice(&self, kind: ChoiceKind, address: String) -> Result<(), Failure> {
+    pub async fn apply_consent_choice(
+        &self,
+        kind: ConsentChoiceKind,
+        address: String,
+    ) -> Result<(), Failure> {
         let choice = match kind {
-            ChoiceKind::Admit => self.build_admit_choice(address).await?,
+            ConsentChoiceKind::Admit => self.build_admit_choice(address).await?,
             _ => Some(self.build_consent_choice(kind, &address).await?),
         };
         let Some(choice) = choice else {
             return Ok(());
         };
         let (responder, stored) = oneshot::channel();
-        self.inbox.send(Message::Choose(Box::new(choice), responder));
+        self.inbox
+            .send(DriverMessage::Choose(Box::new(choice), responder));
         stored.await.map_err(|_| self.endpoint_ended_failure())?
     }
 }
 
-impl Handle {
+impl EndpointHandle {
     /// Builds the choice that admits the invitation at `address`, or returns `None` if there is no such
     /// invitation. Does not pin (remember) the members' agent cards, because an app's admission rule may let
     /// in any number of strangers.
@@ -62,9 +67,13 @@ impl Handle {
 
     /// Builds the engine's `ConsentChoice` for `address`, looking up the members' agent cards as a send
     /// would.
-    async fn build_consent_choice(&self, kind: ChoiceKind, address: &str) -> Result<ConsentChoice, Failure> {
+    async fn build_consent_choice(
+        &self,
+        kind: ConsentChoiceKind,
+        address: &str,
+    ) -> Result<ConsentChoice, Failure> {
         let destination =
-            Destination::parse(address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
+            ParsedAddress::parse(address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let membership = self.resolve_membership(&destination).await?;
         let allowed = self.ensure_not_forgotten(*membership.conversation_id()).await;
         self.unpin_if_forgotten(&destination, allowed).await?;
@@ -73,10 +82,10 @@ impl Handle {
             _ => None,
         };
         match (kind, only_other) {
-            (ChoiceKind::Accept, _) => Ok(ConsentChoice::Accept(membership)),
-            (ChoiceKind::Know, Some(card)) => Ok(ConsentChoice::MarkKnown(card)),
-            (ChoiceKind::Block, Some(card)) => Ok(ConsentChoice::Block(card)),
-            (ChoiceKind::Unblock, Some(card)) => Ok(ConsentChoice::Unblock(card)),
+            (ConsentChoiceKind::Accept, _) => Ok(ConsentChoice::Accept(membership)),
+            (ConsentChoiceKind::Know, Some(card)) => Ok(ConsentChoice::MarkKnown(card)),
+            (ConsentChoiceKind::Block, Some(card)) => Ok(ConsentChoice::Block(card)),
+            (ConsentChoiceKind::Unblock, Some(card)) => Ok(ConsentChoice::Unblock(card)),
             _ => Err(Failure::new(
                 Code::InvalidAddress,
                 "an agent's address must be `agent:NAME`",

@@ -8,15 +8,15 @@ use serde_json::{Value, json};
 use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
-use super::handle::Handle;
+use super::endpoint_handle::EndpointHandle;
 use super::state_reporting::addresses;
-use super::summaries;
+use super::summary_listing;
 use crate::events::Event;
 use crate::failure::Failure;
 use crate::platform::to_js;
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Lists all known and blocked agents, or only the one at `address` if that is given.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Contact[]")]
     pub async fn contacts(&self, address: Option<String>) -> Result<JsValue, Failure> {
@@ -25,7 +25,10 @@ impl Handle {
                 self.with_conversation_at(address, |driver, address| driver.contacts(Some(address)))
                     .await
             }
-            None if self.store.supports_sync_reads() => self.list_summaries(summaries::contact_item).await,
+            None if self.store.supports_sync_reads() => {
+                self.list_summaries(summary_listing::summary_to_contact_json)
+                    .await
+            }
             None => self.with_driver(|driver| driver.contacts(None)).await,
         }
     }
@@ -58,7 +61,7 @@ impl Driver {
         self.shared.contact_statuses.replace(statuses);
     }
 
-    pub(super) fn report_quota(&self, id: &ConversationId, used_up_by: Option<AgentId>) {
+    pub(super) fn report_quota_status(&self, id: &ConversationId, used_up_by: Option<AgentId>) {
         if let Some((address, membership)) = self.address_and_members(id) {
             let used_up_by = addresses(membership, used_up_by.as_slice()).pop();
             self.observer.emit(&Event::Quota { address, used_up_by });

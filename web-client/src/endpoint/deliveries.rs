@@ -1,8 +1,8 @@
 //! Queues unacknowledged deliveries (other members' certified posts) for the endpoint's single subscriber.
 //! Does no I/O.
 //!
-//! In a Durable Object, a queued delivery holds only ids, and `Handle` reads its message from the store each
-//! time the host requests it.
+//! In a Durable Object, a queued delivery holds only ids, and `EndpointHandle` reads its message from the
+//! store each time the host requests it.
 //!
 //! Deliveries arrive from the engine in commit order and stay queued until the host acknowledges them. A new
 //! subscriber starts at the oldest, so it receives the backlog followed by new deliveries, without gaps or
@@ -17,7 +17,7 @@ use conclave_crypto::AgentId;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("messages are already being read: an endpoint allows only one subscriber")]
-pub(crate) struct AlreadyListening;
+pub(crate) struct AlreadySubscribedError;
 
 /// Identifies a subscription to deliveries, to distinguish it from earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(crate) struct SubscriptionId(pub(crate) u32);
 
 /// The queue of unacknowledged deliveries, and the subscriber that reads it.
 #[derive(Debug, Default)]
-pub(crate) struct Deliveries {
+pub(crate) struct DeliveryQueue {
     /// The queued deliveries, in ascending order of sequence number.
     unacknowledged: VecDeque<Delivery>,
     next_sequence: u64,
@@ -42,11 +42,11 @@ struct Subscriber {
     waker: Option<Waker>,
 }
 
-impl Deliveries {
+impl DeliveryQueue {
     /// Starts a subscription. Fails if one is already active.
-    pub(crate) fn subscribe(&mut self) -> Result<SubscriptionId, AlreadyListening> {
+    pub(crate) fn subscribe(&mut self) -> Result<SubscriptionId, AlreadySubscribedError> {
         if self.reader.is_some() {
-            return Err(AlreadyListening);
+            return Err(AlreadySubscribedError);
         }
         self.subscriptions = self.subscriptions.wrapping_add(1);
         let id = SubscriptionId(self.subscriptions);

@@ -21,7 +21,7 @@ fn token(sequence: u64) -> DeliveryToken {
 }
 
 /// Reads all ready deliveries and returns their sequences.
-fn read(deliveries: &mut Deliveries, id: SubscriptionId) -> Vec<u64> {
+fn read(deliveries: &mut DeliveryQueue, id: SubscriptionId) -> Vec<u64> {
     let mut sequences = Vec::new();
     while let Poll::Ready(Some(delivery)) = deliveries.poll_next(id, Waker::noop()) {
         sequences.push(delivery.delivery_sequence);
@@ -32,7 +32,7 @@ fn read(deliveries: &mut Deliveries, id: SubscriptionId) -> Vec<u64> {
 // CONV-M10
 #[test]
 fn a_late_subscriber_gets_the_backlog_first_then_what_is_new_and_nothing_twice() {
-    let mut deliveries = Deliveries::default();
+    let mut deliveries = DeliveryQueue::default();
     deliveries.add(delivery(0));
     deliveries.add(delivery(1));
     let id = deliveries.subscribe().expect("the first");
@@ -45,9 +45,9 @@ fn a_late_subscriber_gets_the_backlog_first_then_what_is_new_and_nothing_twice()
 // CONV-M08
 #[test]
 fn a_second_subscriber_is_rejected_until_the_first_has_ended() {
-    let mut deliveries = Deliveries::default();
+    let mut deliveries = DeliveryQueue::default();
     let first = deliveries.subscribe().expect("the first");
-    assert_eq!(deliveries.subscribe(), Err(AlreadyListening));
+    assert_eq!(deliveries.subscribe(), Err(AlreadySubscribedError));
     deliveries.cancel(first);
     assert!(deliveries.subscribe().is_ok());
     assert_eq!(deliveries.poll_next(first, Waker::noop()), Poll::Ready(None));
@@ -56,7 +56,7 @@ fn a_second_subscriber_is_rejected_until_the_first_has_ended() {
 // CONV-M05
 #[test]
 fn a_new_subscriber_gets_again_what_was_not_acknowledged() {
-    let mut deliveries = Deliveries::default();
+    let mut deliveries = DeliveryQueue::default();
     for sequence in 0..3 {
         deliveries.add(delivery(sequence));
     }
@@ -70,7 +70,7 @@ fn a_new_subscriber_gets_again_what_was_not_acknowledged() {
 
 #[test]
 fn a_closed_endpoint_ends_its_subscription_after_what_is_there() {
-    let mut deliveries = Deliveries::default();
+    let mut deliveries = DeliveryQueue::default();
     let id = deliveries.subscribe().expect("the first");
     deliveries.add(delivery(0));
     deliveries.close();
@@ -80,7 +80,7 @@ fn a_closed_endpoint_ends_its_subscription_after_what_is_there() {
 
 #[test]
 fn cancelling_another_subscription_than_the_current_one_does_nothing() {
-    let mut deliveries = Deliveries::default();
+    let mut deliveries = DeliveryQueue::default();
     let first = deliveries.subscribe().expect("the first");
     deliveries.cancel(first);
     let second = deliveries.subscribe().expect("the second");

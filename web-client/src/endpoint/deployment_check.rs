@@ -14,11 +14,11 @@ use futures_channel::oneshot;
 use futures_util::future::{Either, select};
 use gloo_timers::future::sleep;
 
-use super::driver::{Driver, Message};
-use super::handle::registry_failure;
-use super::registry::Registry;
+use super::driver::{Driver, DriverMessage};
+use super::endpoint_handle::registry_failure;
+use super::registry::RegistryClient;
+use crate::event_observer::Observer;
 use crate::failure::Failure;
-use crate::observer::Observer;
 use crate::platform::{TaskScope, now_ms};
 use crate::transport::FeedEvent;
 
@@ -82,7 +82,7 @@ impl Driver {
         if over.try_recv().is_err() {
             return;
         }
-        if overtaken < ENVELOPES_DURING_FETCH_MAX && !self.engine.may_need_new_key(delivered) {
+        if overtaken < ENVELOPES_DURING_FETCH_MAX && !self.engine.may_need_new_registry_key(delivered) {
             *fetch = Some((over, overtaken + 1));
         } else {
             select(over, sleep(CHECK_TIMEOUT)).await;
@@ -92,16 +92,16 @@ impl Driver {
     /// Checks the Registry's key against the pinned key if `message` reports a new Router instance. A check
     /// that takes longer than [`CHECK_TIMEOUT`] continues in the background, and ends the endpoint if it
     /// fails.
-    pub(super) async fn check_deployment(&mut self, message: &Message) -> Result<(), Failure> {
+    pub(super) async fn check_deployment(&mut self, message: &DriverMessage) -> Result<(), Failure> {
         // Any envelope may be an invitation with new agent cards to verify, because known agents send
         // invitations on the direct conversation's topic.
-        if let Message::Envelope(envelope) = message {
+        if let DriverMessage::Envelope(envelope) = message {
             self.refresh_registry_keys(envelope).await;
         }
         // A background fetch or a card lookup may have discovered a new Registry key.
         self.engine.trust_registry_keys(&self.registry.keys());
-        let (Message::Feed(FeedEvent::Online { router_instance_id })
-        | Message::Input(Input::SendOutcome {
+        let (DriverMessage::Feed(FeedEvent::Online { router_instance_id })
+        | DriverMessage::Input(Input::SendOutcome {
             outcome: SendOutcome::RouterRestarted { router_instance_id },
             ..
         })) = message
@@ -128,7 +128,7 @@ impl Driver {
                 }
             };
             if let Err(Err(late)) = responder.send(registry.require_pinned(&jwk)) {
-                inbox.send(Message::Ended(late));
+                inbox.send(DriverMessage::Ended(late));
             }
         });
         // Replacing the previous check cancels it.
@@ -140,9 +140,9 @@ impl Driver {
     }
 }
 
-/// Calls [`Registry::current_signer`] on behalf of a background task. On failure, logs the error and returns
-/// `None`.
-pub(super) async fn fetch_signer(registry: &Registry, observer: &Observer) -> Option<Vec<u8>> {
+/// Calls [`RegistryClient::current_signer`] on behalf of a background task. On failure, logs the error and
+/// returns `None`.
+pub(super) async fn fetch_signer(registry: &RegistryClient, observer: &Observer) -> Option<Vec<u8>> {
     let fetched = registry.current_signer().await;
     fetched
         .inspect_err(|error| observer.log_failure("fetching the Registry's keys", registry_failure(error)))

@@ -11,33 +11,33 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use conclave_conversation::engine::{
-    ConsentChoice, DeliveredEnvelope, Effect, Engine, Input, PublishAttempt, ReadId, RequestId, SendError,
-    SendOutcome, SendRequest, Step, StepBatch, StepContext, TimerId,
+    ConsentChoice, DeliveredEnvelope, Effect, Engine, EngineStep, Input, PublishAttempt, ReadId, RequestId,
+    SendError, SendOutcome, SendRequest, StepBatch, StepContext, TimerId,
 };
-use conclave_conversation::store::Read;
+use conclave_conversation::store::RowRead;
 use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
 use conclave_crypto::{AgentCard, AgentId, AgentName};
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
 
-use super::arrival_times::RecentTimestamps;
+use super::arrival_times::RecentArrivalTimes;
 use super::deployment_check::DeploymentCheck;
-use super::handle::SharedState;
-use super::idle::LastReceivedTimes;
+use super::endpoint_handle::SharedState;
+use super::idle_state::LastReceivedTimes;
 use super::invitations::changes_invitations;
 use super::pending_calls::{PendingCalls, PendingSend, fatal_failure, send_failure};
 use super::post_progress::ProgressTracker;
-use super::registry::Registry;
+use super::registry::RegistryClient;
 use super::timers::{Timers, is_overdue_from_sleep};
 use super::view_events::view_changes;
 use super::waiting_invitations::WaitingInvitations;
 use crate::error_codes::Code;
+use crate::event_observer::Observer;
 use crate::failure::{Failure, corrupt_failure};
-use crate::observer::Observer;
 use crate::platform::{BrowserRandomness, TaskScope, now_ms, reply};
 use crate::store::HostStore;
-use crate::transport::{FeedEvent, Feeds, Transport, failure_reason, publish};
+use crate::transport::{FeedEvent, FeedSubscription, Transport, failure_reason, publish};
 
 /// The maximum number of messages per batch, which bounds the latency that batching adds to the first
 /// message.
@@ -52,7 +52,7 @@ const SLICE_MS: u64 = 12;
 const NEW_TASK_MS: u64 = 100;
 
 /// A message in the driver's queue.
-pub(super) enum Message {
+pub(super) enum DriverMessage {
     /// An input to pass directly to the engine.
     Input(Input),
     /// The browser's timer has fired, so the earliest of the engine's timers may be due.
@@ -83,12 +83,12 @@ pub(super) enum Message {
 
 /// The sending end of the driver's queue.
 #[derive(Clone)]
-pub(super) struct Inbox(pub(super) mpsc::UnboundedSender<Message>);
+pub(super) struct DriverSender(pub(super) mpsc::UnboundedSender<DriverMessage>);
 
-impl Inbox {
+impl DriverSender {
     /// Queues a message for the driver. If the driver has ended, the message is dropped, which cancels its
     /// reply channel.
-    pub(super) fn send(&self, message: Message) {
+    pub(super) fn send(&self, message: DriverMessage) {
         #[expect(clippy::let_underscore_must_use, reason = "the driver has ended")]
         let _ = self.0.unbounded_send(message);
     }
@@ -102,15 +102,15 @@ pub(super) struct Driver {
     pub(super) batch: StepBatch,
     pub(super) store: Rc<HostStore>,
     pub(super) transport: Transport,
-    pub(super) registry: Rc<Registry>,
+    pub(super) registry: Rc<RegistryClient>,
     pub(super) deployment_check: DeploymentCheck,
     pub(super) shared: Rc<SharedState>,
     pub(super) observer: Observer,
     pub(super) progress: ProgressTracker,
-    pub(super) recent_times: RecentTimestamps,
+    pub(super) recent_times: RecentArrivalTimes,
     pub(super) scope: TaskScope,
-    pub(super) inbox: Inbox,
-    pub(super) feeds: Rc<Feeds>,
+    pub(super) inbox: DriverSender,
+    pub(super) feeds: Rc<FeedSubscription>,
     /// The invitations that have been reported to the host application as awaiting a decision.
     pub(super) waiting_invitations: WaitingInvitations,
     /// A cache of conversation ids by canonical address, filled as the host application queries stored
@@ -127,7 +127,7 @@ pub(super) struct Driver {
 
 impl Driver {
     /// Runs the event loop until the endpoint is closed or fails, then rejects every pending call.
-    pub(super) async fn run(mut self, messages: mpsc::UnboundedReceiver<Message>) {
+    pub(super) async fn run(mut self, messages: mpsc::UnboundedReceiver<DriverMessage>) {
         let failure = self.run_batches(messages).await.err();
         self.pending.fail_all(failure.as_ref());
         self.shared.failure.replace(failure.clone());
@@ -139,12 +139,15 @@ impl Driver {
         self.observer.on_closed(failure.into());
     }
 
-    async fn run_batches(&mut self, mut messages: mpsc::UnboundedReceiver<Message>) -> Result<(), Failure> {
+    async fn run_batches(
+        &mut self,
+        mut messages: mpsc::UnboundedReceiver<DriverMessage>,
+    ) -> Result<(), Failure> {
         // The time spent working since the last yield. It accumulates across batches, because awaiting a
         // message does not always yield to the event loop.
         let mut busy_ms = 0;
         loop {
-            let mut first = self.next_ready(&mut messages);
+            let mut first = self.next_ready_message(&mut messages);
             if first.is_none() {
                 let idle_since_ms = now_ms();
                 first = messages.next().await;
@@ -157,11 +160,11 @@ impl Driver {
             }
             let started_ms = now_ms();
             for _ in 0..BATCH_MAX {
-                let Some(message) = first.take().or_else(|| self.next_ready(&mut messages)) else {
+                let Some(message) = first.take().or_else(|| self.next_ready_message(&mut messages)) else {
                     break;
                 };
                 self.check_deployment(&message).await?;
-                if matches!(message, Message::Forget(..)) {
+                if matches!(message, DriverMessage::Forget(..)) {
                     self.commit().await?;
                 }
                 if self.on_message(message)?.is_break() {
@@ -196,11 +199,14 @@ impl Driver {
     /// Returns the next message that is available without waiting. Envelopes have the lowest priority, so
     /// that a flood does not delay the host's calls, and a new Router instance is handled before its
     /// envelopes.
-    fn next_ready(&self, messages: &mut mpsc::UnboundedReceiver<Message>) -> Option<Message> {
+    fn next_ready_message(
+        &self,
+        messages: &mut mpsc::UnboundedReceiver<DriverMessage>,
+    ) -> Option<DriverMessage> {
         messages
             .try_recv()
             .ok()
-            .or_else(|| self.feeds.take().map(Message::Envelope))
+            .or_else(|| self.feeds.take().map(DriverMessage::Envelope))
     }
 
     /// Persists all accumulated transitions, then runs their effects.
@@ -210,12 +216,12 @@ impl Driver {
         self.commit_step(step).await
     }
 
-    fn end_batch(&mut self) -> Step {
+    fn end_batch(&mut self) -> EngineStep {
         self.batch
             .end(&mut self.engine, engine_context(&mut BrowserRandomness))
     }
 
-    async fn commit_step(&mut self, mut step: Step) -> Result<(), Failure> {
+    async fn commit_step(&mut self, mut step: EngineStep) -> Result<(), Failure> {
         let have_invitations_changed = changes_invitations(&step);
         let new_posts = self.progress.track_transitions(&step.transitions);
         let changes = view_changes(&step.transitions);
@@ -230,14 +236,14 @@ impl Driver {
         self.report_to_views(&changes, &step);
         for post in &new_posts {
             self.report_new_member_keys(&post.0);
-            self.report_replaced_notice(post, &step.effects);
-            self.report_post(post);
+            self.report_replaced_post_notice(post, &step.effects);
+            self.report_post_progress(post);
         }
         for effect in step.effects {
             self.run_effect(effect)?;
         }
         for post in self.progress.posts_with_signing_change(&self.engine) {
-            self.report_post(&post);
+            self.report_post_progress(&post);
         }
         if have_invitations_changed {
             self.update_contact_statuses();
@@ -253,12 +259,12 @@ impl Driver {
     }
 
     /// Passes an input to the engine, and adds the resulting step to the batch for the next commit.
-    pub(super) fn handle(&mut self, input: Input) {
+    pub(super) fn handle_input(&mut self, input: Input) {
         let step = self.step_engine(input);
         self.batch.add(step);
     }
 
-    pub(super) fn step_engine(&mut self, input: Input) -> Step {
+    pub(super) fn step_engine(&mut self, input: Input) -> EngineStep {
         let step =
             self.engine
                 .handle_with_unread(input, &*self.feeds, engine_context(&mut BrowserRandomness));
@@ -266,50 +272,50 @@ impl Driver {
         step
     }
 
-    fn on_message(&mut self, message: Message) -> Result<ControlFlow<()>, Failure> {
+    fn on_message(&mut self, message: DriverMessage) -> Result<ControlFlow<()>, Failure> {
         match message {
-            Message::Input(input) => {
+            DriverMessage::Input(input) => {
                 if let Input::SendOutcome { outcome, .. } = &input
                     && let Some(reason) = failure_reason(outcome)
                 {
                     self.observer.log_publish_failure(reason);
                 }
-                self.handle(input);
+                self.handle_input(input);
             }
-            Message::Alarm => {
+            DriverMessage::Alarm => {
                 if matches!(self.alarm, Some((at_ms, _)) if is_overdue_from_sleep(at_ms, now_ms())) {
                     self.transport.reconnect_now();
                 }
                 self.fire_due_timers();
             }
-            Message::Wake => {
+            DriverMessage::Wake => {
                 self.transport.reconnect_now();
                 self.fire_due_timers();
             }
-            Message::Feed(event) => self.on_feed_event(event)?,
-            Message::Envelope(envelope) => self.on_envelope(envelope),
-            Message::Choose(choice, responder) => {
+            DriverMessage::Feed(event) => self.on_feed_event(event)?,
+            DriverMessage::Envelope(envelope) => self.on_envelope(envelope),
+            DriverMessage::Choose(choice, responder) => {
                 self.pending.choices.push(responder);
                 self.batch.force_commit();
-                self.handle(Input::Choice(choice));
+                self.handle_input(Input::Choice(choice));
             }
-            Message::Forget(name, card, responder) => self.forget(name, card, responder),
-            Message::Send(request, send) => {
+            DriverMessage::Forget(name, card, responder) => self.forget(name, card, responder),
+            DriverMessage::Send(request, send) => {
                 self.pending.sends.insert(request.request_id, send);
-                self.handle(Input::Send(Box::new(request)));
+                self.handle_input(Input::Send(Box::new(request)));
             }
-            Message::Acknowledge(delivery_token, responder) => {
+            DriverMessage::Acknowledge(delivery_token, responder) => {
                 self.pending.acknowledgments.push((delivery_token, responder));
-                self.handle(Input::Acknowledge { delivery_token });
+                self.handle_input(Input::Acknowledge { delivery_token });
             }
-            Message::Query(query) => {
+            DriverMessage::Query(query) => {
                 // Do not defer the commit, because the host may read the store next and expects it to match
                 // the engine's state.
                 self.batch.force_commit();
                 query(self);
             }
-            Message::Ended(failure) => return Err(failure),
-            Message::Close => return Ok(ControlFlow::Break(())),
+            DriverMessage::Ended(failure) => return Err(failure),
+            DriverMessage::Close => return Ok(ControlFlow::Break(())),
         }
         Ok(ControlFlow::Continue(()))
     }
@@ -371,13 +377,13 @@ impl Driver {
             }
             Effect::Notice(intent) => {
                 if let Some(post) = self.progress.track_notice(&intent) {
-                    self.report_post(&post);
+                    self.report_post_progress(&post);
                 }
             }
             Effect::Preview {
                 conversation_id,
                 posts,
-            } => self.report_preview(&conversation_id, &posts),
+            } => self.report_post_previews(&conversation_id, &posts),
             Effect::Progress {
                 conversation_id,
                 author_agent_id,
@@ -386,12 +392,12 @@ impl Driver {
             } => {
                 let post = (conversation_id, author_agent_id, post_id);
                 self.progress.record_stage(&post, stage);
-                self.report_post(&post);
+                self.report_post_progress(&post);
             }
             Effect::ConversationState {
                 conversation_id,
                 status,
-            } => self.report_conversation(&conversation_id, status),
+            } => self.report_conversation_status(&conversation_id, status),
             Effect::Read { read_id, reads } => self.spawn_read(read_id, reads),
             Effect::Recovery {
                 conversation_id,
@@ -407,7 +413,7 @@ impl Driver {
             Effect::Quota {
                 conversation_id,
                 exhausted_by,
-            } => self.report_quota(&conversation_id, exhausted_by),
+            } => self.report_quota_status(&conversation_id, exhausted_by),
             Effect::MemberQuotaFull {
                 conversation_id,
                 agent_id,
@@ -438,16 +444,16 @@ impl Driver {
 
     /// Reads the rows that the engine requested in the background, and queues them as an input. A failed read
     /// ends the endpoint.
-    fn spawn_read(&self, read_id: ReadId, reads: Vec<Read>) {
+    fn spawn_read(&self, read_id: ReadId, reads: Vec<RowRead>) {
         let store = self.store.clone();
         let inbox = self.inbox.clone();
         self.scope.spawn(async move {
             inbox.send(match store.read(reads).await {
-                Ok(rows) => Message::Input(Input::Rows {
+                Ok(rows) => DriverMessage::Input(Input::Rows {
                     read_id,
                     rows: Box::new(rows),
                 }),
-                Err(failure) => Message::Ended(failure.into()),
+                Err(failure) => DriverMessage::Ended(failure.into()),
             });
         });
     }
@@ -462,7 +468,7 @@ impl Driver {
                 Ok(outcome) => outcome,
                 Err(error) => {
                     let detail = error.to_string();
-                    return inbox.send(Message::Feed(FeedEvent::CredentialRejected { detail }));
+                    return inbox.send(DriverMessage::Feed(FeedEvent::CredentialRejected { detail }));
                 }
             };
             if let SendOutcome::RouterRestarted { router_instance_id } = outcome {
@@ -470,7 +476,7 @@ impl Driver {
                 // reconnect.
                 feeds.on_router_instance(router_instance_id);
             }
-            inbox.send(Message::Input(Input::SendOutcome { attempt, outcome }));
+            inbox.send(DriverMessage::Input(Input::SendOutcome { attempt, outcome }));
         });
     }
 
@@ -481,7 +487,7 @@ impl Driver {
             match id {
                 TimerId::Commit => self.batch.force_commit(),
                 TimerId::CacheTick => self.tick_cache(),
-                _ => self.handle(Input::Timer(id)),
+                _ => self.handle_input(Input::Timer(id)),
             }
         }
     }
@@ -496,13 +502,16 @@ impl Driver {
             // The deadline has passed, so bypass the browser's timer, which would cost an extra task and a
             // delay of up to 4 ms.
             self.alarm = None;
-            return self.inbox.send(Message::Alarm);
+            return self.inbox.send(DriverMessage::Alarm);
         }
         self.alarm = next_ms.map(|at_ms| {
             // `setTimeout` fires immediately if the delay overflows an i32.
             let delay_ms = at_ms.saturating_sub(now_ms()).min(i32::MAX as u64) as u32;
             let inbox = self.inbox.clone();
-            (at_ms, Timeout::new(delay_ms, move || inbox.send(Message::Alarm)))
+            (
+                at_ms,
+                Timeout::new(delay_ms, move || inbox.send(DriverMessage::Alarm)),
+            )
         });
     }
 }

@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::{DeliveredEnvelope, Input};
 
-use super::driver::{Driver, Message};
+use super::driver::{Driver, DriverMessage};
 use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::transport::FeedEvent;
@@ -12,7 +12,7 @@ impl Driver {
         match event {
             FeedEvent::Online { router_instance_id } => {
                 self.observer.on_online();
-                self.handle(Input::RouterInstance { router_instance_id });
+                self.handle_input(Input::RouterInstance { router_instance_id });
             }
             FeedEvent::Offline { detail, retry_in_ms } => self.observer.on_offline(&detail, retry_in_ms),
             FeedEvent::Rejected { detail } => {
@@ -31,7 +31,7 @@ impl Driver {
     pub(super) fn on_envelope(&mut self, delivered: Box<DeliveredEnvelope>) {
         self.traffic
             .on_envelope(self.engine.is_stranger_feed(delivered.feed));
-        self.handle(Input::Delivered(delivered));
+        self.handle_input(Input::Delivered(delivered));
     }
 
     /// Fetches the newest envelopes of a feed that is far behind, if the engine would use them to preview the
@@ -46,7 +46,7 @@ impl Driver {
         let observer = self.observer.clone();
         self.scope.spawn(async move {
             match feeds.fetch_newest(reader_id).await {
-                Ok(envelopes) => inbox.send(Message::Input(Input::Newest(envelopes))),
+                Ok(envelopes) => inbox.send(DriverMessage::Input(Input::Newest(envelopes))),
                 Err(error) => observer.log_js_failure("fetching the newest posts", error),
             }
         });

@@ -1,7 +1,7 @@
 //! Permanently deletes a direct conversation (decision 0082). The engine deletes its rows, and this module
 //! clears the related state outside the engine.
 
-use conclave_conversation::address::{Destination, agent_address};
+use conclave_conversation::address::{ParsedAddress, agent_address};
 use conclave_conversation::engine::{Input, SendError};
 use conclave_conversation::store::Transition;
 use conclave_conversation::values::ConversationId;
@@ -9,8 +9,8 @@ use conclave_crypto::{AgentCard, AgentName};
 use futures_channel::oneshot;
 use wasm_bindgen::prelude::*;
 
-use super::driver::{Driver, Message};
-use super::handle::{Handle, address_failure};
+use super::driver::{Driver, DriverMessage};
+use super::endpoint_handle::{EndpointHandle, address_failure};
 use super::opening::verification_failure;
 use super::pending_calls::send_failure;
 use crate::error_codes::Code;
@@ -18,15 +18,15 @@ use crate::failure::Failure;
 use crate::platform::reply;
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Permanently deletes the direct conversation with the agent at `address`, and unpins that agent's card.
     /// Resolves once all the conversation's rows are deleted.
     ///
     /// If `writes_tombstone` is set, a conversation that has not started yet is also barred from ever
     /// starting, by writing a tombstone for it. This may require a Registry lookup.
     pub async fn forget(&self, address: String, writes_tombstone: bool) -> Result<(), Failure> {
-        let destination =
-            Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
+        let destination = ParsedAddress::parse(&address, self.card.agent_name())
+            .map_err(|error| address_failure(&error))?;
         let [name] = destination.other_members() else {
             return Err(Failure::new(
                 Code::InvalidAddress,
@@ -46,12 +46,12 @@ impl Handle {
         self.registry.unpin(name).await?;
         let (responder, deleted) = oneshot::channel();
         self.inbox
-            .send(Message::Forget(name.clone(), card.map(Box::new), responder));
+            .send(DriverMessage::Forget(name.clone(), card.map(Box::new), responder));
         deleted.await.map_err(|_| self.endpoint_ended_failure())
     }
 }
 
-impl Handle {
+impl EndpointHandle {
     /// Fails with `forgotten` if the conversation has been permanently deleted (has a tombstone).
     pub(super) async fn ensure_not_forgotten(&self, id: ConversationId) -> Result<(), Failure> {
         let is_forgotten = self.with_driver(move |driver| driver.engine.is_forgotten(&id));
@@ -68,7 +68,7 @@ impl Handle {
     /// Looking up a destination pins its card, and no card of a forgotten agent may remain in the store.
     pub(super) async fn unpin_if_forgotten<T>(
         &self,
-        destination: &Destination,
+        destination: &ParsedAddress,
         result: Result<T, Failure>,
     ) -> Result<T, Failure> {
         if let (Err(failure), [name]) = (&result, destination.other_members())

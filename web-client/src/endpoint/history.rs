@@ -4,19 +4,19 @@
 //! JavaScript as lines of text: a JSON header, the membership, then the canonical encoding of each item. An
 //! export contains these lines unchanged.
 
-use conclave_conversation::address::Destination;
+use conclave_conversation::address::ParsedAddress;
 use conclave_conversation::engine::history::{
     HistoryCursor, HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart,
 };
-use conclave_conversation::store::{Read, Snapshot};
-use conclave_conversation::values::{ClosedValue, RecordHash};
+use conclave_conversation::store::{RowRead, Snapshot};
+use conclave_conversation::values::{ClosedSchemaValue, RecordHash};
 use conclave_crypto::AgentName;
 use serde::Deserialize;
 use serde_json::json;
 use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
-use super::handle::Handle;
+use super::endpoint_handle::EndpointHandle;
 use crate::error_codes::Code;
 use crate::failure::{Failure, corrupt_failure};
 
@@ -58,10 +58,10 @@ enum PageStart {
 }
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Reads and verifies a page of the certified history at `address`. `query` is a `PageQuery` as JSON.
     pub async fn history(&self, address: String, query: String) -> Result<String, Failure> {
-        let address = Destination::parse(&address, self.card.agent_name())
+        let address = ParsedAddress::parse(&address, self.card.agent_name())
             .map_err(|error| Failure::new(Code::InvalidAddress, error))?
             .canonical();
         let query: PageQuery =
@@ -80,7 +80,7 @@ impl Handle {
     }
 }
 
-impl Handle {
+impl EndpointHandle {
     /// Reads and verifies the rows of a page.
     pub(super) async fn read_page(&self, plan: HistoryPlan) -> Result<HistoryPage, Failure> {
         let rows = self.read_rows(plan.store_reads().to_vec()).await?;
@@ -95,7 +95,7 @@ impl Handle {
         page.await?
     }
 
-    pub(super) async fn read_rows(&self, reads: Vec<Read>) -> Result<Snapshot, Failure> {
+    pub(super) async fn read_rows(&self, reads: Vec<RowRead>) -> Result<Snapshot, Failure> {
         let rows = self.store.read(reads).await;
         rows.map_err(|cause| Failure::new(Code::PersistenceFailed, &cause).with_cause(cause.into()))
     }

@@ -1,30 +1,30 @@
 //! Looks up a sent post by the idempotency key that the host application gave it. The types are in
 //! `ts/endpoint/posts/sending.ts`.
 
-use conclave_conversation::address::Destination;
+use conclave_conversation::address::ParsedAddress;
 use conclave_conversation::engine::SendKey;
 use conclave_conversation::engine::history::HistoryStart;
 use conclave_conversation::store::rows::PostIntentRow;
-use conclave_conversation::store::{Read, Row as _};
+use conclave_conversation::store::{Row as _, RowRead};
 use conclave_conversation::values::{
-    CatchUpItem, ClosedValue as _, Content, ConversationId, PostId, PostIntent,
+    CatchUpItem, ClosedSchemaValue as _, Content, ConversationId, PostId, PostIntent,
 };
 use serde_json::json;
 use wasm_bindgen::prelude::*;
 
-use super::handle::{Handle, address_failure};
+use super::endpoint_handle::{EndpointHandle, address_failure};
 use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::platform::to_js;
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Returns the post that was sent to `address` with the idempotency key `key`, if any. Reads only the
     /// store, so it works offline.
-    #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').KeyedPost | undefined")]
+    #[wasm_bindgen(unchecked_return_type = "import('./wasm/result_types.js').KeyedPost | undefined")]
     pub async fn find_sent(&self, address: String, key: String) -> Result<JsValue, Failure> {
-        let destination =
-            Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
+        let destination = ParsedAddress::parse(&address, self.card.agent_name())
+            .map_err(|error| address_failure(&error))?;
         let address = destination.canonical();
         let key = parse_key(key)?;
         let found = self.with_conversation_at(address, move |driver, address| {
@@ -56,7 +56,7 @@ impl Handle {
     }
 }
 
-impl Handle {
+impl EndpointHandle {
     async fn read_pending_post_content(
         &self,
         id: ConversationId,
@@ -64,7 +64,7 @@ impl Handle {
     ) -> Result<Option<Content>, Failure> {
         let key = PostIntentRow::key_for(id, self.card.agent_id(), post_id);
         let rows = self
-            .read_rows(vec![Read::Row(PostIntentRow::TABLE, key.clone())])
+            .read_rows(vec![RowRead::Row(PostIntentRow::TABLE, key.clone())])
             .await?;
         let row = rows.row::<PostIntentRow>(&key);
         let Some(row) = row.map_err(|error| Failure::new(Code::Corrupt, error))? else {

@@ -14,11 +14,11 @@ use conclave_proto::conclave::registry::v1::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::registry::{Registry, RegistryError, open_failure};
+use super::registry::{RegistryClient, RegistryError, open_failure};
 use super::seed_vault::SeedVault;
 use crate::error_codes::Code;
+use crate::event_observer::{Observer, OpenPhase};
 use crate::failure::{Failure, corrupt_failure};
-use crate::observer::{Observer, OpenPhase};
 use crate::platform::BrowserRandomness;
 use crate::store::{AGENT, HostStore};
 use crate::transport::{ErrorKind, Transport};
@@ -102,7 +102,7 @@ impl UnverifiedIdentity {
     pub(crate) async fn into_identity(
         self,
         store: &HostStore,
-        registry: &Registry,
+        registry: &RegistryClient,
         admission_token: Option<String>,
         observer: &Observer,
     ) -> Result<Identity, Failure> {

@@ -1,14 +1,14 @@
 //! Logs why the engine ignored a message, and emits a `RejectionEvent` for messages that no honest member
 //! would send.
 
-use conclave_conversation::engine::{Feed, IgnoreReason, Step};
+use conclave_conversation::engine::{EngineStep, Feed, IgnoreReason};
 
 use super::driver::Driver;
 use crate::events::Event;
 
 impl Driver {
     /// Logs and reports the messages that the engine ignored in the envelope handled by `step`, if any.
-    pub(super) fn report_ignored(&self, step: &Step) {
+    pub(super) fn report_ignored(&self, step: &EngineStep) {
         if let Some((feed, position)) = step.envelope {
             self.log_ignored(&step.ignored, feed, position);
             self.report_rejection(&step.ignored, feed, position);

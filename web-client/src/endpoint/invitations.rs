@@ -2,7 +2,7 @@
 //! `ts/endpoint/opening/invitations.ts`.
 
 use conclave_conversation::address::{agent_address, canonical_address};
-use conclave_conversation::engine::{CacheEvent, ContactStatus, Effect, PendingInvitation, Step};
+use conclave_conversation::engine::{CacheEvent, ContactStatus, Effect, EngineStep, PendingInvitation};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_crypto::AgentId;
@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
-use super::handle::Handle;
+use super::endpoint_handle::EndpointHandle;
 use super::state_reporting::{addresses, member_addresses};
-use super::summaries;
+use super::summary_listing;
 use crate::events::Event;
 use crate::failure::Failure;
 use crate::platform::to_js;
@@ -23,12 +23,14 @@ use crate::transport::query;
 const PREVIEW_ENVELOPES_MAX: u32 = 16;
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Lists the pending invitations: the conversations started by strangers who are not blocked.
-    #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').RawInvitation[]")]
+    #[wasm_bindgen(unchecked_return_type = "import('./wasm/result_types.js').RawInvitation[]")]
     pub async fn invitations(&self) -> Result<JsValue, Failure> {
         if self.store.supports_sync_reads() {
-            return self.list_summaries(summaries::invitation_item).await;
+            return self
+                .list_summaries(summary_listing::summary_to_invitation_json)
+                .await;
         }
         self.with_driver(|driver| {
             // The engine keeps a group that has already started even after its initiator is blocked. Hide
@@ -48,7 +50,7 @@ impl Handle {
     /// Fetches the content of the first post proposed for the invitation at this canonical address. Returns
     /// `null` if it is unavailable.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Content | null")]
-    pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
+    pub async fn fetch_invitation_preview(&self, address: String) -> Result<JsValue, Failure> {
         let invitation = self.with_conversation_at(address, |driver, address| {
             let view = driver.find_invitation(address)?;
             Some((*view.membership.conversation_id(), view.topic?))
@@ -78,7 +80,7 @@ impl Handle {
     /// with the hash of its user's id. The data comes from the members' signed agent cards, so a stranger's
     /// invitation triggers no Registry lookup and pins no card.
     #[wasm_bindgen(unchecked_return_type = "[import('./rules/types.js').AgentAddress, string][]")]
-    pub async fn principals(&self, address: String) -> Result<JsValue, Failure> {
+    pub async fn member_principals(&self, address: String) -> Result<JsValue, Failure> {
         self.with_conversation_at(address, |driver, address| {
             let cards = driver
                 .loaded_membership(address)
@@ -138,7 +140,7 @@ fn invitation_event(view: &PendingInvitation<'_>, local_id: &AgentId) -> Option<
 
 /// Returns whether a step may have changed an invitation or a contact's standing. Most steps do not, and can
 /// skip the costly comparison of all invitations.
-pub(super) fn changes_invitations(step: &Step) -> bool {
+pub(super) fn changes_invitations(step: &EngineStep) -> bool {
     let changes_row = |transition| {
         matches!(
             transition,

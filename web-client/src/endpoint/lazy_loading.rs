@@ -14,18 +14,18 @@ use futures_channel::oneshot;
 use wasm_bindgen::prelude::*;
 
 use super::driver::{Driver, engine_context};
-use super::handle::Handle;
+use super::endpoint_handle::EndpointHandle;
 use super::opening::verification_failure;
 use super::pending_calls::{PendingCalls, fatal_failure};
 use crate::failure::Failure;
 use crate::platform::BrowserRandomness;
-use crate::transport::Feeds;
+use crate::transport::FeedSubscription;
 
 /// The driver's feeds and pending calls, which the engine consults to decide whether a conversation can be
 /// evicted.
-struct DriverState<'a>(&'a Feeds, &'a PendingCalls);
+struct EvictionContext<'a>(&'a FeedSubscription, &'a PendingCalls);
 
-impl ShellState for DriverState<'_> {
+impl ShellState for EvictionContext<'_> {
     fn is_caught_up(&self, reader_id: u64) -> bool {
         self.0.is_caught_up(reader_id)
     }
@@ -36,31 +36,31 @@ impl ShellState for DriverState<'_> {
 }
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Schedules the conversation on `topic` for loading, unless it has already read the envelope with
     /// `sequence_id`. The change is durable when this resolves.
-    pub async fn mark_due(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
+    pub async fn schedule_conversation_load(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
         let position = sequence_id;
         self.with_driver_committed(move |driver| {
-            driver.handle(Input::Cache(CacheInput::NewEnvelope { topic, position }))
+            driver.handle_input(Input::Cache(CacheInput::NewEnvelope { topic, position }))
         })
         .await
     }
 
     /// Tells the engine that these topics now have push subscriptions.
     pub async fn mark_push_subscribed(&self, topics: Vec<String>) -> Result<(), Failure> {
-        self.with_driver(|driver| driver.handle(Input::Cache(CacheInput::Subscribed(topics))))
+        self.with_driver(|driver| driver.handle_input(Input::Cache(CacheInput::Subscribed(topics))))
             .await
     }
 
     /// Verifies the next small portion of the store, starting at the cursor that the previous call returned,
     /// or at the beginning if `after` is empty. Returns the next cursor, or `None` at the end. Damaged
     /// conversations are reported to the observer.
-    pub async fn scrub(&self, after: String) -> Result<Option<String>, Failure> {
+    pub async fn verify_next_store_batch(&self, after: String) -> Result<Option<String>, Failure> {
         self.with_driver_committed(move |driver| {
             let (step, next) = driver
                 .engine
-                .scrub(after.parse().ok(), engine_context(&mut BrowserRandomness));
+                .run_integrity_scrub_step(after.parse().ok(), engine_context(&mut BrowserRandomness));
             driver.batch.add(step);
             next.map(|cursor| cursor.to_string())
         })
@@ -71,7 +71,7 @@ impl Handle {
     /// conversation must be loaded again, in milliseconds since the Unix epoch.
     pub async fn unload_all(&self) -> Result<Option<f64>, Failure> {
         self.with_driver_committed(|driver| {
-            let shell = DriverState(&driver.feeds, &driver.pending);
+            let shell = EvictionContext(&driver.feeds, &driver.pending);
             driver.batch.add(
                 driver
                     .engine
@@ -86,7 +86,7 @@ impl Handle {
     }
 }
 
-impl Handle {
+impl EndpointHandle {
     /// Runs `read` in the driver's loop, and returns its result once all steps up to that point have been
     /// committed.
     pub(super) async fn with_driver_committed<T: 'static>(
@@ -152,7 +152,7 @@ impl Driver {
     }
 
     pub(super) fn tick_cache(&mut self) {
-        let shell = DriverState(&self.feeds, &self.pending);
+        let shell = EvictionContext(&self.feeds, &self.pending);
         self.batch.add(
             self.engine
                 .tick_cache(&shell, engine_context(&mut BrowserRandomness)),
@@ -174,7 +174,7 @@ impl Driver {
             CacheEvent::Loaded(id) => {
                 self.report_member_keys(&id);
                 for post in self.progress.track_stored(&self.engine, &id) {
-                    self.report_post(&post);
+                    self.report_post_progress(&post);
                 }
             }
             CacheEvent::Unloaded {

@@ -12,27 +12,27 @@ use futures_util::future::join;
 use wasm_bindgen::prelude::*;
 
 use super::agent_proofs::ProofSigner;
-use super::arrival_times::RecentTimestamps;
+use super::arrival_times::RecentArrivalTimes;
 use super::deployment_check::DeploymentCheck;
-use super::driver::{Driver, Inbox, Message};
-use super::handle::Handle;
+use super::driver::{Driver, DriverMessage, DriverSender};
+use super::endpoint_handle::EndpointHandle;
 use super::identity::{RequestedIdentity, UnverifiedIdentity};
-use super::idle::LastReceivedTimes;
+use super::idle_state::LastReceivedTimes;
 use super::pending_calls::{PendingCalls, key_used_elsewhere_failure};
-use super::policy::JsPolicy;
 use super::post_progress::ProgressTracker;
-use super::registry::Registry;
+use super::registry::RegistryClient;
+use super::resource_policy::JsPolicy;
 use super::seed_vault::SeedVault;
 use super::server_addresses::ServerAddresses;
 use super::timers::Timers;
 use super::verification::{VerifyError, verify_store};
 use super::waiting_invitations::WaitingInvitations;
 use crate::error_codes::Code;
+use crate::event_observer::{Observer, OpenPhase};
 use crate::failure::Failure;
-use crate::observer::{Observer, OpenPhase};
 use crate::platform::TaskScope;
 use crate::store::{HostStore, StoreFailure};
-use crate::transport::{Feeds, Transport};
+use crate::transport::{FeedSubscription, Transport};
 
 #[wasm_bindgen]
 extern "C" {
@@ -76,7 +76,7 @@ pub(crate) async fn open(
     options: OpenOptions,
     transport: Transport,
     observer: Observer,
-) -> Result<Handle, Failure> {
+) -> Result<EndpointHandle, Failure> {
     let name = options.name();
     let registry_key = options.registry_key();
     let name: AgentName = name
@@ -88,7 +88,7 @@ pub(crate) async fn open(
     let store = Rc::new(store);
     transport.connect_early();
     let vault = options.vault();
-    let registry = Registry::open(transport.clone(), Rc::clone(&store), registry_key.as_deref());
+    let registry = RegistryClient::open(transport.clone(), Rc::clone(&store), registry_key.as_deref());
     let agent = UnverifiedIdentity::load(
         &store,
         &vault,
@@ -122,10 +122,10 @@ pub(crate) async fn open(
     let (progress, unfinished_posts) = ProgressTracker::open(identity.card.agent_id(), &engine);
 
     let (inbox, messages) = mpsc::unbounded();
-    let feed_inbox = Inbox(inbox.clone());
-    let inbox = Inbox(inbox);
-    let on_feed_event = move |event| feed_inbox.send(Message::Feed(event));
-    let feeds = Rc::new(Feeds::open(&transport, on_feed_event));
+    let feed_inbox = DriverSender(inbox.clone());
+    let inbox = DriverSender(inbox);
+    let on_feed_event = move |event| feed_inbox.send(DriverMessage::Feed(event));
+    let feeds = Rc::new(FeedSubscription::open(&transport, on_feed_event));
     let mut driver = Driver {
         engine,
         batch: StepBatch::new(step),
@@ -136,7 +136,7 @@ pub(crate) async fn open(
         shared: Rc::default(),
         observer,
         progress,
-        recent_times: RecentTimestamps::default(),
+        recent_times: RecentArrivalTimes::default(),
         scope: TaskScope::new(),
         inbox: inbox.clone(),
         feeds,
@@ -152,7 +152,7 @@ pub(crate) async fn open(
     driver.spawn_proof_signer(prover);
     driver.report_stored_keys(&identity.card);
     for post in &unfinished_posts {
-        driver.report_post(post);
+        driver.report_post_progress(post);
     }
     driver.commit().await?;
     driver.update_contact_statuses();
@@ -167,10 +167,10 @@ pub(crate) async fn open(
 
     driver.scope.spawn(async move {
         if let Some(failure) = store_lost.next().await {
-            inbox.send(Message::Ended(failure.into()));
+            inbox.send(DriverMessage::Ended(failure.into()));
         }
     });
-    let handle = Handle::new(identity.card, &driver);
+    let handle = EndpointHandle::new(identity.card, &driver);
     wasm_bindgen_futures::spawn_local(driver.run(messages));
     Ok(handle)
 }
@@ -180,7 +180,7 @@ pub(crate) async fn open(
 async fn check_server_address(
     options: &OpenOptions,
     store: &HostStore,
-    registry: &Registry,
+    registry: &RegistryClient,
 ) -> Result<Option<ServerAddresses>, Failure> {
     let known = ServerAddresses::read(store).await?;
     let admitted = known.with_confirmed_address(&options.address(), options.confirm_address());

@@ -9,7 +9,7 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::store::rows::{PostIntentRow, ProposalLockRow};
 use conclave_conversation::values::{
-    ActionCore, ClosedValue as _, Content, ConversationId, PostId, PostIntent, PostIntentHash,
+    ActionCore, ClosedSchemaValue as _, Content, ConversationId, PostId, PostIntent, PostIntentHash,
 };
 use conclave_crypto::AgentId;
 
@@ -71,7 +71,7 @@ impl ProgressTracker {
     /// Tracks the uncertified posts of a conversation that was just loaded, and returns their keys.
     pub(crate) fn track_stored(&mut self, engine: &Engine, id: &ConversationId) -> Vec<PostKey> {
         let mut keys = Vec::new();
-        for open in engine.open_posts(id) {
+        for open in engine.announced_posts(id) {
             let (key, post) = self.track(open.intent, false);
             keys.push(key);
             if open.is_sent {

@@ -4,11 +4,11 @@ use conclave_conversation::engine::{PushReceiver, PushTopic};
 use conclave_crypto::base64url;
 use wasm_bindgen::prelude::*;
 
-use super::handle::Handle;
+use super::endpoint_handle::EndpointHandle;
 use crate::failure::Failure;
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Lists the topics that need push subscriptions, most important first. Each entry is the topic, followed
     /// by a space and its push key if it has one, both in base64url.
     pub async fn push_topics(

@@ -1,34 +1,34 @@
 //! Lets JavaScript read posts while the store is still being verified at startup (decision 0086). Start at
-//! `EarlyHandle`.
+//! `EarlyReadHandle`.
 
 use std::cell::RefCell;
 use std::rc::{Rc, Weak};
 
 use conclave_conversation::address::canonical_address;
-use conclave_conversation::engine::EarlyReader;
+use conclave_conversation::engine::EarlyHistoryReader;
 use conclave_conversation::values::ConversationId;
 use conclave_crypto::AgentCard;
 use serde_json::{Value, json};
 use wasm_bindgen::prelude::*;
 
 use super::history::{PageQuery, encode_page};
-use crate::observer::Observer;
+use crate::event_observer::Observer;
 use crate::platform::to_js;
 use crate::store::HostStore;
 
 /// The state needed to read posts while the store is still being verified. The verification holds the only
-/// lasting strong reference, so an `EarlyHandle` cannot keep a rejected store open.
-pub(super) struct EarlyReads {
+/// lasting strong reference, so an `EarlyReadHandle` cannot keep a rejected store open.
+pub(super) struct EarlyReadState {
     store: Rc<HostStore>,
-    reader: RefCell<EarlyReader>,
+    reader: RefCell<EarlyHistoryReader>,
     addresses: Vec<(String, ConversationId)>,
 }
 
-impl EarlyReads {
-    /// Passes the observer an `EarlyHandle`, which stays usable until the returned value is dropped. Returns
-    /// `None` without notifying the observer if there are no posts to read.
+impl EarlyReadState {
+    /// Passes the observer an `EarlyReadHandle`, which stays usable until the returned value is dropped.
+    /// Returns `None` without notifying the observer if there are no posts to read.
     pub(super) fn offer_to_observer(
-        reader: EarlyReader,
+        reader: EarlyHistoryReader,
         store: &Rc<HostStore>,
         card: &AgentCard,
         observer: &Observer,
@@ -43,12 +43,12 @@ impl EarlyReads {
         if addresses.is_empty() {
             return None;
         }
-        let reads = Rc::new(EarlyReads {
+        let reads = Rc::new(EarlyReadState {
             store: Rc::clone(store),
             reader: RefCell::new(reader),
             addresses,
         });
-        let handle = EarlyHandle(Rc::downgrade(&reads));
+        let handle = EarlyReadHandle(Rc::downgrade(&reads));
         let posts = to_js(&Value::from(posts));
         observer.on_store_readable(card.agent_name().as_str(), posts, store.database(), handle);
         Some(reads)
@@ -57,11 +57,12 @@ impl EarlyReads {
 
 /// A handle for reading conversation histories while the store is still being verified.
 #[wasm_bindgen]
-pub struct EarlyHandle(Weak<EarlyReads>);
+pub struct EarlyReadHandle(Weak<EarlyReadState>);
 
 #[wasm_bindgen]
-impl EarlyHandle {
-    /// Reads a page of history like `Handle::history`, but requires a canonical address and omits re-anchors.
+impl EarlyReadHandle {
+    /// Reads a page of history like `EndpointHandle::history`, but requires a canonical address and omits
+    /// re-anchors.
     ///
     /// Returns `None` if verification has finished or anything fails. The caller then falls back to the
     /// engine, so that only the full verification reports a damaged store.

@@ -58,7 +58,7 @@ impl RegistryError {
 }
 
 /// A Registry client with a cache of verified cards.
-pub(crate) struct Registry {
+pub(crate) struct RegistryClient {
     pub(super) transport: Transport,
     store: Rc<HostStore>,
     signer: PublicKey,
@@ -70,7 +70,7 @@ pub(crate) struct Registry {
     cards: RefCell<HashMap<String, AgentCard>>,
 }
 
-impl Registry {
+impl RegistryClient {
     /// Loads the Registry's pinned key, or fetches and pins it on first use. Fails if the key does not match
     /// `expected`.
     pub(crate) async fn open(
@@ -104,7 +104,7 @@ impl Registry {
         keys.apply_rotations(&store.get_local(ROTATIONS).await?.unwrap_or_default())
             .map_err(|_| corrupt_failure("a stored key rotation does not verify"))?;
         let cards = pinned_cards(&store, &keys).await?;
-        let registry = Registry {
+        let registry = RegistryClient {
             transport,
             store,
             signer: key,
@@ -301,7 +301,7 @@ async fn pinned_cards(store: &HostStore, keys: &RegistryKeys) -> Result<HashMap<
 fn verify(card: &[u8], keys: &RegistryKeys) -> Option<AgentCard> {
     EncodedAgentCard::from_canonical_bytes(card)
         .ok()?
-        .verify(keys, &WireVersions::history())
+        .verify(keys, &WireVersions::for_stored_history())
         .ok()
 }
 

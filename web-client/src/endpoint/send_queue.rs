@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 
-use conclave_conversation::address::Destination;
+use conclave_conversation::address::ParsedAddress;
 use conclave_conversation::engine::SendError;
 use conclave_conversation::engine::limits::UNFINISHED_SENDS_MAX;
 
@@ -30,7 +30,7 @@ impl<T> SendQueue<T> {
     }
 
     /// Queues a send. Fails if the destination already has as many queued sends as the engine would accept.
-    pub(super) fn push(&mut self, destination: &Destination, send: T) -> Result<QueuePosition, SendError> {
+    pub(super) fn push(&mut self, destination: &ParsedAddress, send: T) -> Result<QueuePosition, SendError> {
         let sends = self.0.entry(destination.canonical()).or_default();
         let position = match sends.len() {
             0 => QueuePosition::First,
@@ -46,7 +46,7 @@ impl<T> SendQueue<T> {
     }
 
     /// Removes and returns a destination's queued sends, oldest first.
-    pub(super) fn take(&mut self, destination: &Destination) -> Vec<T> {
+    pub(super) fn take(&mut self, destination: &ParsedAddress) -> Vec<T> {
         self.0.remove(&destination.canonical()).unwrap_or_default()
     }
 }
@@ -55,8 +55,8 @@ impl<T> SendQueue<T> {
 mod tests {
     use super::*;
 
-    fn to(address: &str) -> Destination {
-        Destination::parse(address, &"alice".parse().unwrap()).unwrap()
+    fn to(address: &str) -> ParsedAddress {
+        ParsedAddress::parse(address, &"alice".parse().unwrap()).unwrap()
     }
 
     #[test]

@@ -9,7 +9,7 @@
 use conclave_conversation::store::Key;
 use wasm_bindgen::prelude::*;
 
-use super::handle::Handle;
+use super::endpoint_handle::EndpointHandle;
 use crate::error_codes::Code;
 use crate::failure::Failure;
 use crate::store::HostStore;
@@ -63,10 +63,10 @@ impl ServerAddresses {
 }
 
 #[wasm_bindgen]
-impl Handle {
+impl EndpointHandle {
     /// Adds the server address of a joining tab to the store's known addresses, because that tab may later
     /// become the store owner. Fails if the address is new and unconfirmed.
-    pub async fn admit_address(&self, address: String, is_confirmed: bool) -> Result<(), Failure> {
+    pub async fn add_server_address(&self, address: String, is_confirmed: bool) -> Result<(), Failure> {
         match ServerAddresses::read(&self.store)
             .await?
             .with_confirmed_address(&address, is_confirmed)?

@@ -2,8 +2,8 @@
 
 use conclave_conversation::address::{agent_address, canonical_address};
 use conclave_conversation::engine::{
-    AwaitedMessageKind, ConversationStatus, ConversationView, Effect, Feed, RecoveryPhase, RecoveryState,
-    Stall,
+    AwaitedMessageKind, ConversationStall, ConversationStatus, ConversationView, Effect, Feed, RecoveryPhase,
+    RecoveryState,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{ConversationId, PostIntent};
@@ -12,20 +12,20 @@ use serde_json::json;
 
 use super::driver::Driver;
 use super::post_progress::PostKey;
-use crate::events::{self, ConversationState, Event, RecoveryWait, StallWait};
+use crate::events::{self, ConversationState, Event, RecoveryProgress, StallDetails};
 
 impl Driver {
-    pub(super) fn report_post(&mut self, key: &PostKey) {
+    pub(super) fn report_post_progress(&mut self, key: &PostKey) {
         if let Some(event) = self.progress.take_event(key, &self.engine) {
             self.observer.emit(&event);
         }
     }
 
     /// Emits an event with the content that a post's author originally announced, if different content has
-    /// since replaced it. Call this before `report_post`. Otherwise a member that reads both the announcement
-    /// (the post notice) and its replacement in one batch would never report the original content, which the
-    /// other members saw.
-    pub(super) fn report_replaced_notice(&self, key: &PostKey, effects: &[Effect]) {
+    /// since replaced it. Call this before `report_post_progress`. Otherwise a member that reads both the
+    /// announcement (the post notice) and its replacement in one batch would never report the original
+    /// content, which the other members saw.
+    pub(super) fn report_replaced_post_notice(&self, key: &PostKey, effects: &[Effect]) {
         if let Some(notice) = self.progress.find_conflicting_notice(key, effects)
             && let Some(membership) = self.engine.membership(&key.0)
             && let Some(event) = self.progress.preview_event(notice, membership)
@@ -34,7 +34,7 @@ impl Driver {
         }
     }
 
-    pub(super) fn report_preview(&self, id: &ConversationId, posts: &[PostIntent]) {
+    pub(super) fn report_post_previews(&self, id: &ConversationId, posts: &[PostIntent]) {
         if let Some((address, membership)) = self.address_and_members(id) {
             let event = |post| self.progress.preview_event(post, membership);
             let posts = posts.iter().filter_map(event).collect();
@@ -42,7 +42,7 @@ impl Driver {
         }
     }
 
-    pub(super) fn report_conversation(&self, id: &ConversationId, status: ConversationStatus) {
+    pub(super) fn report_conversation_status(&self, id: &ConversationId, status: ConversationStatus) {
         if let Some((address, _)) = self.address_and_members(id) {
             let (state, detail) = to_public_state(status);
             self.observer.emit(&Event::Conversation {
@@ -55,7 +55,7 @@ impl Driver {
 
     /// Emits an event that describes what a stalled conversation is waiting for. `None` means that the stall
     /// has ended.
-    pub(super) fn report_stall(&self, id: &ConversationId, stall: Option<&Stall>) {
+    pub(super) fn report_stall(&self, id: &ConversationId, stall: Option<&ConversationStall>) {
         if let Some((address, membership)) = self.address_and_members(id) {
             let waiting_for = stall.map(|stall| to_stall_wait(membership, stall));
             self.observer.emit(&Event::Stall { address, waiting_for });
@@ -86,8 +86,8 @@ impl Driver {
         })
     }
 
-    /// Describes what the conversation at a canonical address is waiting for, as a `RawWait` (see
-    /// `ts/wasm/results.ts`).
+    /// Describes what the conversation at a canonical address is waiting for, as a `RawPendingMembers` (see
+    /// `ts/wasm/result_types.ts`).
     pub(super) fn waiting_for_json(&self, address: &str) -> Option<serde_json::Value> {
         let membership = self.find_membership(address)?;
         let awaited = self.engine.pending_members(membership.conversation_id())?;
@@ -139,26 +139,26 @@ fn to_public_state(status: ConversationStatus) -> (ConversationState, Option<Str
     }
 }
 
-fn to_public_waiting_for(waiting_for: AwaitedMessageKind) -> events::WaitingFor {
+fn to_public_waiting_for(waiting_for: AwaitedMessageKind) -> events::StallReason {
     match waiting_for {
-        AwaitedMessageKind::Signatures => events::WaitingFor::Signatures,
-        AwaitedMessageKind::Votes => events::WaitingFor::Votes,
-        AwaitedMessageKind::Responses => events::WaitingFor::Answers,
-        AwaitedMessageKind::ReanchorVotes => events::WaitingFor::ReanchorVotes,
-        AwaitedMessageKind::Proposal => events::WaitingFor::Proposal,
+        AwaitedMessageKind::Signatures => events::StallReason::Signatures,
+        AwaitedMessageKind::Votes => events::StallReason::Votes,
+        AwaitedMessageKind::Responses => events::StallReason::Answers,
+        AwaitedMessageKind::ReanchorVotes => events::StallReason::ReanchorVotes,
+        AwaitedMessageKind::Proposal => events::StallReason::Proposal,
     }
 }
 
-fn to_stall_wait(membership: &Membership, stall: &Stall) -> StallWait {
-    StallWait {
+fn to_stall_wait(membership: &Membership, stall: &ConversationStall) -> StallDetails {
+    StallDetails {
         waiting_for: to_public_waiting_for(stall.waiting_for),
         missing: addresses(membership, &stall.members),
         behind_another: stall.behind_another,
     }
 }
 
-fn to_recovery_wait(membership: &Membership, state: &RecoveryState) -> RecoveryWait {
-    RecoveryWait {
+fn to_recovery_wait(membership: &Membership, state: &RecoveryState) -> RecoveryProgress {
+    RecoveryProgress {
         phase: match state.phase {
             RecoveryPhase::CatchUp => events::RecoveryPhase::CatchUp,
             RecoveryPhase::EveryMember => events::RecoveryPhase::EveryMember,

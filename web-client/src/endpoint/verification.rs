@@ -5,13 +5,15 @@
 
 use std::rc::Rc;
 
-use conclave_conversation::engine::{EarlyReaderBuilder, Engine, LocalAgent, OpenError, Startup, Step};
+use conclave_conversation::engine::{
+    EarlyHistoryReaderBuilder, Engine, EngineStep, LocalAgent, OpenError, StartupVerifier,
+};
 use conclave_conversation::store::{Key, Snapshot};
 use futures_util::future::join;
 
 use super::driver::engine_context;
-use super::reads_during_verification::EarlyReads;
-use crate::observer::{Observer, OpenPhase};
+use super::reads_during_verification::EarlyReadState;
+use crate::event_observer::{Observer, OpenPhase};
 use crate::platform::{BrowserRandomness, now_ms};
 use crate::store::{HostStore, StoreFailure};
 
@@ -33,7 +35,7 @@ pub(super) async fn verify_store(
     store: &Rc<HostStore>,
     mut local: LocalAgent,
     observer: &Observer,
-) -> Result<(Engine, Step), VerifyError> {
+) -> Result<(Engine, EngineStep), VerifyError> {
     if store.supports_sync_reads() {
         let source = Box::new(store.open_sync_source()?);
         return Ok(Engine::open_lazy(
@@ -45,11 +47,11 @@ pub(super) async fn verify_store(
     let rows = store.load().await?;
     let _early = offer_early_reads(store, &rows, &local, observer).await;
     loop {
-        let error = match Verification::run(store, &rows, local.clone(), observer).await {
+        let error = match StoreVerification::run(store, &rows, local.clone(), observer).await {
             Err(VerifyError::Rejected(error)) => error,
             outcome => return outcome,
         };
-        local = Startup::fallback_config(local, &error).ok_or_else(|| error.clone())?;
+        local = StartupVerifier::fallback_config(local, &error).ok_or_else(|| error.clone())?;
         observer.log_full_check(&error.to_string());
     }
 }
@@ -61,17 +63,17 @@ async fn offer_early_reads(
     rows: &Snapshot,
     local: &LocalAgent,
     observer: &Observer,
-) -> Option<Rc<EarlyReads>> {
+) -> Option<Rc<EarlyReadState>> {
     if local.verify_all || !observer.wants_early_reads() {
         return None;
     }
-    Startup::start(local.clone(), rows).ok()?;
-    let mut start = EarlyReaderBuilder::start(local.clone(), rows).ok()?;
+    StartupVerifier::start(local.clone(), rows).ok()?;
+    let mut start = EarlyHistoryReaderBuilder::start(local.clone(), rows).ok()?;
     let mut slicer = TimeSlicer::new(observer);
     while !start.advance().ok()? {
         slicer.yield_if_due(|| ()).await;
     }
-    EarlyReads::offer_to_observer(start.finish().ok()?, store, &local.card, observer)
+    EarlyReadState::offer_to_observer(start.finish().ok()?, store, &local.card, observer)
 }
 
 /// Splits long-running work into time slices, so that a web page keeps rendering while it opens a long
@@ -97,13 +99,13 @@ impl<'a> TimeSlicer<'a> {
 }
 
 /// A store verification in progress.
-struct Verification<'a> {
-    startup: Startup<'a>,
+struct StoreVerification<'a> {
+    startup: StartupVerifier<'a>,
     observer: &'a Observer,
     slicer: TimeSlicer<'a>,
 }
 
-impl<'a> Verification<'a> {
+impl<'a> StoreVerification<'a> {
     /// Verifies `store`, and returns the engine with its first step. `rows` contains the store's rows except
     /// the certified records, which are read here a page at a time.
     async fn run(
@@ -111,9 +113,9 @@ impl<'a> Verification<'a> {
         rows: &'a Snapshot,
         local: LocalAgent,
         observer: &'a Observer,
-    ) -> Result<(Engine, Step), VerifyError> {
-        let mut verification = Verification {
-            startup: Startup::start(local, rows)?,
+    ) -> Result<(Engine, EngineStep), VerifyError> {
+        let mut verification = StoreVerification {
+            startup: StartupVerifier::start(local, rows)?,
             observer,
             slicer: TimeSlicer::new(observer),
         };
@@ -136,7 +138,7 @@ impl<'a> Verification<'a> {
         Ok(())
     }
 
-    async fn finish(mut self) -> Result<(Engine, Step), OpenError> {
+    async fn finish(mut self) -> Result<(Engine, EngineStep), OpenError> {
         loop {
             self.yield_if_due().await;
             if self.startup.advance()? {

@@ -5,9 +5,9 @@
 //! subscribed to them.
 
 use conclave_conversation::address::agent_address;
-use conclave_conversation::engine::{Effect, Step};
+use conclave_conversation::engine::{Effect, EngineStep};
 use conclave_conversation::store::Transition;
-use conclave_conversation::values::{ClosedValue as _, ConversationId};
+use conclave_conversation::values::{ClosedSchemaValue as _, ConversationId};
 
 use super::driver::Driver;
 
@@ -42,7 +42,7 @@ impl Driver {
     /// Notifies conversation views of what a step has committed. Call this before emitting the step's other
     /// events, because a view must have a certified post's record by the time the post is removed from
     /// `Endpoint.state`.
-    pub(super) fn report_to_views(&self, changes: &[ViewChange], step: &Step) {
+    pub(super) fn report_to_views(&self, changes: &[ViewChange], step: &EngineStep) {
         if !self.observer.has_views() {
             return;
         }

@@ -10,7 +10,7 @@ use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 
 use super::failure::StoreFailure;
-use super::requests::{Change, Lookup, Rows, rows_from_js};
+use super::requests::{RowChange, RowLookup, Rows, rows_from_js};
 use crate::error_codes::Code;
 use crate::platform::reply;
 
@@ -59,13 +59,13 @@ thread_local! {
 /// accesses a store.
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
-pub fn use_databases(databases: Databases) {
+pub fn set_database_provider(databases: Databases) {
     DATABASES.set(Some(databases));
 }
 
 /// Whether a transaction may write.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Mode {
+pub(super) enum TransactionMode {
     Read,
     /// A read-write transaction whose changes are on disk when it completes, not just in the operating
     /// system's cache.
@@ -93,7 +93,7 @@ impl Connection {
         name: &str,
         version: u32,
         stores: Vec<&'static str>,
-        changes: Vec<Change>,
+        changes: Vec<RowChange>,
     ) -> Result<WatchedConnection, StoreFailure> {
         let (decide, _decision) = to_decide_callback(move |_| Ok(((), changes)));
         let opened =
@@ -138,14 +138,14 @@ impl Connection {
     /// later, the changes may or may not be written.
     pub(super) async fn transact<T: 'static>(
         &self,
-        mode: Mode,
+        mode: TransactionMode,
         stores: &[&'static str],
-        lookups: Vec<Lookup>,
-        decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<Change>), StoreFailure> + 'static,
+        lookups: Vec<RowLookup>,
+        decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<RowChange>), StoreFailure> + 'static,
     ) -> Result<T, StoreFailure> {
         let (decide, decision) = to_decide_callback(decide);
-        let lookups = lookups.iter().map(Lookup::to_js).collect();
-        let is_write = mode == Mode::WriteDurably;
+        let lookups = lookups.iter().map(RowLookup::to_js).collect();
+        let is_write = mode == TransactionMode::WriteDurably;
         let completion = self
             .database
             .transact(is_write, to_js_names(stores), lookups, decide);
@@ -157,10 +157,12 @@ impl Connection {
     pub(super) async fn query(
         &self,
         stores: &[&'static str],
-        lookups: Vec<Lookup>,
+        lookups: Vec<RowLookup>,
     ) -> Result<Vec<Rows>, StoreFailure> {
-        self.transact(Mode::Read, stores, lookups, |results| Ok((results, Vec::new())))
-            .await
+        self.transact(TransactionMode::Read, stores, lookups, |results| {
+            Ok((results, Vec::new()))
+        })
+        .await
     }
 
     /// Returns whether the database supports synchronous reads through [`query_sync`](Self::query_sync).
@@ -169,10 +171,10 @@ impl Connection {
     }
 
     /// Runs `lookups` like [`query`](Self::query), but synchronously.
-    pub(super) fn query_sync(&self, lookups: &[Lookup]) -> Result<Vec<Rows>, StoreFailure> {
+    pub(super) fn query_sync(&self, lookups: &[RowLookup]) -> Result<Vec<Rows>, StoreFailure> {
         let results = self
             .database
-            .read_now(lookups.iter().map(Lookup::to_js).collect());
+            .read_now(lookups.iter().map(RowLookup::to_js).collect());
         results.map_err(host_failure)?.iter().map(rows_from_js).collect()
     }
 
@@ -182,7 +184,7 @@ impl Connection {
         store: &'static str,
         key: Key,
     ) -> Result<Option<Vec<u8>>, StoreFailure> {
-        let results = self.query(&[store], vec![Lookup::Row(store, key)]).await?;
+        let results = self.query(&[store], vec![RowLookup::Row(store, key)]).await?;
         Ok(results.into_iter().flatten().next().map(|(_, bytes)| bytes))
     }
 
@@ -190,10 +192,12 @@ impl Connection {
     pub(super) async fn write(
         &self,
         stores: &[&'static str],
-        changes: Vec<Change>,
+        changes: Vec<RowChange>,
     ) -> Result<(), StoreFailure> {
-        self.transact(Mode::WriteDurably, stores, Vec::new(), move |_| Ok(((), changes)))
-            .await
+        self.transact(TransactionMode::WriteDurably, stores, Vec::new(), move |_| {
+            Ok(((), changes))
+        })
+        .await
     }
 
     /// Closes the connection once its current transaction finishes. Queued transactions fail with `closed`.
@@ -212,7 +216,7 @@ impl Drop for Connection {
 /// Wraps `decide` as the host's `TransactionCallback`, and returns it with a receiver for the result. If the
 /// receiver is dropped before the callback runs, nothing is written.
 fn to_decide_callback<T: 'static>(
-    decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<Change>), StoreFailure> + 'static,
+    decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<RowChange>), StoreFailure> + 'static,
 ) -> (JsValue, oneshot::Receiver<Result<T, StoreFailure>>) {
     let (decided, decision) = oneshot::channel();
     let callback = Closure::once_into_js(move |results: Array| -> Option<Array> {
@@ -222,7 +226,7 @@ fn to_decide_callback<T: 'static>(
             Err(failure) => (Err(failure), None),
         };
         decided.send(outcome).ok()?;
-        Some(changes?.into_iter().map(Change::into_js).collect())
+        Some(changes?.into_iter().map(RowChange::into_js).collect())
     });
     (callback, decision)
 }
@@ -244,7 +248,7 @@ async fn wait_until_open(opening: Promise) -> Result<Option<WatchedConnection>, 
 }
 
 fn databases() -> Result<Databases, StoreFailure> {
-    let missing = || StoreFailure::new(Code::PersistenceFailed, "`use_databases` was not called");
+    let missing = || StoreFailure::new(Code::PersistenceFailed, "`set_database_provider` was not called");
     DATABASES.with_borrow(Option::clone).ok_or_else(missing)
 }
 

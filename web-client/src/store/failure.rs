@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::OpenError;
 use conclave_conversation::store::opening::{OpeningRejection, RestoreRejection};
-use conclave_conversation::store::{Corruption, Rejection};
+use conclave_conversation::store::{CorruptRowError, TransitionRejection};
 
 use crate::error_codes::Code;
 
@@ -17,7 +17,7 @@ pub(crate) enum StoreFailure {
     Rejected {
         /// The transition's index in the batch.
         index: usize,
-        rejection: Rejection,
+        rejection: TransitionRejection,
     },
 }
 
@@ -66,11 +66,11 @@ impl StoreFailure {
         match self {
             StoreFailure::Fault { code, .. } => *code,
             StoreFailure::Rejected {
-                rejection: Rejection::Corrupt(_),
+                rejection: TransitionRejection::Corrupt(_),
                 ..
             } => Code::Corrupt,
             StoreFailure::Rejected {
-                rejection: Rejection::ConcurrentWriter,
+                rejection: TransitionRejection::ConcurrentWriter,
                 ..
             } => Code::Closed,
             StoreFailure::Rejected { .. } => Code::PersistenceFailed,
@@ -96,8 +96,8 @@ impl From<RestoreRejection> for StoreFailure {
     }
 }
 
-impl From<Corruption> for StoreFailure {
-    fn from(corruption: Corruption) -> Self {
+impl From<CorruptRowError> for StoreFailure {
+    fn from(corruption: CorruptRowError) -> Self {
         StoreFailure::new(Code::Corrupt, corruption.to_string())
     }
 }

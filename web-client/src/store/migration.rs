@@ -4,18 +4,18 @@
 use conclave_conversation::engine::check_outbox_versions;
 use conclave_conversation::store::migration::MigrationRun;
 use conclave_conversation::store::{
-    FlushMode, Journal, Key, LiveRows as _, Read, ReadThroughRows, SchemaRow, Snapshot, Table, TablePage,
-    Write,
+    FlushMode, Journal, Key, LiveRows as _, ReadThroughRows, RowRead, RowWrite, SchemaRow, Snapshot, Table,
+    TablePage,
 };
 use conclave_crypto::WireVersions;
 
 use super::connection::{Connection, WatchedConnection};
 use super::failure::StoreFailure;
 use super::opening::{STARTED, back_up, has_backups, read_tables, supported_layouts, tables_to_snapshot};
-use super::requests::{Change, Lookup};
+use super::requests::{RowChange, RowLookup};
 use super::{LOCAL_TABLE, store_names, to_change};
 use crate::error_codes::Code;
-use crate::observer::Observer;
+use crate::event_observer::Observer;
 
 /// The number of rows to migrate per page. Kept small because a row can reach 100 KB and a Durable Object has
 /// little memory.
@@ -34,9 +34,9 @@ pub(super) async fn migrate(
         Some(_) => Vec::new(),
     };
     let mut run = MigrationRun::new(supported_layouts(), schema);
-    writes.push(run.first_write());
+    writes.push(run.initial_schema_write());
     let mut changes: Vec<_> = writes.into_iter().map(to_change).collect();
-    changes.push(Change::Delete(LOCAL_TABLE, Key::new([STARTED])));
+    changes.push(RowChange::Delete(LOCAL_TABLE, Key::new([STARTED])));
     let version = connection.next_version();
     drop(connection);
     let watched = Connection::upgrade(name, version, store_names(), changes)
@@ -56,7 +56,7 @@ pub(super) async fn migrate(
 /// Prepares for a migration by checking that this release can still send the messages in the outbox, and by
 /// creating the backup. Returns the writes that flush the journal to the tables, because its entries would
 /// otherwise shadow the migrated rows.
-async fn prepare(name: &str, connection: &Connection) -> Result<Vec<Write>, StoreFailure> {
+async fn prepare(name: &str, connection: &Connection) -> Result<Vec<RowWrite>, StoreFailure> {
     let journal = read_tables(connection, vec![Table::Journal.name()]).await?;
     let live = ReadThroughRows::new(tables_to_snapshot(journal))?;
     check_outbox(connection, live.journal()).await?;
@@ -74,8 +74,12 @@ async fn check_outbox(connection: &Connection, journal: &Journal) -> Result<(), 
     while let Some(after) = next {
         let page = read_page(connection, journal, Table::OutboundMessages, &after).await?;
         let mut rows = Snapshot::new();
-        rows.add_read_result(&Read::Prefix(Table::OutboundMessages, Key::default()), page.rows);
-        check_outbox_versions(&rows, &WireVersions::live()).map_err(|error| StoreFailure::from(&error))?;
+        rows.add_read_result(
+            &RowRead::Prefix(Table::OutboundMessages, Key::default()),
+            page.rows,
+        );
+        check_outbox_versions(&rows, &WireVersions::for_live_messages())
+            .map_err(|error| StoreFailure::from(&error))?;
         next = page.next;
     }
     Ok(())
@@ -106,7 +110,7 @@ async fn read_page(
     table: Table,
     after: &Key,
 ) -> Result<TablePage, StoreFailure> {
-    let lookup = Lookup::Page(table.name(), Some(after.clone()), PAGE_ROWS);
+    let lookup = RowLookup::Page(table.name(), Some(after.clone()), PAGE_ROWS);
     let rows = connection.query(&[table.name()], vec![lookup]).await?.pop();
     Ok(journal.overlay_page(table, after, PAGE_ROWS, rows.unwrap_or_default()))
 }

@@ -23,18 +23,19 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use conclave_conversation::store::{
-    FlushMode, Journal, Key, LiveRows, MirroredRows, Outcome, Read, Snapshot, Table, Transition, Write,
+    FlushMode, Journal, Key, LiveRows, MirroredRows, RowRead, RowWrite, Snapshot, Table, Transition,
+    TransitionOutcome,
 };
 use futures_channel::mpsc::UnboundedReceiver;
 
 pub(crate) use connection::host_failure;
-use connection::{Connection, Mode};
+use connection::{Connection, TransactionMode};
 pub(crate) use failure::StoreFailure;
 use opening::{OpenedStore, STARTED, TRANSFERRED_OUT, read_page, read_tables, tables_to_snapshot};
 pub(crate) use opening::{inspect, roll_back_migration};
-use requests::{Change, Lookup, Rows};
+use requests::{RowChange, RowLookup, Rows};
 
-use crate::observer::Observer;
+use crate::event_observer::Observer;
 
 /// The name of the table for local values (data kept outside the engine), such as the agent's key, its
 /// registration, the pinned Registry key and the pinned agent cards.
@@ -132,7 +133,7 @@ impl HostStore {
         &self,
         transitions: Vec<Transition>,
         locals: Vec<(Key, Vec<u8>)>,
-    ) -> Result<Vec<Outcome>, StoreFailure> {
+    ) -> Result<Vec<TransitionOutcome>, StoreFailure> {
         self.commit(transitions, locals, FlushMode::WhenDue).await
     }
 
@@ -149,7 +150,7 @@ impl HostStore {
         transitions: Vec<Transition>,
         locals: Vec<(Key, Vec<u8>)>,
         flush: FlushMode,
-    ) -> Result<Vec<Outcome>, StoreFailure> {
+    ) -> Result<Vec<TransitionOutcome>, StoreFailure> {
         let reads = self.live.borrow().required_reads(&transitions);
         let lookups = reads.iter().map(to_lookup).collect();
         // The tables to be written are not known until `decide` runs inside the transaction, so include them
@@ -164,19 +165,19 @@ impl HostStore {
                 decided.map_err(|(index, rejection)| StoreFailure::Rejected { index, rejection })?;
             let locals = locals
                 .into_iter()
-                .map(|(key, bytes)| Change::Put(LOCAL_TABLE, key, bytes));
+                .map(|(key, bytes)| RowChange::Put(LOCAL_TABLE, key, bytes));
             Ok((commit, writes.into_iter().map(to_change).chain(locals).collect()))
         };
         let commit = self
             .connection
-            .transact(Mode::WriteDurably, &tables, lookups, decide)
+            .transact(TransactionMode::WriteDurably, &tables, lookups, decide)
             .await?;
         Ok(self.live.borrow_mut().apply(commit))
     }
 
     /// Runs `reads` against the database in one transaction. The result contains the requested rows, and
     /// possibly others.
-    pub(crate) async fn read(&self, mut reads: Vec<Read>) -> Result<Snapshot, StoreFailure> {
+    pub(crate) async fn read(&self, mut reads: Vec<RowRead>) -> Result<Snapshot, StoreFailure> {
         // Read the journal in the same transaction instead of using the in-memory copy, which a commit may
         // flush before the results arrive.
         reads.push(Journal::journal_read());
@@ -207,20 +208,20 @@ impl HostStore {
 
     /// Reads all values in the `local` table whose key has `scope` as its first part.
     pub(crate) async fn list_local(&self, scope: &str) -> Result<Vec<Vec<u8>>, StoreFailure> {
-        let lookup = Lookup::Prefix(LOCAL_TABLE, Key::new([scope]));
+        let lookup = RowLookup::Prefix(LOCAL_TABLE, Key::new([scope]));
         let results = self.connection.query(&[LOCAL_TABLE], vec![lookup]).await?;
         Ok(results.into_iter().flatten().map(|(_, bytes)| bytes).collect())
     }
 
     /// Writes a value to the `local` table, which holds data kept outside the engine.
     pub(crate) async fn put_local(&self, key: Key, bytes: Vec<u8>) -> Result<(), StoreFailure> {
-        let put = Change::Put(LOCAL_TABLE, key, bytes);
+        let put = RowChange::Put(LOCAL_TABLE, key, bytes);
         self.connection.write(&[LOCAL_TABLE], vec![put]).await
     }
 
     /// Deletes a value from the `local` table, if it exists.
     pub(crate) async fn delete_local(&self, key: Key) -> Result<(), StoreFailure> {
-        let delete = Change::Delete(LOCAL_TABLE, key);
+        let delete = RowChange::Delete(LOCAL_TABLE, key);
         self.connection.write(&[LOCAL_TABLE], vec![delete]).await
     }
 }
@@ -233,7 +234,7 @@ fn store_names() -> Vec<&'static str> {
         .collect()
 }
 
-fn to_snapshot(reads: &[Read], results: Vec<Rows>) -> Snapshot {
+fn to_snapshot(reads: &[RowRead], results: Vec<Rows>) -> Snapshot {
     let mut snapshot = Snapshot::new();
     for (read, rows) in reads.iter().zip(results) {
         snapshot.add_read_result(read, rows);
@@ -241,16 +242,16 @@ fn to_snapshot(reads: &[Read], results: Vec<Rows>) -> Snapshot {
     snapshot
 }
 
-fn to_lookup(read: &Read) -> Lookup {
+fn to_lookup(read: &RowRead) -> RowLookup {
     match read {
-        Read::Row(table, key) => Lookup::Row(table.name(), key.clone()),
-        Read::Prefix(table, prefix) => Lookup::Prefix(table.name(), prefix.clone()),
+        RowRead::Row(table, key) => RowLookup::Row(table.name(), key.clone()),
+        RowRead::Prefix(table, prefix) => RowLookup::Prefix(table.name(), prefix.clone()),
     }
 }
 
-fn to_change(write: Write) -> Change {
+fn to_change(write: RowWrite) -> RowChange {
     match write {
-        Write::Put { table, key, bytes } => Change::Put(table.name(), key, bytes),
-        Write::Delete { table, key } => Change::Delete(table.name(), key),
+        RowWrite::Put { table, key, bytes } => RowChange::Put(table.name(), key, bytes),
+        RowWrite::Delete { table, key } => RowChange::Delete(table.name(), key),
     }
 }

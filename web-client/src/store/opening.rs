@@ -18,10 +18,10 @@ use futures_util::future::try_join_all;
 use super::connection::{Connection, WatchedConnection};
 use super::failure::StoreFailure;
 use super::migration::migrate;
-use super::requests::{Change, Lookup, PAGE_ROWS, Rows};
+use super::requests::{PAGE_ROWS, RowChange, RowLookup, Rows};
 use super::{AGENT, LOCAL_TABLE, store_names};
 use crate::error_codes::Code;
-use crate::observer::{Observer, OpenPhase};
+use crate::event_observer::{Observer, OpenPhase};
 use crate::platform::BrowserRandomness;
 
 /// The name of the local value that holds the id of the store to which the agent's key belongs.
@@ -106,7 +106,7 @@ impl DatabaseInspection {
         }
         if inspection.schema.is_none() {
             for table in known.into_iter().map(Table::name) {
-                let first = vec![Lookup::Page(table, None, 1)];
+                let first = vec![RowLookup::Page(table, None, 1)];
                 let results = connection.query(&[table], first).await?;
                 inspection.holds_rows |= results.iter().any(|rows| !rows.is_empty());
             }
@@ -177,8 +177,8 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<OpenedStore,
             let store_id = new_store_id();
             let row = SchemaRow::for_new_store(supported_layouts(), &store_id);
             let changes = vec![
-                Change::Put(Table::SchemaMeta.name(), row.key(), row.encode()),
-                Change::Put(LOCAL_TABLE, Key::new([STORE_ID]), store_id.into_bytes()),
+                RowChange::Put(Table::SchemaMeta.name(), row.key(), row.encode()),
+                RowChange::Put(LOCAL_TABLE, Key::new([STORE_ID]), store_id.into_bytes()),
             ];
             Ok(OpenedStore {
                 watched: Connection::upgrade(name, version, store_names(), changes).await?,
@@ -221,7 +221,7 @@ pub(super) async fn back_up(name: &str, store: &Connection) -> Result<(), StoreF
     };
     let (connection, _) = Connection::upgrade(&name, version, backup_stores(), Vec::new()).await?;
     let mut changes: Vec<_> = to_put_changes(rows).collect();
-    changes.push(Change::Put(BACKUP, Key::new([BACKUP]), COMPLETE.to_vec()));
+    changes.push(RowChange::Put(BACKUP, Key::new([BACKUP]), COMPLETE.to_vec()));
     replace_all_rows(&connection, &backup_stores(), changes).await
 }
 
@@ -251,7 +251,7 @@ pub(super) async fn supersede_backup(name: &str) -> Result<(), StoreFailure> {
         return Ok(());
     };
     let text = format!("{SUPERSEDED}{}", supported_layouts().current());
-    let mark = Change::Put(BACKUP, Key::new([BACKUP]), text.into_bytes());
+    let mark = RowChange::Put(BACKUP, Key::new([BACKUP]), text.into_bytes());
     replace_all_rows(&connection, &backup_stores(), vec![mark]).await
 }
 
@@ -273,9 +273,9 @@ pub(crate) async fn roll_back_migration(name: &str) -> Result<(), StoreFailure> 
 async fn replace_all_rows(
     connection: &Connection,
     stores: &[&'static str],
-    rows: Vec<Change>,
+    rows: Vec<RowChange>,
 ) -> Result<(), StoreFailure> {
-    let clears = stores.iter().map(|store| Change::Clear(store));
+    let clears = stores.iter().map(|store| RowChange::Clear(store));
     connection.write(stores, clears.chain(rows).collect()).await
 }
 
@@ -328,7 +328,7 @@ pub(super) async fn read_page(
     after: Option<Key>,
 ) -> Result<Rows, StoreFailure> {
     let results = connection
-        .query(&[store], vec![Lookup::Page(store, after, PAGE_ROWS)])
+        .query(&[store], vec![RowLookup::Page(store, after, PAGE_ROWS)])
         .await?;
     Ok(results.into_iter().next().unwrap_or_default())
 }
@@ -347,10 +347,10 @@ pub(super) fn tables_to_snapshot(rows: Vec<(&'static str, Rows)>) -> Snapshot {
     snapshot
 }
 
-fn to_put_changes(rows: Vec<(&'static str, Rows)>) -> impl Iterator<Item = Change> {
+fn to_put_changes(rows: Vec<(&'static str, Rows)>) -> impl Iterator<Item = RowChange> {
     rows.into_iter().flat_map(|(store, rows)| {
         rows.into_iter()
-            .map(move |(key, bytes)| Change::Put(store, key, bytes))
+            .map(move |(key, bytes)| RowChange::Put(store, key, bytes))
     })
 }
 

@@ -12,7 +12,7 @@ use super::keys;
 pub(super) const PAGE_ROWS: u32 = 512;
 
 /// A single read within a transaction. The first field of each variant is the table name.
-pub(super) enum Lookup {
+pub(super) enum RowLookup {
     /// The row at this key.
     Row(&'static str, Key),
     /// Every row whose key starts with this prefix. The empty key matches all rows.
@@ -22,7 +22,7 @@ pub(super) enum Lookup {
 }
 
 /// A single write within a transaction. The first field of each variant is the table name.
-pub(super) enum Change {
+pub(super) enum RowChange {
     /// Store the bytes at the key.
     Put(&'static str, Key, Vec<u8>),
     /// Remove the row at the key.
@@ -34,29 +34,29 @@ pub(super) enum Change {
 /// The key-value pairs returned by one lookup.
 pub(super) type Rows = Vec<(Key, Vec<u8>)>;
 
-impl Lookup {
+impl RowLookup {
     pub(super) fn to_js(&self) -> Array {
         let (table, kind, key, limit) = match self {
-            Lookup::Row(table, key) => (*table, "at", Some(key), 1),
-            Lookup::Prefix(table, prefix) => (*table, "below", Some(prefix), u32::MAX),
-            Lookup::Page(table, None, limit) => (*table, "below", None, *limit),
-            Lookup::Page(table, Some(key), limit) => (*table, "after", Some(key), *limit),
+            RowLookup::Row(table, key) => (*table, "at", Some(key), 1),
+            RowLookup::Prefix(table, prefix) => (*table, "below", Some(prefix), u32::MAX),
+            RowLookup::Page(table, None, limit) => (*table, "below", None, *limit),
+            RowLookup::Page(table, Some(key), limit) => (*table, "after", Some(key), *limit),
         };
         let key = key.map_or_else(Array::new, keys::to_js);
         Array::of4(&table.into(), &kind.into(), &key, &limit.into())
     }
 }
 
-impl Change {
+impl RowChange {
     pub(super) fn into_js(self) -> Array {
         match self {
-            Change::Put(table, key, bytes) => Array::of3(
+            RowChange::Put(table, key, bytes) => Array::of3(
                 &table.into(),
                 &keys::to_js(&key),
                 &Uint8Array::from(bytes.as_slice()),
             ),
-            Change::Delete(table, key) => Array::of2(&table.into(), &keys::to_js(&key)),
-            Change::Clear(table) => Array::of1(&table.into()),
+            RowChange::Delete(table, key) => Array::of2(&table.into(), &keys::to_js(&key)),
+            RowChange::Clear(table) => Array::of1(&table.into()),
         }
     }
 }

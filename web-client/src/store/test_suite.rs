@@ -6,11 +6,13 @@
 
 use std::cell::Cell;
 
-use conclave_conversation::store::{CommitError, Key, Outcome, Read, Snapshot, Table, Transition};
+use conclave_conversation::store::{
+    CommitError, Key, RowRead, Snapshot, Table, Transition, TransitionOutcome,
+};
 use conclave_conversation::test_support::store_suite::{self, CASES, Store};
 use wasm_bindgen::prelude::*;
 
-use super::requests::Change;
+use super::requests::RowChange;
 use super::{HostStore, StoreFailure};
 use crate::error_codes::Code;
 
@@ -62,7 +64,7 @@ impl Store for HostStore {
         opened.expect("a fresh store opens").0
     }
 
-    async fn commit(&self, transitions: Vec<Transition>) -> Result<Vec<Outcome>, CommitError> {
+    async fn commit(&self, transitions: Vec<Transition>) -> Result<Vec<TransitionOutcome>, CommitError> {
         self.apply(transitions, Vec::new())
             .await
             .map_err(|failure| match failure {
@@ -75,7 +77,7 @@ impl Store for HostStore {
             })
     }
 
-    async fn read(&self, reads: Vec<Read>) -> Snapshot {
+    async fn read(&self, reads: Vec<RowRead>) -> Snapshot {
         HostStore::read(self, reads).await.expect("a store answers")
     }
 
@@ -96,7 +98,7 @@ impl Store for HostStore {
         self.flush().await.expect("the journal is flushed");
         let puts = rows
             .into_iter()
-            .map(|(table, key, bytes)| Change::Put(table.name(), key, bytes));
+            .map(|(table, key, bytes)| RowChange::Put(table.name(), key, bytes));
         let written = self
             .connection
             .write(&Table::ALL.map(Table::name), puts.collect())

@@ -13,10 +13,10 @@ use super::feed::{JsEvent, JsFeed};
 
 #[wasm_bindgen]
 extern "C" {
-    /// The connection to the backend: `CoreTransport` in `ts/owner/core_transport.ts`. Each method copies its
-    /// byte arguments before returning.
+    /// The connection to the backend: `CoreTransport` in `ts/owner/wasm_core_transport.ts`. Each method
+    /// copies its byte arguments before returning.
     #[derive(Clone)]
-    #[wasm_bindgen(typescript_type = "import('./owner/core_transport.js').CoreTransport")]
+    #[wasm_bindgen(typescript_type = "import('./owner/wasm_core_transport.js').CoreTransport")]
     pub type Transport;
 
     #[wasm_bindgen(method)]
@@ -74,7 +74,7 @@ extern "C" {
     fn router_instance(this: &Outcome) -> Option<String>;
 }
 
-/// The category of a failed call, as classified by `ts/owner/core_transport.ts`.
+/// The category of a failed call, as classified by `ts/owner/wasm_core_transport.ts`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorKind {
     /// A transient failure, so retrying the call may succeed soon.

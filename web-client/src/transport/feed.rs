@@ -1,5 +1,5 @@
-//! Connects the endpoint to its subscription in `ts/owner/feed.ts`, which owns the streams, positions and
-//! retries.
+//! Connects the endpoint to its subscription in `ts/owner/topic_feed.ts`, which owns the streams, positions
+//! and retries.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -12,7 +12,7 @@ use super::call::Transport;
 
 #[wasm_bindgen]
 extern "C" {
-    /// The JavaScript side of the endpoint's subscription: `Feed` in `ts/owner/feed.ts`.
+    /// The JavaScript side of the endpoint's subscription: `TopicFeed` in `ts/owner/topic_feed.ts`.
     pub(super) type JsFeed;
 
     #[wasm_bindgen(method)]
@@ -39,8 +39,8 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn close(this: &JsFeed);
 
-    /// An event from the subscription: `FeedEvent` in `ts/owner/feed.ts`. Its `kind` determines which other
-    /// properties are present.
+    /// An event from the subscription: `FeedEvent` in `ts/owner/topic_feed.ts`. Its `kind` determines which
+    /// other properties are present.
     pub(super) type JsEvent;
 
     #[wasm_bindgen(method, getter)]
@@ -92,7 +92,7 @@ pub(crate) enum FeedEvent {
     /// The deployment has permanently rejected the credential, for example because another user has signed
     /// in.
     CredentialRejected { detail: String },
-    /// New envelopes are available from [`Feeds::take`].
+    /// New envelopes are available from [`FeedSubscription::take`].
     Readable,
     /// A feed has a large backlog of missed envelopes to catch up on.
     Behind { reader_id: u64 },
@@ -100,7 +100,7 @@ pub(crate) enum FeedEvent {
 
 /// The endpoint's subscription to all its feeds (its conversations and its invitations topic). Dropping it
 /// closes the subscription.
-pub(crate) struct Feeds {
+pub(crate) struct FeedSubscription {
     js: JsFeed,
     /// The event callback, kept alive for as long as JavaScript may call it.
     _listener: Closure<dyn FnMut(JsEvent)>,
@@ -111,11 +111,11 @@ pub(crate) struct Feeds {
     feeds: RefCell<HashMap<u64, Feed>>,
 }
 
-impl Feeds {
+impl FeedSubscription {
     /// Opens the subscription. `on_event` is never called re-entrantly from a method of this type.
     pub(crate) fn open(transport: &Transport, on_event: impl Fn(FeedEvent) + 'static) -> Self {
         let listener = Closure::new(move |event: JsEvent| on_event(parse_event(&event)));
-        Feeds {
+        FeedSubscription {
             js: transport.open_feed(&listener),
             _listener: listener,
             reader_ids: RefCell::default(),
@@ -184,13 +184,13 @@ impl Feeds {
     }
 }
 
-impl UnreadEnvelopes for Feeds {
+impl UnreadEnvelopes for FeedSubscription {
     fn peek_after(&self, reader_id: u64, position: u64) -> Option<DeliveredEnvelope> {
         self.to_delivered(&self.js.peek(reader_id, position)?)
     }
 }
 
-impl Drop for Feeds {
+impl Drop for FeedSubscription {
     fn drop(&mut self) {
         self.js.close();
     }

@@ -1,6 +1,6 @@
 //! Publishes a batch of envelopes to the Router and interprets the response.
 
-use conclave_conversation::binding::{Publication, PushAudience};
+use conclave_conversation::binding::{OutgoingEnvelope, PushAudience};
 use conclave_conversation::engine::{PublishAttempt, SendOutcome};
 use conclave_crypto::{RouterInstanceId, SignedMessageDigest};
 use conclave_proto::xmtp::backend::v1::{
@@ -74,7 +74,7 @@ async fn fetch_stored_envelope(transport: &Transport, topic: &[u8], at: u64) -> 
 }
 
 /// Builds the envelope that the backend stores under the publication's topic.
-fn to_envelope(publication: &Publication) -> ClientEnvelope {
+fn to_envelope(publication: &OutgoingEnvelope) -> ClientEnvelope {
     let data = publication.data.clone().into();
     let payload = match publication.topic.as_slice() {
         [WELCOME_KIND, installation_key @ ..] => Payload::WelcomeMessage(WelcomeMessage {

@@ -94,7 +94,7 @@ fn only_the_deployments_own_rejection_of_the_message_is_final() {
 
 #[test]
 fn an_invitation_travels_under_the_key_its_topic_is_made_of() {
-    let invitation = Publication::new([&[1][..], &[3; 32]].concat(), b"sealed".to_vec());
+    let invitation = OutgoingEnvelope::new([&[1][..], &[3; 32]].concat(), b"sealed".to_vec());
     let Some(Payload::WelcomeMessage(welcome)) = to_envelope(&invitation).payload else {
         panic!("a welcome");
     };

@@ -1,10 +1,10 @@
 /**
  * Sends a message handler's reply at most once. A handler may run again after a crash, and the sender must not then
  * receive a second or different reply, so the incoming message's hash is used as the reply's idempotency key. Start at
- * `Replier.send`.
+ * `ReplySender.send`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { withContext } from "../rules/content/context.js";
+import { withContext } from "../rules/content/post_context.js";
 import { readContent, readContext } from "../rules/content/read.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Content, Message } from "../rules/types.js";
@@ -24,7 +24,7 @@ interface ReplyAttempt {
   onDropped(error: unknown): void;
 }
 
-export class Replier {
+export class ReplySender {
   readonly #endpoint: Endpoint;
   readonly #message: Message;
   /**

@@ -1,6 +1,6 @@
 /**
  * The message loop behind `serve` and `AgentObject`. It replies to each message only once, even across crashes, and
- * prevents any sender from starving the others. Start at `Server.run`.
+ * prevents any sender from starving the others. Start at `MessageServer.run`.
  *
  * Each message goes through three steps: `#runCheckStep` filters it, `#runHandleStep` calls the app, and
  * `#runFinishStep` stores the reply and acknowledges the message. Delivery is therefore at least once (the conversation
@@ -19,8 +19,8 @@ import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
 import { userOfDeviceListKey } from "../users/device_directory.js";
 import type { AuthorChecker } from "../users/author_checker.js";
-import { Replier } from "./reply.js";
-import { type Job, type SenderRank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
+import { ReplySender } from "./reply.js";
+import { type MessageJob, type SenderRank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
 
 const FIRST_RETRY_MS = 1_000;
@@ -64,7 +64,7 @@ interface AgentObjectServeOptions {
 }
 
 /** A queued message, without its content. The content is reread when needed, so a long queue uses little memory. */
-interface QueuedMessage extends Job {
+interface QueuedMessage extends MessageJob {
   readonly conversation: Address;
   readonly id: string;
   /** The post's id. */
@@ -76,7 +76,7 @@ interface QueuedMessage extends Job {
   /** Set once a `held` event has been emitted for this message, so that it is emitted only once. */
   wasHeld?: true;
   /** Sends the handler's reply during the `finish` step. Unset if the handler was not called. */
-  replier?: Replier;
+  replier?: ReplySender;
 }
 
 /**
@@ -85,7 +85,7 @@ interface QueuedMessage extends Job {
  */
 type StepOutcome = MessageStep | "hold" | "hold-for-device" | "done";
 
-export class Server {
+export class MessageServer {
   readonly #endpoint: Endpoint;
   readonly #authorChecker: AuthorChecker;
   readonly #reader: PostReader;
@@ -266,7 +266,7 @@ export class Server {
     const reply = await this.#withTimeout(async (signal) =>
       this.#handler(message, { id, from, contactStatus, signal }),
     );
-    work.replier = new Replier(endpoint, message, reply);
+    work.replier = new ReplySender(endpoint, message, reply);
     return "finish";
   }
 

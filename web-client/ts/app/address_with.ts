@@ -18,7 +18,7 @@ import {
   isAgentAddress,
   quoteForError,
 } from "../conversations/rules/address.js";
-import { checkMembership, type MemberFacts } from "../conversations/rules/membership.js";
+import { checkMembership, type StoredMemberInfo } from "../conversations/rules/membership.js";
 
 /**
  * Returns the address of a conversation with the given users and agents. The result is a `group:` address that lists
@@ -50,7 +50,7 @@ export async function addressWith(
   );
   checkMemberCount(others.length + 1);
   options.signal?.throwIfAborted();
-  const find = async (party: Party): Promise<MemberFacts> =>
+  const find = async (party: Party): Promise<StoredMemberInfo> =>
     isUser(party)
       ? findLastUsedDevice(directory, party)
       : { agent: party, user: await directory.userOf(party), device: "ok" };
@@ -77,7 +77,7 @@ function parseParties(members: unknown): Party[] {
   return [...new Set<Party>(members)];
 }
 
-async function findLastUsedDevice(directory: DeviceDirectory, user: UserAddress): Promise<MemberFacts> {
+async function findLastUsedDevice(directory: DeviceDirectory, user: UserAddress): Promise<StoredMemberInfo> {
   const devices = await directory.fetchDevicesByLastUse(user);
   const device = devices.find((one) => checkDevice(one) === "ok");
   if (device === undefined) {

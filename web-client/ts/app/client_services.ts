@@ -4,17 +4,17 @@
  * does not depend on which function an app calls first. Only public functions call `getClientServices`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { invalidOptions } from "../rules/errors.js";
-import { Catalog } from "../conversations/catalog.js";
+import { invalidOptionsError } from "../rules/errors.js";
+import { ConversationCatalog } from "../conversations/catalog.js";
 import { ChangeNotifier } from "../conversations/change_notifier.js";
 import { MemberCache } from "../conversations/member_cache.js";
-import { createSourceProvider } from "../conversations/view_source.js";
+import { createSourceProvider } from "../conversations/view_data_source.js";
 import { UnreadTracker } from "../conversations/unread_tracker.js";
 import { ViewCache } from "../conversations/view_cache.js";
 import { PostReader } from "../endpoint/posts/reader.js";
 import { DeviceDirectory } from "../users/device_directory.js";
 import { AuthorChecker } from "../users/author_checker.js";
-import { ValueCache } from "../users/value_cache.js";
+import { ValueCache } from "../users/key_value_cache.js";
 
 /** The shared objects that the public functions use on top of one endpoint. */
 export interface ClientServices {
@@ -35,7 +35,7 @@ const servicesByEndpoint = /* @__PURE__ */ new WeakMap<Endpoint, ClientServices>
  *   not an endpoint.
  */
 export function getClientServices(endpoint: Endpoint): ClientServices {
-  if (endpoint?.pendingSends === undefined) throw invalidOptions("the first argument is not an endpoint");
+  if (endpoint?.pendingSends === undefined) throw invalidOptionsError("the first argument is not an endpoint");
   const parts = servicesByEndpoint.get(endpoint) ?? startClientServices(endpoint);
   servicesByEndpoint.set(endpoint, parts);
   return parts;
@@ -58,7 +58,7 @@ function startClientServices(endpoint: Endpoint): ClientServices {
   const values = new ValueCache(endpoint);
   const shownLogChanges = new ChangeNotifier();
   const changes = new ChangeNotifier();
-  const catalog = new Catalog(endpoint, changes);
+  const catalog = new ConversationCatalog(endpoint, changes);
   const memberCache = new MemberCache(endpoint, directory, authorChecker, changes);
   const unread = new UnreadTracker(endpoint, reader, changes, values);
   const sources = createSourceProvider({ endpoint, changes, catalog, memberCache, unread, values });

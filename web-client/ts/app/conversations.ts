@@ -4,7 +4,7 @@
  * pagination. It stays up to date in every tab and does not depend on a UI framework.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { invalidOptions } from "../rules/errors.js";
+import { invalidOptionsError } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
 import { createOptionCheck } from "../rules/util/options.js";
 import type { Live } from "../conversations/live_value.js";
@@ -32,7 +32,7 @@ const checkOptions = /* @__PURE__ */ createOptionCheck<ConversationsOptions>({ l
 export function conversations(endpoint: Endpoint, options: ConversationsOptions = {}): Live<ConversationsSnapshot> {
   checkOptions(options);
   const { limit = Infinity } = options;
-  if (typeof limit !== "number" || !(limit >= 1)) throw invalidOptions("`limit` must be a number of at least 1");
+  if (typeof limit !== "number" || !(limit >= 1)) throw invalidOptionsError("`limit` must be a number of at least 1");
   return getClientServices(endpoint).views.list(limit);
 }
 

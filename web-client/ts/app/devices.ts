@@ -6,7 +6,7 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { checkAgentAddress, parseUserId } from "../rules/addresses.js";
-import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { type Device, LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
 import { abortable } from "../rules/util/abort.js";
@@ -38,7 +38,7 @@ function parseMaxAgeMs(options: LookupOptions): number {
   checkLookupOptions(options);
   const { maxAgeMs = LIST_AGE_MS_MAX, signal } = options;
   if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0))
-    throw invalidOptions("`maxAgeMs` must be a non-negative number");
+    throw invalidOptionsError("`maxAgeMs` must be a non-negative number");
   signal?.throwIfAborted();
   return maxAgeMs;
 }

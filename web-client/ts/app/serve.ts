@@ -3,10 +3,10 @@
  * decide what to reply. This file validates the options; the loop is in `agents/server.ts`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { invalidOptions } from "../rules/errors.js";
+import { invalidOptionsError } from "../rules/errors.js";
 import { createOptionCheck } from "../rules/util/options.js";
 import { getClientServices } from "./client_services.js";
-import { Server } from "../agents/server.js";
+import { MessageServer } from "../agents/server.js";
 import type { MessageHandler, ServeOptions } from "../agents/types.js";
 
 const checkOptions = /* @__PURE__ */ createOptionCheck<ServeOptions>({
@@ -49,9 +49,9 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
   checkOptions(options);
   const { concurrency = 1, timeoutMs = 1, preferred = [], canHandle = handler, onEvent = handler } = options;
   if (![handler, canHandle, onEvent].every((one) => typeof one === "function"))
-    throw invalidOptions("the handler, `canHandle` and `onEvent` must be functions");
+    throw invalidOptionsError("the handler, `canHandle` and `onEvent` must be functions");
   if (![concurrency, timeoutMs].every((one) => Number.isSafeInteger(one) && one > 0))
-    throw invalidOptions("`concurrency` and `timeoutMs` must be positive integers");
-  if (!Array.isArray(preferred)) throw invalidOptions("`preferred` must be an array of addresses");
-  return new Server(getClientServices(endpoint), handler, options).run();
+    throw invalidOptionsError("`concurrency` and `timeoutMs` must be positive integers");
+  if (!Array.isArray(preferred)) throw invalidOptionsError("`preferred` must be an array of addresses");
+  return new MessageServer(getClientServices(endpoint), handler, options).run();
 }

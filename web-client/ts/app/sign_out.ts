@@ -14,14 +14,14 @@ import {
 } from "../rules/unsent_posts.js";
 import { findEndReason } from "../conversations/membership_checker.js";
 import { membersOf } from "../conversations/rules/address.js";
-import type { MemberFacts } from "../conversations/rules/membership.js";
+import type { StoredMemberInfo } from "../conversations/rules/membership.js";
 import type { DeviceDirectory } from "../users/device_directory.js";
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
 
 /** Waits for this device's unsent posts to be published before `retireDevice` retires it. */
-export class SignOut {
+export class SignOutGuard {
   readonly #endpoint: Endpoint;
   readonly #directory: DeviceDirectory;
   /**
@@ -115,7 +115,7 @@ export class SignOut {
    * querying the Registry.
    */
   async #hasEnded(address: Address): Promise<boolean> {
-    const memberOf = async (agent: AgentAddress): Promise<MemberFacts> => {
+    const memberOf = async (agent: AgentAddress): Promise<StoredMemberInfo> => {
       const retired = await this.#directory.findRetired(agent);
       return { agent, user: retired?.user, device: retired ? "retired" : "ok" };
     };

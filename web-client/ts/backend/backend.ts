@@ -25,7 +25,7 @@ import { backendError, publishError } from "./failure.js";
 import { type CallOptions, checkBackendOptions, type ConnectOptions } from "./options.js";
 import { Query, type QueryOptions } from "./query.js";
 import { GET_CONFIGURATION, GET_INBOX_IDS, PUBLISH, QUERY, QUERY_NEWEST, VERIFY } from "./rpcs.js";
-import { settle } from "./settle.js";
+import { settle } from "./settle_lost_publish.js";
 import { type SubscribeOptions, Subscription } from "./subscription.js";
 import { parseTopics, topics } from "./topics.js";
 import type {

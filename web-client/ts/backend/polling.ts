@@ -91,7 +91,7 @@ export class Poller {
     }
 
     subscribedTopics.setCatchUpTargets(
-      subscribedTopics.positions().map(({ topic, after }) => ({ topic, through: after })),
+      subscribedTopics.receivedPositions().map(({ topic, after }) => ({ topic, through: after })),
     );
     attempt.deliver([], 0);
     return hasNewEnvelopes;

@@ -56,7 +56,7 @@ export function usableStreams({ connection, subscribedTopics, limits }: ReadAtte
 export async function canStream(attempt: ReadAttempt): Promise<boolean> {
   for (const kind of usableStreams(attempt)) {
     if (attempt.signal.aborted) break;
-    const stream = openStream(attempt, kind, attempt.subscribedTopics.positions().slice(0, 1));
+    const stream = openStream(attempt, kind, attempt.subscribedTopics.receivedPositions().slice(0, 1));
     const first = await stream.next();
     stream.close();
     if ("message" in first || first.end === REOPEN) return true;

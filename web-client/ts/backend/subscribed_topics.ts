@@ -122,11 +122,11 @@ export class SubscribedTopics {
    */
   registerAll(): { topic: Topic; after: bigint }[] {
     this.#reset("live");
-    return this.positions();
+    return this.receivedPositions();
   }
 
   /** Returns the last sequence id received on each topic. */
-  positions(): { topic: Topic; after: bigint }[] {
+  receivedPositions(): { topic: Topic; after: bigint }[] {
     return Array.from(this.#topics.values(), ({ topic, position }) => ({ topic, after: position }));
   }
 

@@ -3,7 +3,7 @@
  * WebSockets or all streams. It tries a WebSocket first, then a streaming HTTP response, and finally polling
  * (docs/decisions/0015).
  *
- * `Subscription` and the endpoint's `Feed` are both built on it. Start at `#run`.
+ * `Subscription` and the endpoint's `TopicFeed` are both built on it. Start at `#run`.
  */
 import { sleep } from "../time/timer.js";
 import type { Connection } from "./transport/connection.js";

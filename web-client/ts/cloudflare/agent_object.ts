@@ -8,7 +8,7 @@
  * such period of activity is called an *opening*.
  */
 import { DurableObject } from "cloudflare:workers";
-import { hasCode, invalidOptions } from "../rules/errors.js";
+import { hasCode, invalidOptionsError } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
 import type { Endpoint, EndpointOptions, OpenOptions } from "../endpoint/endpoint.js";
@@ -26,7 +26,7 @@ import { AwakeAgent, type AgentComponents } from "./awake_agent.js";
 import { getAwakeAgentMap } from "./awake_agent_map.js";
 import { eraseUser } from "./erasure.js";
 import { toHealthProblem, requireKeyInRegistry } from "./health.js";
-import { AgentSuccessionStore } from "./agent_succession.js";
+import { AgentSuccessionStore } from "./agent_succession_store.js";
 import { restartMaintenance } from "./maintenance.js";
 import { loopbackBackendOptions } from "./loopback_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
@@ -58,7 +58,7 @@ const ERASE_WAIT_MS = 5_000;
 /** The timeout for `onErase`. Without it, a hung call would keep the agent open forever. */
 const ON_ERASE_MS_MAX = 20_000;
 
-const noTimerHandlerError = () => invalidOptions("timers require an `onTimer` method");
+const noTimerHandlerError = () => invalidOptionsError("timers require an `onTimer` method");
 
 /** The object's own name and webhook key, persisted the first time it is used. */
 interface ObjectIdentity {
@@ -423,11 +423,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     this.#triedName = name;
     this.#log = createLog(given.logger, name);
     if (!Number.isSafeInteger(concurrency) || concurrency < 1)
-      throw invalidOptions(`\`concurrency\` must be a positive integer, got ${String(concurrency)}`);
+      throw invalidOptionsError(`\`concurrency\` must be a positive integer, got ${String(concurrency)}`);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && loopbackBackendOptions(this.ctx, name)) };
-    if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not a URL");
-    const agent = this.#agentHistory.storeFor(name, parseFormerNames(name, previousNames));
+    if (typeof url !== "string" && !isUrl(url)) throw invalidOptionsError("`webhook` is not a URL");
+    const agent = this.#agentHistory.selectAgentStore(name, parseFormerNames(name, previousNames));
     const endpoint = await openInDurableObject(
       storage,
       { ...options, wasm } as OpenOptions,

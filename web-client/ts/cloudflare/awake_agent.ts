@@ -3,8 +3,8 @@
  * bills an object for every second that its endpoint is open, but an agent that closes too early leaves work undone.
  * Start at `#run`.
  *
- * A `Server` handles the messages, and `#fireTimers` handles the app's timers. After an idle timeout, the agent closes
- * the endpoint and tells the `AlarmSchedule` when to reopen it. Each opening uses a new instance.
+ * A `MessageServer` handles the messages, and `#fireTimers` handles the app's timers. After an idle timeout, the agent
+ * closes the endpoint and tells the `AlarmSchedule` when to reopen it. Each opening uses a new instance.
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -19,10 +19,10 @@ import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { whenSettled } from "../rules/util/when_settled.js";
 import type { ClientServices } from "../app/client_services.js";
-import { Server } from "../agents/server.js";
+import { MessageServer } from "../agents/server.js";
 import type { MessageHandler } from "../agents/types.js";
 import { CrashLoopGuard } from "./crash_loop_guard.js";
-import { HandlerSlots } from "./handler_slots.js";
+import { HandlerSlots } from "./handler_concurrency_slots.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import type { ReplyBudget } from "./reply_budget.js";
@@ -106,7 +106,7 @@ export class AwakeAgent {
   #activeCalls = 0;
   /** The time of the most recent activity: a webhook, a call, maintenance or a message acknowledgement. */
   #lastActiveAt = Date.now();
-  #server: Server | undefined;
+  #server: MessageServer | undefined;
   /**
    * The concurrency limiter for the app's `onMessage` and `onTimer`. Each call holds a slot until it finishes or times
    * out. Set once the agent is open.
@@ -267,14 +267,14 @@ export class AwakeAgent {
     }
   }
 
-  #createServer({ parts, budget, concurrency }: AgentComponents, slots: HandlerSlots): Server {
+  #createServer({ parts, budget, concurrency }: AgentComponents, slots: HandlerSlots): MessageServer {
     const guard = new CrashLoopGuard(this.#storage);
     const handler: MessageHandler = (message, context) => {
       const { id, from, signal } = context;
       const onMessage = () => this.#app.onMessage(message, context);
       return slots.run(signal, () => abortable(guard.run(id, onMessage), signal), from);
     };
-    return new Server(parts, handler, {
+    return new MessageServer(parts, handler, {
       concurrency,
       signal: this.#closing.signal,
       firstRetryMs: FIRST_RETRY_MS,

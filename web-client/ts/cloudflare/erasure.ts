@@ -1,7 +1,7 @@
 /**
  * Erases a user's data from an `AgentObject`: their conversations, their device list and their daily reply quota. More
  * data may remain in the store of a *former agent*, one that ran in this object until the app replaced it
- * (`agent_succession.ts`).
+ * (`agent_succession_store.ts`).
  *
  * `conclave operate erase-user` retires the user's devices, and then calls `eraseUser` repeatedly until it reports
  * completion. Each call has limited CPU time, so it erases only one batch. Every step is idempotent.
@@ -11,7 +11,7 @@ import { hasCode } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { ClientServices } from "../app/client_services.js";
 import { deleteHighWaterMarks } from "../users/author_checker.js";
-import { AgentSuccessionStore } from "./agent_succession.js";
+import { AgentSuccessionStore } from "./agent_succession_store.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
 

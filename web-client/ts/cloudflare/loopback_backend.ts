@@ -2,7 +2,7 @@
  * Connects an agent to a backend in the same Worker through a loopback binding, so that it needs no URL, credential or
  * public webhook. `apps/cli/worker/local_agent_webhooks.js` receives the agent's calls and delivers the webhooks.
  */
-import { invalidOptions } from "../rules/errors.js";
+import { invalidOptionsError } from "../rules/errors.js";
 
 /**
  * A placeholder origin that is never contacted. It identifies the backend in the store, and marks the webhook for
@@ -30,7 +30,7 @@ export function loopbackBackendOptions({ id, exports }: DurableObjectContext, na
   const entrypoint = (exports as WorkerExports | undefined)?.ConclaveEntrypoint;
   if (entrypoint === undefined) {
     const advice = 'export `ConclaveEntrypoint` from "conclave/worker", or return `url` and `webhook` from `options`';
-    throw invalidOptions(`this Worker has no backend for its agents: ${advice}`);
+    throw invalidOptionsError(`this Worker has no backend for its agents: ${advice}`);
   }
   return {
     name,

@@ -11,7 +11,7 @@ import {
   stateAfterSlice,
   stateBeforeSlice,
   NEVER_MAINTAINED,
-  nextSlice,
+  nextMaintenanceSlice,
   type MaintenanceState,
   maintenanceDueAt,
 } from "./rules/maintenance.js";
@@ -42,14 +42,14 @@ export class MaintenanceRunner {
 
   /** Returns when the next time slice is due, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
-    return maintenanceDueAt(this.#readState(), await this.#cache.pushRound());
+    return maintenanceDueAt(this.#readState(), await this.#cache.pushSubscriptionGeneration());
   }
 
   /** Runs one time slice of the sweep or the scrub, if one is due. */
   async runSlice(): Promise<void> {
-    const round = await this.#cache.pushRound();
+    const round = await this.#cache.pushSubscriptionGeneration();
     const state = this.#readState();
-    const slice = nextSlice(state, round, Date.now());
+    const slice = nextMaintenanceSlice(state, round, Date.now());
     if (slice === undefined) return;
     this.#kv.put(KEY, stateBeforeSlice(state, Date.now()));
     let next: string | undefined = slice.after;

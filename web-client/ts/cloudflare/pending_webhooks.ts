@@ -35,7 +35,7 @@ export class PendingWebhooks {
    */
   async flush(cache: ConversationCache): Promise<void> {
     const forward = async ([key, sequenceId]: [string, string]): Promise<void> => {
-      await cache.markDue(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
+      await cache.scheduleLoad(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
         // A corrupt conversation must not block the others. The periodic sweep (`maintenance.ts`) will rediscover its
         // unread envelopes.
         if (!hasCode(thrown, "corrupt")) throw thrown;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AgentSuccessionStore } from "./agent_succession.ts";
+import { AgentSuccessionStore } from "./agent_succession_store.ts";
 import { StorageCleanup } from "./storage_cleanup.ts";
 import { MemoryObjectStorage } from "../../../tests/support/year/object_storage.mjs";
 
@@ -15,7 +15,7 @@ test("a successor does not ask for a successor while its predecessor's store fil
   storage.sql.databaseSize = 7.5e9;
   const reportsOnDay = async (day, name, previousNames) => {
     const now = () => day * DAY_MS;
-    lineage.recordOpened(lineage.storeFor(name, previousNames), now());
+    lineage.recordOpened(lineage.selectAgentStore(name, previousNames), now());
     await new StorageCleanup(storage, { now }, ({ code }) => reports.push(code)).runSlice();
     return reports.splice(0);
   };

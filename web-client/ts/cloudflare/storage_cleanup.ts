@@ -7,7 +7,7 @@ import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import type { Clock } from "../time/clock.js";
 import { storageWarningError, nextWarningAt } from "../rules/object/storage_capacity.js";
 import { HOUR_MS } from "../rules/util/time.js";
-import { AgentSuccessionStore } from "./agent_succession.js";
+import { AgentSuccessionStore } from "./agent_succession_store.js";
 
 /** The storage key for the time at which the app was last warned that the object is filling up. */
 const REPORTED_KEY = "conclave.filling";

@@ -4,7 +4,7 @@
  * Start at `fireNext`.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
-import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import { isDate } from "../rules/util/type_guards.js";
 import type { LogFields } from "../rules/log/line.js";
 import { backoffMs, HOUR_MS } from "../rules/util/time.js";
@@ -38,7 +38,7 @@ interface Timer {
 
 function checkName(name: unknown): void {
   if (typeof name !== "string" || name === "" || name.length > NAME_LENGTH_MAX)
-    throw invalidOptions(`a timer's name must be 1 to ${NAME_LENGTH_MAX} characters long`);
+    throw invalidOptionsError(`a timer's name must be 1 to ${NAME_LENGTH_MAX} characters long`);
   checkWellFormed(name, "a timer's name");
 }
 
@@ -63,7 +63,7 @@ export class Timers {
     const dueAt = isDate(at) ? at.getTime() : at;
     checkName(name);
     if (!Number.isFinite(dueAt))
-      throw invalidOptions("a timer's time must be a `Date` or milliseconds since the epoch");
+      throw invalidOptionsError("a timer's time must be a `Date` or milliseconds since the epoch");
     if (this.#read(name) === undefined && this.#count() >= TIMERS_MAX)
       throw new ConclaveError("resource-exhausted", `an object can have at most ${TIMERS_MAX} timers`);
     this.#write({ name, dueAt, attempts: 0 });

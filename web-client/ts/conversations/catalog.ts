@@ -47,7 +47,7 @@ async function loadCatalog(endpoint: Endpoint): Promise<CatalogSnapshot> {
   };
 }
 
-export class Catalog {
+export class ConversationCatalog {
   readonly #endpoint: Endpoint;
   readonly #changes: ChangeNotifier;
   readonly #reads = new CoalescingTask(() => this.#read());

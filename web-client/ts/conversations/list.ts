@@ -10,7 +10,7 @@ import { bindMembers } from "../rules/util/proxy.js";
 import type { SummaryCache } from "./summary_cache.js";
 import { type Live, LiveValue } from "./live_value.js";
 import { joinSections, splitIntoSections } from "./rules/list.js";
-import { LOADING_LIST } from "./rules/loading_snapshots.js";
+import { LOADING_LIST } from "./rules/loading_placeholders.js";
 import type { BlockedConversation, ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
 import type { ViewServices } from "./view_services.js";
 

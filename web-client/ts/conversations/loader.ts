@@ -9,8 +9,8 @@ import { commonPrefixLength } from "../rules/util/common_prefix.js";
 import { forEachYielding } from "../time/yield.js";
 import type { HistoryChange } from "./change_notifier.js";
 import { PageCache } from "./page_cache.js";
-import { findUnreadBeforeWindow } from "./rules/row_gaps.js";
-import { conversationEndError, type MemberFacts } from "./rules/membership.js";
+import { findUnreadBeforeWindow } from "./rules/post_row_gaps.js";
+import { conversationEndError, type StoredMemberInfo } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
 import {
   buildRowHeader,
@@ -20,12 +20,12 @@ import {
   type RowInputs,
   type ShownPost,
   uncertifiedPosts,
-} from "./rules/rows.js";
+} from "./rules/post_rows.js";
 import type { Row, RowHeader } from "./rules/types.js";
 import { withoutUnacceptedAuthors, unreadHashes } from "./rules/unread.js";
 import type { WindowMove } from "./rules/history_window.js";
 import type { ViewServices } from "./view_services.js";
-import type { ViewSource } from "./view_source.js";
+import type { ViewDataSource } from "./view_data_source.js";
 import type { UnackedDelivery } from "./unread_tracker.js";
 
 /** How many arrival times are cached in addition to those of the loaded posts. */
@@ -49,8 +49,8 @@ export interface LoadedPage<R> {
   readonly pending: readonly PostEvent[];
   /** A preview of the newest posts that the endpoint has not read yet, if it is far behind. */
   readonly preview: readonly PostEvent[];
-  readonly source: ViewSource;
-  readonly members: readonly MemberFacts[];
+  readonly source: ViewDataSource;
+  readonly members: readonly StoredMemberInfo[];
   /** Whether retired devices prevent this agent from ever seeing another post certified. */
   readonly isEnded: boolean;
   /** The hashes of the unread posts. */
@@ -78,7 +78,7 @@ export class ConversationLoader {
    */
   #arrivals = new Map<string, number>();
   /** The source of the last read, and the posts whose arrival times that read looked up. */
-  #last: { readonly source: ViewSource; readonly posts: readonly ShownPost[] } | undefined;
+  #last: { readonly source: ViewDataSource; readonly posts: readonly ShownPost[] } | undefined;
   /** The number of certified posts as of the last read. */
   #total = 0;
 
@@ -106,7 +106,7 @@ export class ConversationLoader {
   }
 
   /** Moves the window of loaded posts as `move` specifies, and loads the conversation. Calls must not overlap. */
-  async read(source: ViewSource, move: WindowMove): Promise<LoadedConversation> {
+  async read(source: ViewDataSource, move: WindowMove): Promise<LoadedConversation> {
     const page = await this.#read(source, move, (posts, facts) => this.#buildRows(source, posts, facts));
     return { ...page, unloadedUnread: findUnreadBeforeWindow(page) };
   }
@@ -115,7 +115,7 @@ export class ConversationLoader {
    * Loads a page like `read`, but for a caller that concatenates pages. Also loads the preceding posts, back to one by
    * a different author, so that the page's first rows can be checked against the posts that will appear above them.
    */
-  readPageForConcat(source: ViewSource, move: WindowMove): Promise<LoadedPage<Row>> {
+  readPageWithPrecedingPosts(source: ViewDataSource, move: WindowMove): Promise<LoadedPage<Row>> {
     return this.#read(source, move, async (posts, facts) => {
       while (this.#pages.canReadEarlier && this.#pages.earlierPosts.every(({ author }) => author === posts[0]?.author))
         await this.#pages.readEarlier(source);
@@ -124,14 +124,14 @@ export class ConversationLoader {
   }
 
   /** Loads the newest posts like `read`, but returns only row headers and does not process the posts' text. */
-  readHeaders(source: ViewSource): Promise<LoadedPage<RowHeader>> {
+  readHeaders(source: ViewDataSource): Promise<LoadedPage<RowHeader>> {
     return this.#read(source, "newest", async (posts, facts) =>
       posts.flatMap((post) => buildRowHeader(post, facts) ?? []),
     );
   }
 
   async #read<R>(
-    source: ViewSource,
+    source: ViewDataSource,
     move: WindowMove,
     buildRows: (posts: readonly ShownPost[], facts: RowInputs) => Promise<readonly R[]>,
   ): Promise<LoadedPage<R>> {
@@ -195,7 +195,7 @@ export class ConversationLoader {
    * Builds the rows, reading further back in the history until the posts that they refer to are loaded or the limit is
    * reached.
    */
-  async #buildRows(source: ViewSource, posts: readonly ShownPost[], facts: RowInputs): Promise<readonly Row[]> {
+  async #buildRows(source: ViewDataSource, posts: readonly ShownPost[], facts: RowInputs): Promise<readonly Row[]> {
     const { monotonic } = this.#services.endpoint.clock;
     for (;;) {
       const loaded = [...this.#pages.earlierPosts, ...posts];

@@ -15,13 +15,13 @@ import type { AuthorChecker } from "../users/author_checker.js";
 import { checkDevice, checkAuthorDevice, type DeviceCheck } from "../users/rules/author_check.js";
 import { watchDeviceLists } from "../users/watch_device_lists.js";
 import type { ChangeNotifier } from "./change_notifier.js";
-import { LookupCache } from "./lookup_cache.js";
+import { LookupCache } from "./registry_lookup_cache.js";
 import { DeviceRecheckScheduler } from "./device_recheck_scheduler.js";
 import { agentsInAddress, isGroup, membersOf } from "./rules/address.js";
-import { type MemberFacts, partyOfMember } from "./rules/membership.js";
-import type { ShownPost } from "./rules/rows.js";
+import { type StoredMemberInfo, partyOfMember } from "./rules/membership.js";
+import type { ShownPost } from "./rules/post_rows.js";
 
-/** The longest that `lookUp` keeps its caller waiting. */
+/** The longest that `lookUpDevices` keeps its caller waiting. */
 const LOOKUP_TIMEOUT = { ms: 3_000, late: () => new Error("the Registry has not responded yet") };
 
 /** Builds a cache key. Every key starts with the device's address, so that its entries can be invalidated by prefix. */
@@ -64,7 +64,7 @@ export class MemberCache {
    * Returns a conversation's members according to the stored device lists. Only a device that is in none of them is
    * looked up in the Registry.
    */
-  membersOf(address: Address): Promise<MemberFacts[]> {
+  membersOf(address: Address): Promise<StoredMemberInfo[]> {
     return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#getMember(agent)));
   }
 
@@ -77,7 +77,7 @@ export class MemberCache {
    * Maps each member that belongs to another user to that user's most recently used device, unless that device is also
    * a member. Does not query the Registry.
    */
-  async findNewerDevices(members: readonly MemberFacts[]): Promise<Map<AgentAddress, Device>> {
+  async findNewerDevices(members: readonly StoredMemberInfo[]): Promise<Map<AgentAddress, Device>> {
     const later = new Map<AgentAddress, Device>();
     for (const { agent, user } of members) {
       if (user === undefined || user === this.#endpoint.user) continue;
@@ -122,7 +122,7 @@ export class MemberCache {
    * seconds, with `false` if a lookup failed or is still running. Never rejects: a failure leaves the stored device
    * lists unchanged.
    */
-  async lookUp(agents: readonly AgentAddress[], maxAgeMs: number): Promise<boolean> {
+  async lookUpDevices(agents: readonly AgentAddress[], maxAgeMs: number): Promise<boolean> {
     const { address, clock, log } = this.#endpoint;
     const devices = agents.filter((agent) => agent !== address && looksLikeDevice(agent));
     if (devices.length === 0) return true;
@@ -180,7 +180,7 @@ export class MemberCache {
     return (await judging) ?? device;
   }
 
-  async #getMember(agent: AgentAddress): Promise<MemberFacts> {
+  async #getMember(agent: AgentAddress): Promise<StoredMemberInfo> {
     const endpoint = this.#endpoint;
     if (agent === endpoint.address)
       return { agent, user: endpoint.user, device: endpoint.state.connection.isRetired ? "retired" : "ok" };
@@ -195,7 +195,7 @@ export class MemberCache {
     );
   }
 
-  async #readMember(agent: AgentAddress, maxAgeMs: number): Promise<MemberFacts> {
+  async #readMember(agent: AgentAddress, maxAgeMs: number): Promise<StoredMemberInfo> {
     try {
       const device = await this.#directory.deviceOf(agent, maxAgeMs);
       if (device === undefined) return { agent, user: undefined, device: "ok" };

@@ -13,8 +13,8 @@ import type { Address, AgentAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
 import { readHistoryLength } from "./page_cache.js";
 import { agentsInAddress } from "./rules/address.js";
-import { LookupSchedule } from "./rules/lookup_schedule.js";
-import { checkMembership, conversationEndError, type MemberFacts, groupOmitsViewer } from "./rules/membership.js";
+import { LookupSchedule } from "./rules/registry_lookup_schedule.js";
+import { checkMembership, conversationEndError, type StoredMemberInfo, groupOmitsViewer } from "./rules/membership.js";
 import type { ViewServices } from "./view_services.js";
 
 /** The maximum age at which a refresh reuses a device list fetched by another view or tab. */
@@ -35,7 +35,7 @@ interface LookupState {
 }
 
 /** Returns whether a member is a device whose user the Registry has not identified. */
-const isUnidentifiedDevice = ({ agent, user, device }: MemberFacts): boolean =>
+const isUnidentifiedDevice = ({ agent, user, device }: StoredMemberInfo): boolean =>
   looksLikeDevice(agent) && user === undefined && device !== "retired";
 
 export class MembershipChecker {
@@ -64,7 +64,7 @@ export class MembershipChecker {
    * Returns the delay until `poll` should be called again, or `Infinity` if no other member is an active device.
    * `awaited` lists the members that a post is waiting for, and `posts` is the number of certified posts.
    */
-  nextLookupInMs(members: readonly MemberFacts[], awaited: readonly AgentAddress[], posts: number): number {
+  nextLookupInMs(members: readonly StoredMemberInfo[], awaited: readonly AgentAddress[], posts: number): number {
     const { address, clock } = this.#services.endpoint;
     const devices = members.filter(({ agent, user, device }) => agent !== address && user && device !== "retired");
     if (devices.length === 0) return Infinity;
@@ -82,7 +82,7 @@ export class MembershipChecker {
    * @throws the error with which the endpoint failed to open.
    */
   poll(): Promise<void> {
-    this.#lookups?.schedule.advance(this.#services.endpoint.clock.monotonic());
+    this.#lookups?.schedule.markDueIfElapsed(this.#services.endpoint.clock.monotonic());
     return this.#startLookupIf(({ schedule }) => schedule.isDue);
   }
 
@@ -91,7 +91,7 @@ export class MembershipChecker {
    *
    * @throws the errors of `checkMembership` in `rules/membership.ts`, or of any lookup needed for the check.
    */
-  async checkMembership(): Promise<readonly MemberFacts[]> {
+  async checkMembership(): Promise<readonly StoredMemberInfo[]> {
     const { endpoint, memberCache } = this.#services;
     const rawAddress = this.#rawAddress;
     await endpoint.opened;
@@ -138,14 +138,14 @@ export class MembershipChecker {
       lookups.startedAt = endpoint.clock.now();
       if (state === "online") lookups.failedOnConnection = undefined;
       lookups.schedule.recordLookup(endpoint.clock.monotonic());
-      void memberCache.lookUp(agentsInAddress(this.#rawAddress), REUSED_LIST_AGE_MS_MAX);
+      void memberCache.lookUpDevices(agentsInAddress(this.#rawAddress), REUSED_LIST_AGE_MS_MAX);
     }
   }
 
   #startFirstLookup(connectedAt: number): LookupState {
     const { endpoint, directory, memberCache } = this.#services;
-    const maxAgeMs = directory.consumeLookedUpMark(this.#rawAddress) ? REUSED_LIST_AGE_MS_MAX : 0;
-    const first = memberCache.lookUp(agentsInAddress(this.#rawAddress), maxAgeMs).then((hasSucceeded) => {
+    const maxAgeMs = directory.consumeLookedUpFlag(this.#rawAddress) ? REUSED_LIST_AGE_MS_MAX : 0;
+    const first = memberCache.lookUpDevices(agentsInAddress(this.#rawAddress), maxAgeMs).then((hasSucceeded) => {
       if (!hasSucceeded) lookups.failedOnConnection = connectedAt;
     });
     const lookups: LookupState = {
@@ -158,7 +158,7 @@ export class MembershipChecker {
   }
 
   /** Fills in the user of an unidentified device if its agent card shows that it belongs to the local user. */
-  async #resolveUserFromCard(member: MemberFacts): Promise<MemberFacts> {
+  async #resolveUserFromCard(member: StoredMemberInfo): Promise<StoredMemberInfo> {
     const { endpoint, directory } = this.#services;
     const { user } = endpoint;
     const isOwn =
@@ -174,7 +174,7 @@ export class MembershipChecker {
 export async function findEndReason(
   endpoint: Endpoint,
   address: Address,
-  members: readonly MemberFacts[],
+  members: readonly StoredMemberInfo[],
 ): Promise<ConclaveError | undefined> {
   if (members.every(({ device }) => device !== "retired")) return undefined;
   return conversationEndError(members, endpoint.address, await readHistoryLength(endpoint, address));

@@ -10,7 +10,7 @@ import { memoized } from "../rules/util/memoized.js";
 import { agentsInAddress } from "./rules/address.js";
 import { signersNeeded } from "./rules/membership.js";
 import { type WindowMove, moveWindow, type HistoryWindow } from "./rules/history_window.js";
-import type { HistorySlice, ViewSource } from "./view_source.js";
+import type { HistorySlice, ViewDataSource } from "./view_data_source.js";
 
 /** A position beyond the end of any history. Reading from it returns the history's length without any posts. */
 const PAST_THE_END = 2 ** 32 - 1;
@@ -37,7 +37,7 @@ const EARLIER_STEP = { min: 8, max: 64 };
 const EARLIER_LENGTH_MAX = 1_500_000;
 
 /** The loaded part of a history. */
-export interface Page extends HistorySlice {
+export interface CachedHistoryPage extends HistorySlice {
   readonly window: HistoryWindow;
 }
 
@@ -76,7 +76,7 @@ export class PageCache {
   readonly #address: Address;
   readonly #pageSize: number;
   readonly #earlierMax: number;
-  #page: Page | undefined;
+  #page: CachedHistoryPage | undefined;
   /** The posts immediately before the window, and how many were requested. */
   #earlier: { readonly entries: readonly HistoryEntry[]; readonly asked: number } = { entries: [], asked: 0 };
   /**
@@ -103,7 +103,7 @@ export class PageCache {
   }
 
   /** Loads another batch of the posts that precede the window. */
-  async readEarlier(source: ViewSource): Promise<void> {
+  async readEarlier(source: ViewDataSource): Promise<void> {
     const start = this.#page?.window.start ?? 0;
     const before = this.#earlier;
     const step = Math.min(Math.max(before.asked, EARLIER_STEP.min), EARLIER_STEP.max);
@@ -126,7 +126,7 @@ export class PageCache {
   /**
    * Moves the window, and returns its posts. `listed` is a lower bound on the history's length. Calls must not overlap.
    */
-  async read(source: ViewSource, move: WindowMove, listed: number): Promise<Page> {
+  async read(source: ViewDataSource, move: WindowMove, listed: number): Promise<CachedHistoryPage> {
     const known = this.#page && this.#updates && applyUpdates(this.#page, this.#updates.values());
     this.#updates = new Map();
     try {
@@ -151,7 +151,7 @@ export class PageCache {
   }
 
   /** Fetches the history's length and, usually, all the posts missing from the window, in a single call. */
-  async #readTail(source: ViewSource, move: WindowMove, listed: number): Promise<HistorySlice> {
+  async #readTail(source: ViewDataSource, move: WindowMove, listed: number): Promise<HistorySlice> {
     const page = this.#page;
     const readAfter = (after: number) => source.historyTail(this.#address, after, this.#pageSize);
     if (page === undefined)
@@ -170,7 +170,11 @@ export class PageCache {
   }
 
   /** Moves the window, and reads any of its posts that are not already in `entries`. */
-  async #moveWindow(source: ViewSource, move: WindowMove, { entries, total }: HistorySlice): Promise<Page> {
+  async #moveWindow(
+    source: ViewDataSource,
+    move: WindowMove,
+    { entries, total }: HistorySlice,
+  ): Promise<CachedHistoryPage> {
     const window = moveWindow(this.#page?.window, move, total, this.#pageSize);
     const end = Math.min(window.end, total);
     const indexOf = (position: number): number => Math.max(position - (entries[0]?.position ?? 0), 0);
@@ -181,7 +185,7 @@ export class PageCache {
     return { entries: older.concat(kept, newer), total, window };
   }
 
-  async #readRange(source: ViewSource, start: number, end: number): Promise<HistoryEntry[]> {
+  async #readRange(source: ViewDataSource, start: number, end: number): Promise<HistoryEntry[]> {
     const entries: HistoryEntry[] = [];
     for (let after = start; after < end; after += HISTORY_PAGE_MAX) {
       const page = await source.history(this.#address, after, Math.min(end - after, HISTORY_PAGE_MAX));

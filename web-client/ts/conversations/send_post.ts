@@ -5,16 +5,16 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { AttachOptions, FileProgress } from "../endpoint/files/files.js";
-import { withContext } from "../rules/content/context.js";
+import { withContext } from "../rules/content/post_context.js";
 import { parseContent } from "../rules/content/parse.js";
 import { withoutContext } from "../rules/content/read.js";
-import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import type { Address, Content, ContentPart, HistoryEntry, SentPost } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { isBlob } from "../rules/util/type_guards.js";
 import { createOptionCheck } from "../rules/util/options.js";
-import type { Discrepancies } from "./rules/shown_post_log.js";
-import { buildPostContext, type ContextInputs } from "./rules/post_context.js";
+import type { ShownPostDiscrepancies } from "./rules/shown_post_log.js";
+import { buildPostContext, type PostContextInputs } from "./rules/post_context.js";
 import type { Row } from "./rules/types.js";
 import type { ConversationSendOptions } from "./types.js";
 
@@ -58,7 +58,7 @@ function attachAll(endpoint: Endpoint, files: readonly Blob[], options: AttachOp
  * The information that a view needs, in addition to its rows, to write a post's context (the record of which posts its
  * author had been shown).
  */
-export type ShownPostState = Pick<ContextInputs, "changed" | "absent" | "awaitsFirstPost" | "lastRead">;
+export type ShownPostState = Pick<PostContextInputs, "changed" | "absent" | "awaitsFirstPost" | "lastRead">;
 
 /** The state and callbacks that `sendPost` needs from the view. */
 interface SendDependencies {
@@ -78,7 +78,7 @@ interface SendDependencies {
    * Called after a post has been stored whose context reports discrepancies (previously shown posts that have changed
    * or disappeared). Must not reject.
    */
-  readonly onDiscrepanciesReported: (discrepancies: Discrepancies) => Promise<void>;
+  readonly onDiscrepanciesReported: (discrepancies: ShownPostDiscrepancies) => Promise<void>;
 }
 
 /** Uploads a post's files, adds its context and stores it for sending. Implements `ConversationActions.send`. */
@@ -90,9 +90,9 @@ export function sendPost(
   return endpoint.pendingSends.runWithPreparation(async (waitForTurn) => {
     checkOptions(options);
     const { shown = lastShown, reachedUpTo, storeAfter, replyTo, signal, onProgress } = options;
-    if (isBlob(options.files)) throw invalidOptions("`files` must be an array, such as `[file]`");
-    if (!Array.isArray(shown)) throw invalidOptions("`shown` must be an array of rows");
-    if (replyTo && replyTo.hash === undefined) throw invalidOptions("`replyTo` must be a row, not its hash");
+    if (isBlob(options.files)) throw invalidOptionsError("`files` must be an array, such as `[file]`");
+    if (!Array.isArray(shown)) throw invalidOptionsError("`shown` must be an array of rows");
+    if (replyTo && replyTo.hash === undefined) throw invalidOptionsError("`replyTo` must be a row, not its hash");
     const files = Array.from(options.files ?? []);
     const body = [...parseBody(content, files.length > 0)];
     const rows = { own: endpoint.address, reached: [...shown], reachedUpTo, present: lastShown, earlier };

@@ -9,7 +9,7 @@ import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { SHOWN_LOG_PREFIX } from "../rules/conversation_keys.js";
 import { matchAddress } from "./change_notifier.js";
 import type { LoadedConversation } from "./loader.js";
-import { ShownPostLog, type ShownPostLogEntry, type UncertifiedTail } from "./rules/shown_post_log.js";
+import { ShownPostLog, type ShownPostLogEntry, type UncertifiedPostTail } from "./rules/shown_post_log.js";
 import type { Row } from "./rules/types.js";
 import { conversationValueKey } from "./rules/conversation_key.js";
 import type { ViewServices } from "./view_services.js";
@@ -19,7 +19,7 @@ const WRITE_DELAY_MS = 1_000;
 /** How many posts outside the view's window are read per batch. */
 const POSTS_PER_READ = 32;
 
-function toUncertifiedTail({ rows, total, preview }: LoadedConversation, own: AgentAddress): UncertifiedTail<Row> {
+function toUncertifiedTail({ rows, total, preview }: LoadedConversation, own: AgentAddress): UncertifiedPostTail<Row> {
   const previewed = new Set(preview.map(({ hash }) => hash));
   const theirs = rows.filter(({ entry, author }) => entry === undefined && author !== own);
   return {

@@ -51,7 +51,7 @@ test("a line costs the rules for text the same for 40 long posts as for a short 
       ([line] = await new SummaryCache(announced(count, length)).read("strangers", 1, () => undefined));
     const steps = await countSteps(
       read,
-      /content\/(?:bidi|direction_controls|spoofed_text|hidden_text|harmless_invisibles)/,
+      /content\/(?:bidi|direction_controls|spoofed_text|hidden_text|strip_invisible_characters)/,
     );
     assert.deepEqual([line.last.hash, steps > 0], [`pit_${count - 1}`, true]);
     return steps;

@@ -22,11 +22,11 @@ import {
   sortingTime,
 } from "./rules/list.js";
 import { isViewerDevice, distinctParties } from "./rules/membership.js";
-import { postsNeedingAuthor } from "./rules/author_dependency.js";
+import { postsNeedingAuthor } from "./rules/posts_needing_author.js";
 import type { ConversationSummary, RowHeader } from "./rules/types.js";
 import { conversationValueKey } from "./rules/conversation_key.js";
 import type { ViewServices } from "./view_services.js";
-import type { ViewSource } from "./view_source.js";
+import type { ViewDataSource } from "./view_data_source.js";
 
 /** How many recent posts to read when the last one is hidden because its device has not been accepted yet. */
 const LAST_POSTS = 4;
@@ -42,10 +42,10 @@ export class SummaryCache {
   /** The conversations' persisted sort positions by storage key, as of the first read. */
   #storedPositions: ReadonlyMap<string, SortPosition> | undefined;
   /**
-   * The `ViewSource` (the interface to the store) from which the cached list entries were read. It changes once the
+   * The `ViewDataSource` (the interface to the store) from which the cached list entries were read. It changes once the
    * store has been verified at startup.
    */
-  #source: ViewSource | undefined;
+  #source: ViewDataSource | undefined;
 
   constructor(services: ViewServices) {
     this.#services = services;
@@ -90,7 +90,7 @@ export class SummaryCache {
     return summaries;
   }
 
-  async #sortedEntries(source: ViewSource, section: ListSection): Promise<SummaryEntry[]> {
+  async #sortedEntries(source: ViewDataSource, section: ListSection): Promise<SummaryEntry[]> {
     const listing = await source.catalogSnapshot();
     const sectionOf = ({ address }: SummaryEntry): ListSection =>
       listing.fromStrangers.has(address) ? "strangers" : "known";
@@ -111,7 +111,7 @@ export class SummaryCache {
    * Returns one summary per conversation, after adding summaries for new conversations and dropping those of forgotten
    * ones.
    */
-  async #syncEntries(source: ViewSource, { posts, invitations }: CatalogSnapshot): Promise<SummaryEntry[]> {
+  async #syncEntries(source: ViewDataSource, { posts, invitations }: CatalogSnapshot): Promise<SummaryEntry[]> {
     const { endpoint } = this.#services;
     const stored = (this.#storedPositions ??= new Map(await endpoint.values.list<SortPosition>(SORT_POSITION_PREFIX)));
     // The source changes once the store has been verified. List entries read before then may have been sorted without
@@ -137,7 +137,7 @@ export class SummaryCache {
 class SummaryEntry {
   readonly address: Address;
   readonly #services: ViewServices;
-  readonly #source: ViewSource;
+  readonly #source: ViewDataSource;
   readonly #loader: ConversationLoader;
   readonly #reads = new CoalescingTask(() => this.#read());
   /** The conversation's sort position in the list. */
@@ -154,7 +154,12 @@ class SummaryEntry {
   #state: "placed" | "stale" | { readonly summary: Promise<ConversationSummary | undefined>; isLoaded: boolean } =
     "placed";
 
-  constructor(services: ViewServices, source: ViewSource, address: Address, sortPosition: SortPosition | undefined) {
+  constructor(
+    services: ViewServices,
+    source: ViewDataSource,
+    address: Address,
+    sortPosition: SortPosition | undefined,
+  ) {
     this.address = address;
     this.#services = services;
     this.#source = source;

@@ -25,7 +25,7 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
   readonly shown?: readonly Row[] | undefined;
   /**
    * @internal For a restored draft, the last certified post that the author had been shown when they started typing.
-   *   Later rows in `shown` are ignored. See `ContextInputs.reachedUpTo`.
+   *   Later rows in `shown` are ignored. See `PostContextInputs.reachedUpTo`.
    */
   readonly reachedUpTo?: PostRef | undefined;
   /** @internal A promise that must resolve before the post is stored. If it rejects, so does the send. */

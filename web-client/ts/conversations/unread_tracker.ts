@@ -15,9 +15,9 @@ import { Deferred } from "../rules/util/deferred.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import { SEEN_PREFIX } from "../rules/conversation_keys.js";
 import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
-import type { ValueCache } from "../users/value_cache.js";
+import type { ValueCache } from "../users/key_value_cache.js";
 import { type ChangeNotifier, matchAddress } from "./change_notifier.js";
-import { uncertifiedPosts } from "./rules/rows.js";
+import { uncertifiedPosts } from "./rules/post_rows.js";
 import type { ReceivedPost, ReadState } from "./rules/unread.js";
 import { conversationValueKey } from "./rules/conversation_key.js";
 
@@ -104,7 +104,7 @@ export class UnreadTracker {
     const isDue = deliveries.some(({ hash }) => seen.has(hash));
     // Acknowledge the deliveries of posts that the user has already read. A failure is retried the next time the read
     // state is loaded. Skipped in a Durable Object (the only host with a `conversationCache`), where only the agent's
-    // `Server` acknowledges deliveries.
+    // `MessageServer` acknowledges deliveries.
     if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
       this.#writes
         .runCoalesced(address, () => this.#acknowledgeSeen(address))

@@ -12,17 +12,17 @@ import { bindMembers } from "../rules/util/proxy.js";
 import { InvitationPreview } from "./invitation_preview.js";
 import { LiveValue } from "./live_value.js";
 import { ShownPostLogStore } from "./shown_post_log_store.js";
-import { RegistrationCheck } from "./registration_check.js";
+import { RegistrationCheck } from "./member_registration_check.js";
 import { type ShownPostState, sendPost } from "./send_post.js";
 import { MembershipChecker } from "./membership_checker.js";
 import { toConversationAddresses, isGroup } from "./rules/address.js";
 import { PendingMembersGracePeriod, pendingMembersToShow } from "./rules/pending_members.js";
-import { gapReason } from "./rules/row_gaps.js";
-import { LOADING } from "./rules/loading_snapshots.js";
+import { gapReason } from "./rules/post_row_gaps.js";
+import { LOADING } from "./rules/loading_placeholders.js";
 import { checkMembership } from "./rules/membership.js";
 import { shouldShowDeviceSwitch, withDeviceSwitches } from "./rules/device_switches.js";
-import type { Discrepancies } from "./rules/shown_post_log.js";
-import { rowKey, parseRowKey, uncertifiedPosts } from "./rules/rows.js";
+import type { ShownPostDiscrepancies } from "./rules/shown_post_log.js";
+import { rowKey, parseRowKey, uncertifiedPosts } from "./rules/post_rows.js";
 import { type PostRef, START } from "./rules/post_context.js";
 import type { ConversationMember, ConversationSnapshot, Row } from "./rules/types.js";
 import { planMarkRead } from "./rules/unread.js";
@@ -53,7 +53,7 @@ const EARLIER_POSTS_MAX = 512;
 const RESUME_INTERVAL_MS = 60_000;
 
 /** @internal */
-export class View implements ConversationView {
+export class LiveConversationView implements ConversationView {
   readonly address: Address;
   readonly sharedAddress: GroupAddress;
   readonly #rawAddress: Address;
@@ -172,7 +172,7 @@ export class View implements ConversationView {
       lastShown: this.#shown,
       earlier: this.#loaded?.earlier ?? [],
       loadShownState: (shown: readonly Row[]) => this.#loadShownState(shown),
-      onDiscrepanciesReported: (discrepancies: Discrepancies) => this.#onDiscrepanciesReported(discrepancies),
+      onDiscrepanciesReported: (discrepancies: ShownPostDiscrepancies) => this.#onDiscrepanciesReported(discrepancies),
     };
     const post = await sendPost(sender, content, options);
     if (this.#loaded?.hasNewer) await this.#load("newest");
@@ -221,7 +221,7 @@ export class View implements ConversationView {
     );
     const source = await this.#services.sources.waitForVerified();
     for (let move: WindowMove = "newest"; ; move = "previous") {
-      const { rows, hasOlder } = await loader.readPageForConcat(source, move);
+      const { rows, hasOlder } = await loader.readPageWithPrecedingPosts(source, move);
       yield* rows.toReversed();
       if (!hasOlder) return;
     }
@@ -320,7 +320,7 @@ export class View implements ConversationView {
     return (await source.history(this.address, position - 1, 1)).entries[0];
   }
 
-  async #onDiscrepanciesReported(discrepancies: Discrepancies): Promise<void> {
+  async #onDiscrepanciesReported(discrepancies: ShownPostDiscrepancies): Promise<void> {
     await this.#shownLog.trySave((current) => current.clearReported(discrepancies));
     // Expected: the error is reported in the snapshot.
     await this.#live.load().catch(() => undefined);
@@ -458,7 +458,11 @@ export class View implements ConversationView {
     const found = this.#grace.needsStartTime ? await endpoint.waitingFor(this.address) : undefined;
     // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
     // what is displayed.
-    const remainingMs = this.#grace.remainingMs(total, endpoint.now(), found && (found.since ?? -Infinity));
+    const remainingMs = this.#grace.recordWaitAndGetRemainingMs(
+      total,
+      endpoint.now(),
+      found && (found.since ?? -Infinity),
+    );
     if (remainingMs > 0) return { changesInMs: remainingMs };
     return { wait: found ?? (await endpoint.waitingFor(this.address)), changesInMs: Infinity };
   }

@@ -14,7 +14,7 @@ import { groupOmitsViewer } from "./rules/membership.js";
 import type { BlockedConversation } from "./rules/types.js";
 import { conversationValueKey } from "./rules/conversation_key.js";
 import type { ViewServices } from "./view_services.js";
-import { View } from "./view.js";
+import { LiveConversationView } from "./view.js";
 
 /** The maximum number of views without a subscriber that keep their rows in memory. */
 const IDLE_VIEWS_MAX = 32;
@@ -44,7 +44,7 @@ export class ViewCache {
   /** The cached conversation lists, keyed by limit, least recently used first. */
   readonly #lists = new Map<number, LiveConversationList>();
   /** The cached views, least recently used first. */
-  readonly #views = new Map<Address, View>();
+  readonly #views = new Map<Address, LiveConversationView>();
   /**
    * The cached `blocked` field that all conversation lists share. Valid until the list of blocked agents is reloaded,
    * or a change affects one of those agents.
@@ -83,13 +83,13 @@ export class ViewCache {
     return list;
   }
 
-  view(rawAddress: Address): View {
+  view(rawAddress: Address): LiveConversationView {
     const { endpoint } = this.#services;
     const { address } = toConversationAddresses(rawAddress, endpoint.address);
     // A group address that omits this device may be rejected, so it must not share a view with the address that
     // includes the device.
     const key = groupOmitsViewer(rawAddress, endpoint) ? rawAddress : address;
-    const view = this.#views.get(key) ?? new View(this.#services, key);
+    const view = this.#views.get(key) ?? new LiveConversationView(this.#services, key);
     this.#views.delete(key);
     const idle = [...this.#views].filter(([, { isWatched }]) => !isWatched);
     for (const [unused] of idle.slice(0, -IDLE_VIEWS_MAX)) this.#views.delete(unused);

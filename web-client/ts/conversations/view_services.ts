@@ -4,11 +4,11 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { DeviceDirectory } from "../users/device_directory.js";
-import type { ValueCache } from "../users/value_cache.js";
-import type { Catalog } from "./catalog.js";
+import type { ValueCache } from "../users/key_value_cache.js";
+import type { ConversationCatalog } from "./catalog.js";
 import type { ChangeNotifier } from "./change_notifier.js";
 import type { MemberCache } from "./member_cache.js";
-import type { ViewSourceProvider } from "./view_source.js";
+import type { ViewDataSourceProvider } from "./view_data_source.js";
 import type { UnreadTracker } from "./unread_tracker.js";
 
 export interface ViewServices {
@@ -23,12 +23,12 @@ export interface ViewServices {
    */
   readonly shownLogChanges: ChangeNotifier;
   /** The endpoint's conversations, invitations and blocks. */
-  readonly catalog: Catalog;
+  readonly catalog: ConversationCatalog;
   /**
    * The sources from which rows are read: a limited one while the store is being verified at start-up, and a complete
    * one afterwards.
    */
-  readonly sources: ViewSourceProvider;
+  readonly sources: ViewDataSourceProvider;
   /** Resolves each member's user and device status. */
   readonly memberCache: MemberCache;
   readonly unread: UnreadTracker;

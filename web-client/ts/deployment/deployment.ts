@@ -8,7 +8,7 @@ import { errorFields } from "../rules/log/line.js";
 import { whenSettled } from "../rules/util/when_settled.js";
 import { callOnce, defineRpc } from "../backend/calls.js";
 import { ConclaveError } from "../rules/errors.js";
-import type { PlatformHost } from "../hosts/host.js";
+import type { PlatformStorageHost } from "../hosts/host.js";
 import { withDeadline } from "../time/timer.js";
 import { normalizeBaseUrl } from "../backend/transport/base_url.js";
 import { type UnaryOptions, Connection } from "../backend/transport/connection.js";
@@ -51,7 +51,7 @@ export function connectTo(url: string | URL, credential: Credential | undefined,
  * @throws {@link ConclaveError}, or the signal's reason.
  */
 export async function resolveIdentifier(
-  host: PlatformHost,
+  host: PlatformStorageHost,
   connection: Connection,
   signal?: AbortSignal,
 ): Promise<string> {
@@ -82,7 +82,7 @@ export interface StoreChoice {
 
 /** Selects an agent's default store. Waits for the deployment's identifier only if the agent may already exist. */
 export async function chooseStore(
-  host: PlatformHost,
+  host: PlatformStorageHost,
   connection: Connection,
   name: string,
   signal?: AbortSignal,

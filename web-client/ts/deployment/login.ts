@@ -3,7 +3,7 @@
  * share one browser, and each needs a separate store.
  */
 import { callOnce, defineRpc } from "../backend/calls.js";
-import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import { withDeadline } from "../time/timer.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { RegistryService } from "../backend/transport/protobuf.js";
@@ -31,7 +31,7 @@ export interface Login {
  */
 export async function parseLogin(user: unknown): Promise<Login> {
   const userId = parseUserId(user);
-  if (userId === undefined) throw invalidOptions("`user` must be `user:ID`, with an id of 1 to 256 bytes");
+  if (userId === undefined) throw invalidOptionsError("`user` must be `user:ID`, with an id of 1 to 256 bytes");
   return { user: `user:${userId}`, principalId: await computePrincipalId(userId) };
 }
 

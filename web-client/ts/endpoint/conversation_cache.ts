@@ -20,7 +20,7 @@ export class ConversationCache {
    * Durably queues the conversation on `topic` (base64url) for loading, unless the engine has already read the envelope
    * with this `sequenceId`.
    */
-  markDue(topic: string, sequenceId: string): Promise<void> {
+  scheduleLoad(topic: string, sequenceId: string): Promise<void> {
     return this.#client.call("markDue", [topic, sequenceId]);
   }
 
@@ -38,7 +38,7 @@ export class ConversationCache {
    * Returns the current push round, a number that changes whenever all push subscriptions must be recreated. Only a
    * sweep recreates them; see `runMaintenanceStep`.
    */
-  pushRound(): Promise<number> {
+  pushSubscriptionGeneration(): Promise<number> {
     return this.#client.call("pushRound", []);
   }
 

@@ -9,14 +9,14 @@
 import type { Connection } from "../backend/transport/connection.js";
 import { type Statistics, formatStatistics } from "../backend/transport/statistics.js";
 import { browser } from "../hosts/browser/browser.js";
-import type { Host } from "../hosts/host.js";
-import { isPlatformHost } from "../hosts/select.js";
+import type { StorageHost } from "../hosts/host.js";
+import { isPlatformHost } from "../hosts/select_host.js";
 import type { AgentPage } from "../owner/registry_queries.js";
 import type { ViewEvent } from "../owner/raw_events.js";
 import type { EndpointSettings } from "../owner/settings.js";
 import { canonicalAddress, checkAddress } from "../rules/addresses.js";
 import type { FilePart } from "../rules/content/read.js";
-import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import type { EndpointEvent, EndpointState, PendingMembers } from "../rules/events.js";
 import { LIMITS } from "../rules/view_limits.js";
 import type { Log } from "../rules/log/log.js";
@@ -41,35 +41,35 @@ import { conversationValueKeys } from "../rules/conversation_keys.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { Clock } from "../time/clock.js";
 import { ConversationCache } from "./conversation_cache.js";
-import { Events } from "./events.js";
-import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
+import { EventDispatcher } from "./events.js";
+import { type AttachOptions, type DownloadOptions, FileTransfers } from "./files/files.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/export_conversation.js";
 import { type Excerpt, type ExcerptOptions, exportExcerpt } from "./history/excerpt.js";
-import { History, type HistoryOptions, Snapshots } from "./history/history.js";
+import { History, type HistoryOptions, HistorySnapshotCache } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
 import { EarlyReadClient, type UnverifiedStore } from "./opening/early_read_client.js";
-import { DeviceStates } from "./opening/device_states.js";
+import { DeviceStateCache } from "./opening/device_state_cache.js";
 import { toInvitation } from "./opening/invitations.js";
-import { transferAgentOut, transferAgentIn } from "./opening/transfer.js";
+import { transferAgentOut, transferAgentIn } from "./opening/transfer_agent.js";
 import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./opening/open_options.js";
 import { openEndpoint } from "./opening/open_endpoint.js";
-import type { KeyedPost, StoreInspection } from "../wasm/results.js";
+import type { KeyedPost, StoreInspection } from "../wasm/result_types.js";
 import { SelectedStore, type StoreOptions } from "./opening/store_maintenance.js";
-import { ActivityWatch } from "./activity_watch.js";
+import { UserActivityWatcher } from "./user_activity_watcher.js";
 import { watchReconnectTriggers } from "./opening/reconnect_triggers.js";
 import { checkOptions } from "./option_checks.js";
 import { PendingSends } from "./posts/pending_sends.js";
 import { UnloadPrompt } from "./posts/unload_prompt.js";
-import { deploymentClock } from "./posts/clock.js";
+import { deploymentClock } from "./posts/deployment_clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { DeliveryIterator, type MessagesOptions } from "./posts/delivery_iterator.js";
 import { findSent, send, sendOnce } from "./posts/sending.js";
 import { type SettledOptions, throwIfNewlyUnsent, waitUntilIdle } from "./posts/wait_until_idle.js";
 import { BrowserSubscription, withPushLock } from "./push/browser_subscription.js";
-import { servePushInPage } from "./push/service_worker_bridge.js";
+import { runServiceWorkerBridge } from "./push/service_worker_bridge.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push/targets.js";
 import { UserRegistry } from "./user_registry.js";
-import { type Values, createValues } from "./values.js";
+import { type Values, createValues } from "./key_value_store.js";
 
 /** How long `close` waits for outgoing messages to be sent. */
 const DRAIN_MS = 3_000;
@@ -171,14 +171,14 @@ export class Endpoint {
   /** Sends calls to the engine, in whichever tab or worker it runs. */
   readonly #client: EndpointClient;
   /** The storage and locks of the current platform: a browser, Node or a Durable Object. */
-  readonly #host: Host;
+  readonly #host: StorageHost;
   readonly #settings: EndpointSettings;
-  readonly #files: Files;
-  readonly #events: Events;
-  readonly #activity: ActivityWatch | undefined;
-  readonly #snapshots = new Snapshots();
+  readonly #files: FileTransfers;
+  readonly #events: EventDispatcher;
+  readonly #activity: UserActivityWatcher | undefined;
+  readonly #snapshots = new HistorySnapshotCache();
 
-  private constructor(host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
+  private constructor(host: StorageHost, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
     bindMembers(this);
     this.name = settings.name;
     this.address = `agent:${settings.name}`;
@@ -192,7 +192,7 @@ export class Endpoint {
     this.storeFile = host.storePath?.(settings.store);
     this.closed = client.closed;
     this.log = client.log;
-    this.#events = new Events(client, this.address, host.lazy !== undefined);
+    this.#events = new EventDispatcher(client, this.address, host.lazy !== undefined);
     ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client, this.#events));
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.pendingSends = new PendingSends(client, { canSignOut: this.user !== undefined });
@@ -202,8 +202,8 @@ export class Endpoint {
     void this.closed.then(() => unloadPrompt.reset());
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
-    this.#files = new Files(host, settings.store, client, connection);
-    this.#activity = this.user === undefined || client.isReadOnly ? undefined : new ActivityWatch(client);
+    this.#files = new FileTransfers(host, settings.store, client, connection);
+    this.#activity = this.user === undefined || client.isReadOnly ? undefined : new UserActivityWatcher(client);
     if (isPlatformHost(host)) watchReconnectTriggers(client);
   }
 
@@ -222,7 +222,7 @@ export class Endpoint {
     const endpoint = await openEndpoint(options, (...parts) => new Endpoint(...parts));
     // This can fail, for example because a sandboxed frame is not allowed to use service workers.
     if (endpoint.#host === browser)
-      servePushInPage(endpoint).catch(endpoint.log.failureHandler("watching the push subscription"));
+      runServiceWorkerBridge(endpoint).catch(endpoint.log.failureHandler("watching the push subscription"));
     return endpoint;
   }
 
@@ -450,7 +450,7 @@ export class Endpoint {
    */
   async receivedAt(address: Address, hashes: readonly string[]): Promise<(number | undefined)[]> {
     checkAddress(address);
-    if (!Array.isArray(hashes)) throw invalidOptions("`hashes` is not an array");
+    if (!Array.isArray(hashes)) throw invalidOptionsError("`hashes` is not an array");
     const times = await this.#client.call("arrivals", [canonicalAddress(address, this.address), [...hashes]]);
     return times.map((time) => time || undefined);
   }
@@ -592,7 +592,7 @@ export class Endpoint {
    */
   async invitations(): Promise<readonly Invitation[]> {
     const invitations = await this.#client.call("invitations", []);
-    return invitations.map((one) => toInvitation(this.#client, new DeviceStates(this.userRegistry), one));
+    return invitations.map((one) => toInvitation(this.#client, new DeviceStateCache(this.userRegistry), one));
   }
 
   /**

@@ -10,13 +10,13 @@ import { errorFields } from "../rules/log/line.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
-import { LiveState, MISSED_EVENT } from "../owner/live_state.js";
-import type { RawPostEvent, RawViewEvent, ViewEvent, Watcher } from "../owner/raw_events.js";
+import { LiveStateCache, MISSED_EVENT } from "../owner/live_state_cache.js";
+import type { RawPostEvent, RawViewEvent, ViewEvent, EventWatcher } from "../owner/raw_events.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** @internal */
-export class Events {
-  readonly #live = new LiveState();
+export class EventDispatcher {
+  readonly #live = new LiveStateCache();
   readonly #readers = new Broadcast<EndpointEvent>(MISSED_EVENT);
   readonly #listeners: ((event: EndpointEvent) => void)[] = [];
   #viewListener: ((event: ViewEvent) => void) | undefined;
@@ -87,7 +87,7 @@ function toViewEvent(raw: RawViewEvent): ViewEvent {
 }
 
 /** Copies an event, so that a reader that mutates it cannot affect what other tabs receive. */
-function copyEvent(raw: Exclude<Parameters<Watcher>[0][number], RawViewEvent>, isLazy: boolean) {
+function copyEvent(raw: Exclude<Parameters<EventWatcher>[0][number], RawViewEvent>, isLazy: boolean) {
   if (raw.kind === "post") return toPostEvent(raw, isLazy);
   if (raw.kind === "preview") return { ...raw, posts: raw.posts.map((post) => toPostEvent(post, isLazy)) };
   return structuredClone(raw);

@@ -2,7 +2,7 @@
  * Validates the app's `logger` option and builds a `Log` from it. This is the only file in the package that uses
  * `console`.
  */
-import { invalidOptions } from "../rules/errors.js";
+import { invalidOptionsError } from "../rules/errors.js";
 import { Log } from "../rules/log/log.js";
 import { LEVELS, type Logger } from "../rules/log/logger.js";
 
@@ -20,7 +20,7 @@ const DEFAULT_LOGGER: Logger = {
 export function createLog(logger: Logger | undefined, name?: string): Log {
   if (logger === undefined) return new Log(DEFAULT_LOGGER, name);
   if (isLogger(logger)) return new Log(logger, name);
-  throw invalidOptions("`logger` must be an object like `console`, with debug, info, warn and error methods");
+  throw invalidOptionsError("`logger` must be an object like `console`, with debug, info, warn and error methods");
 }
 
 /**

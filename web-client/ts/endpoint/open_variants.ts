@@ -7,7 +7,7 @@ import { rejectOlderTables } from "../hosts/durable_object/database.js";
 import { createDurableObjectHost } from "../hosts/durable_object/host.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { Endpoint, type OpenOptions } from "./endpoint.js";
-import { HOST } from "../hosts/select.js";
+import { HOST } from "../hosts/select_host.js";
 import type { StoreOptions } from "./opening/store_maintenance.js";
 
 /**

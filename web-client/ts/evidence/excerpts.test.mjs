@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { scaled } from "../../../tests/support/scale.mjs";
-import { withContext } from "../rules/content/context.ts";
-import { buildReportMessages } from "./messages.ts";
+import { withContext } from "../rules/content/post_context.ts";
+import { buildReportMessages } from "./report_messages.ts";
 import { computeVerdict } from "./report.ts";
 import { formatTime } from "../rules/content/text.ts";
-import { explainExport } from "./explain.ts";
+import { explainExport } from "./explain_export.ts";
 
 const TIME = "2026-10-21T12:00:00Z";
 const LEFT_OUT = "Earlier and later messages are left out, and can change what these mean.";

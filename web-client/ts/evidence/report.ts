@@ -3,15 +3,15 @@
  * verification page and the command-line tools share that rule, so that they give a file the same verdict.
  */
 import type { ExportVerification, VerifyOptions } from "./verify.js";
-import { invalidOptions } from "../rules/errors.js";
+import { invalidOptionsError } from "../rules/errors.js";
 import type { Ed25519Jwk } from "../rules/types.js";
 import { isBlob } from "../rules/util/type_guards.js";
 import { createOptionCheck } from "../rules/util/options.js";
-import { findingConcerns } from "./concerns.js";
-import type { SuppliedFile } from "./files.js";
-import type { Finding } from "./finding.js";
+import { findingConcerns } from "./concern_ranking.js";
+import type { SuppliedFile } from "./attachment_matching.js";
+import type { Finding } from "./finding_types.js";
 import { type Severity, severityOf } from "./severity.js";
-import type { Explanation } from "./explain.js";
+import type { Explanation } from "./explain_export.js";
 
 /**
  * Options for `checkExport`. Only `key` and `files` affect the report, so the verification page and the command-line
@@ -48,7 +48,7 @@ const checkNames = /* @__PURE__ */ createOptionCheck<CheckOptions>({
 export function checkReportOptions(options: CheckOptions): void {
   checkNames(options);
   const { files = [] } = options;
-  if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`files` must be an array of blobs");
+  if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptionsError("`files` must be an array of blobs");
 }
 
 /** The result of {@link checkExport}. */

@@ -1,5 +1,5 @@
 /** Formats a report for a terminal, where only the layout distinguishes the report's own words from quoted text. */
-import type { ReportedMessage } from "./messages.js";
+import type { ReportedMessage } from "./report_messages.js";
 import type { Report } from "./report.js";
 
 /** Splits a member's text into lines and prefixes each with a bar, so that it cannot pose as a line of the report. */

@@ -2,8 +2,8 @@
  * Classifies each doubt about a valid export as a warning, an open end (the file may be incomplete) or a harmless note.
  * The verdict is derived from this classification.
  */
-import { isNoteMarkKind } from "../rules/display/note_marks.js";
-import type { Concern } from "./finding.js";
+import { isNoteMarkKind } from "../rules/display/informational_post_marks.js";
+import type { Concern } from "./finding_types.js";
 
 /**
  * The effect of a doubt on an export's verdict.

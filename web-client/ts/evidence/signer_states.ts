@@ -6,8 +6,8 @@ import type { VerifiedExport } from "./verify.js";
 import { formatTime } from "../rules/content/text.js";
 import type { SignerState } from "../rules/evidence/signer_states.js";
 import type { AgentAddress } from "../rules/types.js";
-import type { Finding } from "./finding.js";
-import { formatList, formatNames } from "./names.js";
+import type { Finding } from "./finding_types.js";
+import { formatList, formatNames } from "./member_names.js";
 
 /**
  * Returns an explanation of why the file does not prove that a signer was still active, or `undefined` if it does prove

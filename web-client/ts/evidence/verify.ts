@@ -3,7 +3,7 @@
  * needs no deployment, store or network. The wasm module verifies each line; this file feeds it the export and collects
  * the result. Start at `verify`.
  */
-import { invalidOptions } from "../rules/errors.js";
+import { invalidOptionsError } from "../rules/errors.js";
 import type { WasmSource } from "../wasm/source.js";
 import {
   memberAddress,
@@ -218,10 +218,11 @@ export async function verify(
   signal?.throwIfAborted();
   const key = toCanonicalKey(registryKey);
   const chunks = toChunks(file);
-  const { Verifier } = await abortable(loadCore(wasm), signal);
-  const verifier = Verifier.create(key, String(registryKey.rotations ?? ""), excerpt);
-  if (verifier === undefined) throw invalidOptions("`registryKey` is not an Ed25519 public key with valid rotations");
-  const lineBytesMax = Verifier.line_bytes_max();
+  const { HistoryVerifier } = await abortable(loadCore(wasm), signal);
+  const verifier = HistoryVerifier.create(key, String(registryKey.rotations ?? ""), excerpt);
+  if (verifier === undefined)
+    throw invalidOptionsError("`registryKey` is not an Ed25519 public key with valid rotations");
+  const lineBytesMax = HistoryVerifier.line_bytes_max();
   const found = new ExportCollector();
   const progress = { lines: 0, posts: 0, bytes: 0 };
   let since = performance.now();
@@ -235,12 +236,12 @@ export async function verify(
     for (;;) {
       const { done, value } = await abortable(chunks.next(), signal);
       if (done === true) break;
-      if (!isBytes(value)) throw invalidOptions("the file must consist of bytes");
+      if (!isBytes(value)) throw invalidOptionsError("the file must consist of bytes");
       let start = 0;
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
         const line = buffer.end(value.subarray(start, end));
         start = end + 1;
-        const rejection = verifier.line(line);
+        const rejection = verifier.verify_line(line);
         if (rejection !== undefined) return reject(rejection);
         found.addLine(line);
         // In a file with a header, the second line lists the members, so their users can now be resolved.
@@ -257,10 +258,10 @@ export async function verify(
       }
       buffer.add(value.subarray(start));
       // If the unfinished line is already too long, let the verifier reject it now.
-      const rejection = buffer.length > lineBytesMax ? verifier.line(buffer.end()) : undefined;
+      const rejection = buffer.length > lineBytesMax ? verifier.verify_line(buffer.end()) : undefined;
       if (rejection !== undefined) return reject(rejection);
     }
-    const rejection = verifier.end(buffer.end());
+    const rejection = verifier.verify_end(buffer.end());
     if (rejection !== undefined) return reject(rejection);
     onProgress?.({ ...progress });
     return { signaturesValid: true, ...found.toResult() };
@@ -373,16 +374,16 @@ class ExportCollector {
 /** Returns the Registry's key as canonical JSON. Throws `invalid-options` if `key` is not a JWK. */
 function toCanonicalKey(key: Ed25519Jwk): string {
   if (typeof key === "string") {
-    throw invalidOptions("a thumbprint cannot verify signatures: pass the Registry's key itself, as a JWK");
+    throw invalidOptionsError("a thumbprint cannot verify signatures: pass the Registry's key itself, as a JWK");
   }
   const json = keyJson(key);
-  if (json === undefined) throw invalidOptions("`registryKey` is not a key");
+  if (json === undefined) throw invalidOptionsError("`registryKey` is not a key");
   return json;
 }
 
-type Chunks = AsyncIterator<Uint8Array, unknown, undefined>;
+type ByteChunkIterator = AsyncIterator<Uint8Array, unknown, undefined>;
 
-function toChunks(file: ExportFile): Chunks {
+function toChunks(file: ExportFile): ByteChunkIterator {
   if (typeof file === "string") return singleChunk(new TextEncoder().encode(file));
   if (isBytes(file)) return singleChunk(file);
   if (isArrayBuffer(file)) return singleChunk(new Uint8Array(file));
@@ -392,7 +393,7 @@ function toChunks(file: ExportFile): Chunks {
     if ("getReader" in file) return streamChunks(file);
     if (Symbol.asyncIterator in file) return file[Symbol.asyncIterator]();
   }
-  throw invalidOptions("the file must be a Blob, a string, bytes, or a stream or iterable of bytes");
+  throw invalidOptionsError("the file must be a Blob, a string, bytes, or a stream or iterable of bytes");
 }
 
 async function* singleChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined, undefined> {
@@ -401,7 +402,7 @@ async function* singleChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, undef
 }
 
 /** Iterates over a stream's chunks. Can be cancelled during a read. */
-function streamChunks(stream: ReadableStream<Uint8Array>): Chunks {
+function streamChunks(stream: ReadableStream<Uint8Array>): ByteChunkIterator {
   const reader = stream.getReader();
   return {
     next: () => reader.read(),

@@ -10,9 +10,9 @@ import type { StorageUseEvent } from "../rules/events.js";
  * A row's key, compared element by element. Numbers sort before strings, and a key sorts before any longer key that it
  * is a prefix of.
  */
-export type Key = readonly (string | number)[];
+export type RowKey = readonly (string | number)[];
 
-export type TableRow = readonly [key: Key, value: unknown];
+export type TableRow = readonly [key: RowKey, value: unknown];
 
 /**
  * A query for up to `limit` rows of a table, in key order. `at` reads the row with exactly that key, `below` the rows
@@ -21,16 +21,16 @@ export type TableRow = readonly [key: Key, value: unknown];
 export type RowLookup = readonly [
   table: string,
   kind: "at" | "below" | "after",
-  key: Key,
+  key: RowKey,
   limit: number,
-  end?: Key | undefined,
+  end?: RowKey | undefined,
 ];
 
 /**
  * One write to a table. It stores `value` under `key`, deletes the row if `value` is omitted, or clears the table if
  * `key` is omitted. File-backed databases accept only bytes as values.
  */
-export type RowChange = readonly [table: string, key?: Key, value?: unknown];
+export type RowChange = readonly [table: string, key?: RowKey, value?: unknown];
 
 /**
  * A transaction callback that receives the rows found by each lookup and returns the changes to write, or `undefined`
@@ -96,7 +96,7 @@ export interface Channel {
  * a process. The tab that holds the store's lock is the *store owner*: it runs the agent, and the other tabs forward
  * their calls to it.
  */
-export interface Peers {
+export interface PeerConnector {
   /**
    * Opens the channel between `tab` and the store owner, or the store-wide broadcast channel if `tab` is `undefined`.
    */
@@ -122,9 +122,9 @@ export interface Peers {
 
 /**
  * A platform's provider of storage, locks and channels for stores. A caller can supply its own; see `HOST` in
- * `select.ts`.
+ * `select_host.ts`.
  */
-export interface Host extends Databases {
+export interface StorageHost extends Databases {
   /**
    * Present if the host's databases implement `readNow`, in which case conversations are loaded on demand. `onError` is
    * called when a damaged conversation is quarantined, and when the limit on push subscriptions is reached.
@@ -144,7 +144,7 @@ export interface Host extends Databases {
    * at a time.
    */
   readonly fileBytesMax?: number;
-  peers(store: string): Peers;
+  peers(store: string): PeerConnector;
   /**
    * Runs `action` while holding the store's lock. Throws `store-locked` if another tab still holds the lock after
    * `waitMs` (0 by default).
@@ -161,7 +161,7 @@ export interface Host extends Databases {
  * The host shared by a whole page or process. It manages many stores, and can find an agent's store from the agent's
  * name.
  */
-export interface PlatformHost extends Host {
+export interface PlatformStorageHost extends StorageHost {
   /**
    * Checks that the platform has the features that this host needs.
    *
@@ -190,12 +190,12 @@ export interface PlatformHost extends Host {
 }
 
 /** A host whose stores are files. */
-export interface FileHost extends PlatformHost {
+export interface FileStorageHost extends PlatformStorageHost {
   /** Returns the store for a path given in the `store` option. */
   storeAt(path: string | URL): string;
   isFile(name: string): boolean;
   /** The host that `store: ":memory:"` selects. */
-  readonly memory: PlatformHost;
+  readonly memory: PlatformStorageHost;
   isInMemory(name: string): boolean;
 }
 

@@ -2,8 +2,8 @@
  * An in-memory database backed by sorted arrays. A read-only endpoint must not modify its store, but its engine still
  * writes, so it runs on an in-memory copy.
  */
-import type { RowChange, Database, TransactionCallback, Key, RowLookup, TableRow } from "./host.js";
-import { rowsWithPrefix } from "./lookups.js";
+import type { RowChange, Database, TransactionCallback, RowKey, RowLookup, TableRow } from "./host.js";
+import { rowsWithPrefix } from "./row_lookups.js";
 
 /** The largest row limit that IndexedDB accepts. */
 const ALL_ROWS = 2 ** 32 - 1;
@@ -12,7 +12,7 @@ const ALL_ROWS = 2 ** 32 - 1;
  * Compares two keys element by element. Numbers sort before strings, and a key sorts before any longer key that it is a
  * prefix of.
  */
-function compareKeys(one: Key, other: Key): number {
+function compareKeys(one: RowKey, other: RowKey): number {
   for (const [index, part] of one.entries()) {
     const theirs = other[index];
     if (theirs === undefined) return 1;
@@ -25,7 +25,7 @@ function compareKeys(one: Key, other: Key): number {
 /**
  * Binary-searches for the first row whose key is at least `key`. Returns its index and whether it is an exact match.
  */
-function search(rows: readonly TableRow[], key: Key): [index: number, isFound: boolean] {
+function search(rows: readonly TableRow[], key: RowKey): [index: number, isFound: boolean] {
   let low = 0;
   let high = rows.length;
   while (low < high) {

@@ -9,7 +9,7 @@
 import { ConclaveError } from "../rules/errors.js";
 import { isBytes } from "../rules/util/type_guards.js";
 import { isWellFormed } from "../rules/util/unicode.js";
-import type { Key } from "./host.js";
+import type { RowKey } from "./host.js";
 
 const NUMBER = 1;
 const NUMBER_BYTES = 8;
@@ -25,7 +25,7 @@ const encoder = new TextEncoder();
 /** A UTF-8 decoder that preserves a leading U+FEFF (byte order mark). */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-export function encodeKey(key: Key): Uint8Array {
+export function encodeKey(key: RowKey): Uint8Array {
   const maxEncodedBytes = (part: string | number) =>
     typeof part === "string" ? 2 + UNIT_BYTES_MAX * part.length : 1 + NUMBER_BYTES;
   const bytes = new Uint8Array(key.reduce<number>((sum, part) => sum + maxEncodedBytes(part), 0));
@@ -48,14 +48,14 @@ export function encodeKey(key: Key): Uint8Array {
 }
 
 /** Returns an upper bound for the encodings of all keys that start with `prefix`. */
-export const prefixUpperBound = (prefix: Key): Uint8Array => Uint8Array.of(...encodeKey(prefix), BEYOND);
+export const prefixUpperBound = (prefix: RowKey): Uint8Array => Uint8Array.of(...encodeKey(prefix), BEYOND);
 
 /**
  * Decodes a key produced by `encodeKey`.
  *
  * @throws {@link ConclaveError} `corrupt`
  */
-export function decodeKey(bytes: unknown): Key {
+export function decodeKey(bytes: unknown): RowKey {
   if (!isBytes(bytes)) throw new ConclaveError("corrupt", "a stored key is not a blob");
   const parts: (string | number)[] = [];
   for (let start = 0; start < bytes.length; ) {

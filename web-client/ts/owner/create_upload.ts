@@ -24,7 +24,7 @@ const LIMIT_WAIT_MS_MAX = 10_000;
  * Throws `resource-exhausted` if an upload has hit a file storage limit or would wait too long on a rate limit. In a
  * running endpoint, the connection would otherwise wait indefinitely.
  */
-function rejectLongWait(category: string, delayMs: number, waitedMs: number): void {
+function rejectLongRateLimitWait(category: string, delayMs: number, waitedMs: number): void {
   const retry = `retry in ${Math.ceil(delayMs / 1000)} s`;
   const options = { retryable: true };
   if (category === "file_storage")
@@ -51,7 +51,7 @@ export async function createUpload(
   try {
     const startedMs = performance.now();
     const onLimit = (category: string, delayMs: number) =>
-      rejectLongWait(category, delayMs, performance.now() - startedMs);
+      rejectLongRateLimitWait(category, delayMs, performance.now() - startedMs);
     return await callOnce(connection, CREATE_UPLOAD, request, { signal, onLimit });
   } catch (cause) {
     if (cause instanceof ConclaveError) throw cause;

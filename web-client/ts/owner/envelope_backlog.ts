@@ -14,7 +14,7 @@ const OVERHEAD_BYTES = 1024;
 
 /** The envelope fields that the wasm module needs. */
 export interface FeedEnvelope {
-  /** The number that identifies the envelope's topic, as passed to `Feed.watch`. */
+  /** The number that identifies the envelope's topic, as passed to `TopicFeed.watch`. */
   readonly reading: bigint;
   /**
    * The id of the Router instance that assigned `sequenceId`. It changes when the backend is restored from a backup.

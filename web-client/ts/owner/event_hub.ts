@@ -1,5 +1,5 @@
 /**
- * Receives the wasm module's callbacks, which are declared in `src/observer.rs`, and forwards them as events. The
+ * Receives the wasm module's callbacks, which are declared in `src/event_observer.rs`, and forwards them as events. The
  * engine runs in only one tab, but every tab and the log need to know what it is doing.
  */
 import type { ConnectionEvent, StoreChange } from "../rules/events.js";
@@ -7,34 +7,34 @@ import { stripQuotedInput } from "../rules/log/line.js";
 import type { Log } from "../rules/log/log.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
-import type { Database, Host } from "../hosts/host.js";
-import { KnownKeys } from "../hosts/keys/known_keys.js";
-import type { RawEvent, RawPostEvent, RawViewEvent, Watcher } from "./raw_events.js";
-import { LiveState } from "./live_state.js";
-import type { EarlyHandle } from "../conclave_web_client.js";
+import type { Database, StorageHost } from "../hosts/host.js";
+import { KnownAgentKeys } from "../hosts/keys/known_keys.js";
+import type { RawEvent, RawPostEvent, RawViewEvent, EventWatcher } from "./raw_events.js";
+import { LiveStateCache } from "./live_state_cache.js";
+import type { EarlyReadHandle } from "../conclave_web_client.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { nextTask } from "../time/yield.js";
-import { type EarlyReadAccess, EarlyReads, type OpeningListener } from "./early_reads.js";
-import { StorageUse } from "./storage_use.js";
+import { type EarlyReadAccess, EarlyReadServer, type OpeningListener } from "./early_read_server.js";
+import { StorageUseMonitor } from "./storage_use.js";
 
 /**
  * Keeps the latest event for each subject (such as the connection, a conversation or a post), and forwards every event
  * to the watchers.
  */
 export class EventHub {
-  readonly watchers = new Set<Watcher>();
+  readonly watchers = new Set<EventWatcher>();
   readonly ended = new Deferred<ConclaveError | undefined>();
   /** The error that ended the endpoint, if any. This is the value of `ended`, for code that cannot await it. */
   failure: ConclaveError | undefined;
-  readonly live = new LiveState<RawPostEvent>();
-  readonly storage: StorageUse;
+  readonly live = new LiveStateCache<RawPostEvent>();
+  readonly storage: StorageUseMonitor;
   /** The log of the tab that runs the engine. Each tab subscribes to it. */
   readonly log: Log;
   /** Wakes the calls that are waiting for a delivery. */
   readonly deliveries = new Broadcast<true>();
-  readonly keys = new KnownKeys();
+  readonly keys = new KnownAgentKeys();
   /**
    * Called by the wasm module to yield to the event loop. The module also calls `opening`, to report its start-up
    * progress.
@@ -48,22 +48,22 @@ export class EventHub {
   /** Whether any tab has requested `ViewEvent`s. The wasm module produces none until then. */
   hasViews = false;
   /** Present in a Durable Object, whose engine loads conversations on demand. */
-  readonly #lazy: Host["lazy"];
+  readonly #lazy: StorageHost["lazy"];
   #connection: ConnectionEvent | undefined;
-  #earlyReads: EarlyReads | undefined;
+  #earlyReads: EarlyReadServer | undefined;
 
-  constructor(host: Host, store: string, onOpening: OpeningListener | undefined, log: Log, readsEarly = false) {
+  constructor(host: StorageHost, store: string, onOpening: OpeningListener | undefined, log: Log, readsEarly = false) {
     this.log = log;
     this.#lazy = host.lazy;
-    this.storage = new StorageUse(host, store, (event) => this.#emit(event));
+    this.storage = new StorageUseMonitor(host, store, (event) => this.#emit(event));
     this.opening = (progress) => onOpening?.(progress);
     this.wantsEarlyReads = () => readsEarly;
     this.#emitConnection("connecting");
     void this.storage.refresh();
   }
 
-  onStoreReadable(name: string, posts: EarlyReadAccess["posts"], database: Database, handle: EarlyHandle): void {
-    const reads = (this.#earlyReads = new EarlyReads(database, handle));
+  onStoreReadable(name: string, posts: EarlyReadAccess["posts"], database: Database, handle: EarlyReadHandle): void {
+    const reads = (this.#earlyReads = new EarlyReadServer(database, handle));
     this.opening({ phase: "readable", name, posts, read: (call) => reads.read(call) });
   }
 

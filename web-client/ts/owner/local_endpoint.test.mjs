@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHub } from "./event_hub.ts";
 import { LocalEndpoint } from "./local_endpoint.ts";
-import { createValues } from "../endpoint/values.ts";
+import { createValues } from "../endpoint/key_value_store.ts";
 import { ConclaveError } from "../rules/errors.ts";
 
 test("a call that finds the store closed names the failure that has ended the endpoint, if there is one", async () => {

@@ -4,36 +4,36 @@
  */
 import { remoteLogger } from "../rules/log/logger.js";
 import { whenSettled } from "../rules/util/when_settled.js";
-import type { Handle } from "../conclave_web_client.js";
+import type { EndpointHandle } from "../conclave_web_client.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { SentPost } from "../rules/types.js";
-import type { Activity } from "../rules/users/activity_report_throttle.js";
-import type { Host } from "../hosts/host.js";
+import type { UserActivityKind } from "../rules/users/activity_report_throttle.js";
+import type { StorageHost } from "../hosts/host.js";
 import { loadStoreCore } from "../hosts/load_core.js";
 import { sleep } from "../time/timer.js";
-import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type Watcher } from "./raw_events.js";
-import { START_EVENT } from "./live_state.js";
+import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type EventWatcher } from "./raw_events.js";
+import { START_EVENT } from "./live_state_cache.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { abortable, linkedController, whenAborted } from "../rules/util/abort.js";
-import { addWaitStartTime, deleteArrivalTimes, readArrivalTimes } from "./arrival_times.js";
-import { acknowledge } from "./acknowledge.js";
-import { CoreTransport } from "./core_transport.js";
+import { addWaitStartTime, deleteArrivalTimes, readArrivalTimes } from "./post_arrival_times.js";
+import { acknowledge } from "./acknowledge_deliveries.js";
+import { CoreTransport } from "./wasm_core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { fetchUserId, listAgents } from "./registry_queries.js";
 import { OBJECT_BACKLOG_BYTES } from "./envelope_backlog.js";
-import type { OpeningListener } from "./early_reads.js";
+import type { OpeningListener } from "./early_read_server.js";
 import { EventHub } from "./event_hub.js";
 import { addStoreLocation } from "./name_taken_error.js";
-import { ValueRows, type WriteOptions } from "./value_rows.js";
-import { isCurrent, migrateValues, readValuesVersion, findVersionRejection } from "./values_version.js";
-import { ActivityReporter } from "./activity_reporter.js";
+import { ValueRowStore, type WriteOptions } from "./key_value_row_store.js";
+import { isCurrent, migrateValues, readValuesVersion, findVersionRejection } from "./key_value_schema_version.js";
+import { ActivityReporter } from "./device_activity_reporter.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { PushTarget } from "./push/rules/recipient_state.js";
-import { SendGate } from "./send_gate.js";
+import { SignOutSendGate } from "./sign_out_send_gate.js";
 import { waitUntilSettled } from "./wait_until_settled.js";
-import { sweepTopicPage } from "./topic_sweep.js";
-import { fetchTimestamp } from "./timestamp.js";
+import { checkTopicsForMissedEnvelopes } from "./missed_message_sweep.js";
+import { fetchTimestamp } from "./fetch_export_timestamp.js";
 import type { EndpointSettings } from "./settings.js";
 
 /** The interval at which a closing endpoint polls for whether everything has been sent. */
@@ -47,15 +47,15 @@ const LIMIT_WAIT_MS = 5_000;
 /** The resources available to an operation. */
 interface OperationContext {
   /** The handle to the engine that runs this store in the wasm module. */
-  readonly handle: Handle;
+  readonly handle: EndpointHandle;
   readonly events: EventHub;
   readonly connection: Connection;
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
-  readonly gate: SendGate;
+  readonly gate: SignOutSendGate;
   /** Reports to the Registry when this device is in use. `undefined` unless the agent is a user's device. */
   readonly reports: ActivityReporter | undefined;
-  readonly host: Host;
+  readonly host: StorageHost;
   readonly store: string;
   /** Aborts when the agent turns out to be a retired device. */
   readonly retired: AbortSignal;
@@ -79,22 +79,22 @@ function defineOperation<Args extends unknown[], Result>(
 const toFlag = (value: unknown): boolean => value === true;
 const toStrings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
-const toActivity = (value: unknown): Activity =>
+const toActivity = (value: unknown): UserActivityKind =>
   value === "look" || value === "write" || value === "start" ? value : "leave";
 /**
  * Coerces an argument to a decision about a contact; see `ConsentChoice` in the engine for the values. The wasm module
  * rejects any other string.
  */
-const toChoice = String as (value: unknown) => Parameters<Handle["apply_choice"]>[0];
+const toChoice = String as (value: unknown) => Parameters<EndpointHandle["apply_consent_choice"]>[0];
 /** Coerces an argument to an object. Its fields are not checked, because they never reach the wasm module. */
 const writeOptions = Object as (value: unknown) => WriteOptions;
 
-const valueRowsOf = ({ handle, host }: Pick<OperationContext, "handle" | "host">): ValueRows =>
-  new ValueRows(handle.database(), host.valuesQuota);
+const valueRowsOf = ({ handle, host }: Pick<OperationContext, "handle" | "host">): ValueRowStore =>
+  new ValueRowStore(handle.database(), host.valuesQuota);
 
 /**
  * Every call that a tab can make to the engine. A new `Endpoint` method needs an entry here, and usually a method on
- * `Handle` in Rust. After changing any name, argument or result, increment `PROTOCOL` in `tabs/protocol.ts`.
+ * `EndpointHandle` in Rust. After changing any name, argument or result, increment `PROTOCOL` in `tabs/protocol.ts`.
  */
 export const OPERATIONS = {
   send: defineOperation([String, String, String, toFlag], (context, ...post) => send(context, ...post, undefined)),
@@ -106,7 +106,7 @@ export const OPERATIONS = {
   findSent: defineOperation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   // Reads an unacknowledged message for `Endpoint.inbox`, without taking it away from an `Endpoint.messages` loop.
   peek: defineOperation([Number, toFlag], (context, from, waits) =>
-    waits ? awaitDelivery(context, from) : context.handle.peek(from),
+    waits ? awaitDelivery(context, from) : context.handle.peek_delivery(from),
   ),
   peekPage: defineOperation([Number], peekPage),
   agents: defineOperation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
@@ -125,7 +125,7 @@ export const OPERATIONS = {
     // go quiet again after updating the subscriptions.
     if (await push.flush()) await waitUntilIdle();
   }),
-  nudge: defineOperation([], ({ handle }) => handle.nudge()),
+  nudge: defineOperation([], ({ handle }) => handle.nudge_sleeping_agents()),
   subscribe: defineOperation([], ({ handle }) => handle.subscribe()),
   next: defineOperation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
   unsubscribe: defineOperation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
@@ -145,21 +145,21 @@ export const OPERATIONS = {
     readArrivalTimes(handle.database(), ...posts),
   ),
   waitingFor: defineOperation([String], async ({ handle }, address) => {
-    const wait = await handle.waiting_for(address);
+    const wait = await handle.awaited_members(address);
     return wait === null ? undefined : addWaitStartTime(handle.database(), address, wait);
   }),
   signHead: defineOperation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
     handle.sign_head(conversationId, memberMask, sinceMs),
   ),
   timestamp: defineOperation([String, toStrings], ({ handle, connection, signal }, sha256, agentIds) =>
-    fetchTimestamp(connection, sha256, agentIds, (line) => handle.is_timestamp(line), signal),
+    fetchTimestamp(connection, sha256, agentIds, (line) => handle.is_trusted_timestamp(line), signal),
   ),
   invitations: defineOperation([], ({ handle }) => handle.invitations()),
   contacts: defineOperation([], ({ handle }) => handle.contacts()),
-  principals: defineOperation([String], ({ handle }, address) => handle.principals(address)),
-  preview: defineOperation([String], ({ handle }, address) => handle.preview(address)),
+  principals: defineOperation([String], ({ handle }, address) => handle.member_principals(address)),
+  preview: defineOperation([String], ({ handle }, address) => handle.fetch_invitation_preview(address)),
   choose: defineOperation([toChoice, String], async ({ handle, events }, chosen, address) => {
-    await handle.apply_choice(chosen, address);
+    await handle.apply_consent_choice(chosen, address);
     events.onStoreChange({ kind: "contacts" });
   }),
   forget: defineOperation([String, toFlag], async ({ handle, events }, address, bars) => {
@@ -176,7 +176,7 @@ export const OPERATIONS = {
   checkRegistryKey: defineOperation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
   // Fails unless the agent has been opened at this deployment URL before, or the app has confirmed the URL.
   admitAddress: defineOperation([String, toFlag], async ({ handle, push }, address, isConfirmed) => {
-    await handle.admit_address(address, isConfirmed);
+    await handle.add_server_address(address, isConfirmed);
     // Wait for the stored push state, because this is the last call that `Endpoint.open` makes and `state` must be
     // complete afterwards.
     await push.loaded;
@@ -198,15 +198,15 @@ export const OPERATIONS = {
   wake: defineOperation([], ({ handle }) => handle.wake()),
   noteActivity: defineOperation([toActivity], ({ reports }, noted) => reports?.recordActivity(noted)),
   markDue: defineOperation([String, String], ({ handle }, topic, sequenceId) =>
-    handle.mark_due(topic, BigInt(sequenceId)),
+    handle.schedule_conversation_load(topic, BigInt(sequenceId)),
   ),
   load: defineOperation([String], async ({ handle }, address) => {
     await handle.conversations(address);
   }),
   catchUp: defineOperation([String], catchUp),
   pushRound: defineOperation([], ({ push }) => push.currentGeneration()),
-  sweep: defineOperation([String], sweepTopicPage),
-  scrub: defineOperation([String], ({ handle }, after) => handle.scrub(after)),
+  sweep: defineOperation([String], checkTopicsForMissedEnvelopes),
+  scrub: defineOperation([String], ({ handle }, after) => handle.verify_next_store_batch(after)),
   unloadAll: defineOperation([], ({ handle }) => handle.unload_all()),
 };
 
@@ -216,7 +216,7 @@ export type ResultOf<O extends Operation> = Exclude<Awaited<ReturnType<(typeof O
 
 /** Opens the store and starts the engine on it. The caller must hold the store's lock. */
 export async function openLocalEndpoint(
-  host: Host,
+  host: StorageHost,
   settings: EndpointSettings,
   connection: Connection,
   onOpening: OpeningListener | undefined,
@@ -255,7 +255,7 @@ export async function openLocalEndpoint(
     handle,
     events,
     push,
-    gate: new SendGate(),
+    gate: new SignOutSendGate(),
     reports,
     transport,
     connection: transport.connection,
@@ -310,7 +310,7 @@ export class LocalEndpoint {
    * Sends the current state to `watcher`, and subscribes it to later events and to log records at `logLevels`. Returns
    * a function that unsubscribes. `logLevels` is untyped because it may come from another tab.
    */
-  watch(watcher: Watcher, logLevels: readonly unknown[]): () => void {
+  watch(watcher: EventWatcher, logLevels: readonly unknown[]): () => void {
     const { live, watchers, log } = this.#parts.events;
     watcher([START_EVENT, ...live.currentEvents()]);
     watchers.add(watcher);
@@ -385,7 +385,7 @@ function catchUp({ handle, transport, signal }: OperationContext, address: strin
 function peekPage({ handle }: OperationContext, from: number): RawDelivery[] {
   const page: RawDelivery[] = [];
   while (page.length < INBOX_PAGE_MAX) {
-    const delivery = handle.peek(from);
+    const delivery = handle.peek_delivery(from);
     if (delivery === undefined) break;
     page.push(delivery);
     const [, , , sequence] = delivery;
@@ -403,7 +403,7 @@ async function awaitDelivery(
   from: number,
 ): Promise<RawDelivery | typeof OWNER_ENDED | undefined> {
   for await (const _ of events.deliveries.subscribe([true], signal)) {
-    const delivery = handle.peek(from);
+    const delivery = handle.peek_delivery(from);
     if (delivery !== undefined) return delivery;
   }
   return signal?.aborted ? undefined : OWNER_ENDED;
@@ -424,10 +424,10 @@ async function drain(
   const shouldGiveUp = () => signal?.aborted || retired.aborted || (isClosing && isOffline());
   const limitDeadline = performance.now() + LIMIT_WAIT_MS;
   const hasWork = async (): Promise<boolean> => {
-    if (isClosing) return handle.has_unsent(true);
+    if (isClosing) return handle.has_unsent_work(true);
     if (gate.isWaitingForTab) return true;
     const isHeldUp = events.live.state().limits.length > 0 && performance.now() > limitDeadline;
-    return isHeldUp ? handle.has_unstored_send() : handle.has_unsent(false);
+    return isHeldUp ? handle.has_unstored_send() : handle.has_unsent_work(false);
   };
   while (!shouldGiveUp() && (await hasWork())) await sleep(DRAIN_POLL_MS);
   if (isClosing && !shouldGiveUp()) await push.flush();

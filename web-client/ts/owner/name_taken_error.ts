@@ -3,13 +3,13 @@
  * error does not include it.
  */
 import { ConclaveError } from "../rules/errors.js";
-import type { Host } from "../hosts/host.js";
+import type { StorageHost } from "../hosts/host.js";
 
 /**
  * Adds the store's location to a `name-taken` error, and returns any other error unchanged. The usual cause is that the
  * agent was previously opened with a different store.
  */
-export function addStoreLocation(error: unknown, name: string, host: Host, store: string): unknown {
+export function addStoreLocation(error: unknown, name: string, host: StorageHost, store: string): unknown {
   if (!(error instanceof ConclaveError && error.code === "name-taken")) return error;
   const place = host.describe?.(store);
   return new ConclaveError(

@@ -7,7 +7,7 @@ import type { PostEvent } from "../rules/events.js";
 import type { LogRecord } from "../rules/log/logger.js";
 import type { ContactStatus } from "../rules/types.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
-import type { START_EVENT, EventWithPostType, UnloadedEvent } from "./live_state.js";
+import type { START_EVENT, EventWithPostType, ConversationUnloadedEvent } from "./live_state_cache.js";
 
 /**
  * A `Delivery` in its stored form. `token` is its id, which is used to acknowledge it. The message stays as JSON until
@@ -69,6 +69,6 @@ export const OWNER_ENDED = Symbol("the owner's endpoint has ended");
  * A callback that receives `START_EVENT` and the current state, followed by every event and by the log records that it
  * subscribed to.
  */
-export type Watcher = (
-  events: readonly (RawEvent | RawViewEvent | typeof START_EVENT | UnloadedEvent | LogRecord)[],
+export type EventWatcher = (
+  events: readonly (RawEvent | RawViewEvent | typeof START_EVENT | ConversationUnloadedEvent | LogRecord)[],
 ) => void;

@@ -46,7 +46,7 @@ export interface CoreOptions extends EndpointSettings {
   readonly vault: SeedVault;
 }
 
-/** The admission and storage options that the engine needs, as read by `src/endpoint/policy.rs`. */
+/** The admission and storage options that the engine needs, as read by `src/endpoint/resource_policy.rs`. */
 export interface AdmissionPolicy {
   readonly admitsAll: boolean;
   /** Whether the `accept` option is a function. */

@@ -4,7 +4,7 @@
  */
 import type { ConclaveError } from "../rules/errors.js";
 import type { StorageUseEvent } from "../rules/events.js";
-import type { Host } from "../hosts/host.js";
+import type { StorageHost } from "../hosts/host.js";
 
 /** The fraction of the quota at which storage pressure is reported as `high`. */
 const PRESSURE_HIGH = 0.8;
@@ -15,15 +15,15 @@ const PRESSURE_HIGH = 0.8;
  */
 const TRANSITIONS_BETWEEN = 2_048;
 
-export class StorageUse {
-  readonly #host: Host;
+export class StorageUseMonitor {
+  readonly #host: StorageHost;
   readonly #store: string;
   readonly #emit: (event: StorageUseEvent) => void;
   #latest: StorageUseEvent = { kind: "storage", persisted: null, usage: null, quota: null, pressure: "none" };
   #transitions = 0;
   #isRefreshing = false;
 
-  constructor(host: Host, store: string, emit: (event: StorageUseEvent) => void) {
+  constructor(host: StorageHost, store: string, emit: (event: StorageUseEvent) => void) {
     this.#host = host;
     this.#store = store;
     this.#emit = emit;

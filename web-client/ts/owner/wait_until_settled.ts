@@ -1,6 +1,6 @@
 /**
  * Waits until an endpoint has nothing left to do, so that a short-lived program knows when it can exit without leaving
- * work undone. `src/endpoint/idle.rs` is the Rust side.
+ * work undone. `src/endpoint/idle_state.rs` is the Rust side.
  */
 import { backoffMs } from "../rules/util/time.js";
 import { sleepOrThrow } from "../time/timer.js";

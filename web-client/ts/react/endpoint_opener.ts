@@ -1,11 +1,12 @@
 /**
- * Adapts the props of `ConclaveProvider` to the two functions that a `Session` needs: one that opens an endpoint and
- * one that deletes its store. This keeps `Session` independent of both React and the options of `Endpoint.open`.
+ * Adapts the props of `ConclaveProvider` to the two functions that an `EndpointSession` needs: one that opens an
+ * endpoint and one that deletes its store. This keeps `EndpointSession` independent of both React and the options of
+ * `Endpoint.open`.
  */
 import { Endpoint, type OpenOptions } from "../endpoint/endpoint.js";
 import type { StoreOptions } from "../endpoint/opening/store_maintenance.js";
 import { linkedController } from "../rules/util/abort.js";
-import type { EndpointOpener } from "./session.js";
+import type { EndpointOpener } from "./endpoint_session.js";
 
 /**
  * Creates an `EndpointOpener` from the provider's props. `latest` returns the props of the most recent render, so that

@@ -1,13 +1,13 @@
 /**
  * The React context provider that owns the single endpoint shared by an app's components, and the hooks that read it.
- * `session.ts` manages the endpoint's lifecycle.
+ * `endpoint_session.ts` manages the endpoint's lifecycle.
  */
-import { invalidOptions } from "../rules/errors.js";
+import { invalidOptionsError } from "../rules/errors.js";
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import { createEndpointOpener } from "./endpoint_opener.js";
-import { OPENING, Session, type SessionState } from "./session.js";
+import { OPENING, EndpointSession, type SessionState } from "./endpoint_session.js";
 
 /**
  * The props of `ConclaveProvider`: either the options of `Endpoint.open`, or an `endpoint` that the app opens and
@@ -40,7 +40,7 @@ export interface ConnectionState {
   deleteStoreAndReopen(): Promise<void>;
 }
 
-const SessionContext = /* @__PURE__ */ createContext<Session | undefined>(undefined);
+const SessionContext = /* @__PURE__ */ createContext<EndpointSession | undefined>(undefined);
 
 /**
  * Opens an endpoint for its descendants, and keeps it open while mounted. Its children always render, even on a server,
@@ -68,7 +68,7 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   // oxlint-disable react/exhaustive-deps, react/use-memo, react/refs -- Only the props that select the agent open another endpoint.
   const session = useMemo(
     () =>
-      new Session(
+      new EndpointSession(
         endpoint ? { open: async () => endpoint } : createEndpointOpener(options, () => latest.current as OpenOptions),
       ),
     [endpoint, String(url), backend, name, user, String(store), storageName, readOnly, credential === undefined],
@@ -82,14 +82,14 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
 }
 
 /** Returns the provider's session without subscribing to its state. @internal */
-export function useProvidedSession(): Session {
+export function useProvidedSession(): EndpointSession {
   const session = useContext(SessionContext);
-  if (session === undefined) throw invalidOptions("this hook must be used inside a <ConclaveProvider>");
+  if (session === undefined) throw invalidOptionsError("this hook must be used inside a <ConclaveProvider>");
   return session;
 }
 
 /** @internal */
-export function useSession<T>(select: (state: SessionState) => T): [T, Session] {
+export function useSession<T>(select: (state: SessionState) => T): [T, EndpointSession] {
   const session = useProvidedSession();
   const selected = useSyncExternalStore(
     session.subscribe,

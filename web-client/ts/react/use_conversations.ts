@@ -7,7 +7,7 @@ import { ConclaveError } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
 import { createOptionCheck } from "../rules/util/options.js";
 import { conversation, conversations } from "../app/conversations.js";
-import { LOADING, LOADING_LIST } from "../conversations/rules/loading_snapshots.js";
+import { LOADING, LOADING_LIST } from "../conversations/rules/loading_placeholders.js";
 import type { ConversationSnapshot, ConversationsSnapshot, Row } from "../conversations/rules/types.js";
 import type { ConversationActions, ConversationsOptions, ConversationView } from "../conversations/types.js";
 import { useReadableEndpoint } from "./provider.js";

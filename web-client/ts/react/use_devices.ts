@@ -2,7 +2,7 @@
  * A hook that lists the user's devices, so that the user can spot an unfamiliar one and retire it. No event reports a
  * new device, so the hook polls the Registry while it is mounted.
  */
-import { invalidOptions } from "../rules/errors.js";
+import { invalidOptionsError } from "../rules/errors.js";
 import { useMemo } from "react";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { type Live, LiveValue } from "../conversations/live_value.js";
@@ -68,7 +68,7 @@ export function useDevices(): DevicesState {
     const retire = async (device: AgentAddress): Promise<void> => {
       // Without an argument, `retireDevice` would retire the current device.
       if (endpoint === undefined || device === undefined)
-        throw invalidOptions("pass the `agent` of one of the listed `devices`");
+        throw invalidOptionsError("pass the `agent` of one of the listed `devices`");
       await retireDevice(endpoint, device);
     };
     return { ...listing, retire };

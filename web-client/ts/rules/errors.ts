@@ -65,7 +65,7 @@ export class PublishError extends ConclaveError {
 }
 
 /** Creates the error for an argument or option that is unknown, missing or malformed. */
-export const invalidOptions = (message: string): ConclaveError => new ConclaveError("invalid-options", message);
+export const invalidOptionsError = (message: string): ConclaveError => new ConclaveError("invalid-options", message);
 
 /**
  * Creates the error for an exhausted browser storage quota. It supplies a message because Chromium's own error has

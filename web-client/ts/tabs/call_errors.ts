@@ -34,7 +34,7 @@ export function storeDeletedError(): ConclaveError {
 }
 
 /** Describes why the endpoint has ended or paused for this tab, and produces the errors that its calls fail with. */
-export class EndReason {
+export class EndpointEndReason {
   /** The failure that ended the endpoint, or `undefined` after a normal `close`. */
   readonly failure: ConclaveError | undefined;
   /** Whether the endpoint is only paused, and will reopen automatically. */

@@ -7,10 +7,10 @@
 import { abortable } from "../rules/util/abort.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
-import { type EndReason, tooManyCallsError } from "./call_errors.js";
+import { type EndpointEndReason, tooManyCallsError } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
-type OwnerRpc = Pick<RpcClient, "call">;
+type StoreOwnerRpcClient = Pick<RpcClient, "call">;
 
 interface QueuedCall {
   readonly operation: string;
@@ -27,13 +27,16 @@ interface QueuedCall {
  * applies to the calls that a loop over deliveries makes, because an error would end the loop and nothing would restart
  * it.
  */
-const shouldWaitDuringPause = ({ isPause }: EndReason, operation: string, [, waits]: readonly unknown[]): boolean =>
-  isPause && (operation === "acknowledge" || (operation === "peek" && waits === true));
+const shouldWaitDuringPause = (
+  { isPause }: EndpointEndReason,
+  operation: string,
+  [, waits]: readonly unknown[],
+): boolean => isPause && (operation === "acknowledge" || (operation === "peek" && waits === true));
 
 export class CallQueue {
   readonly #pending = new Set<QueuedCall>();
-  #rpc: OwnerRpc | undefined;
-  #endReason: EndReason | undefined;
+  #rpc: StoreOwnerRpcClient | undefined;
+  #endReason: EndpointEndReason | undefined;
 
   /** Sends a call to the store owner, and resends it to each new owner until one responds. */
   async call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
@@ -49,7 +52,7 @@ export class CallQueue {
   }
 
   /** Switches to a new store owner and sends it every pending call. */
-  connect(rpc: OwnerRpc): void {
+  connect(rpc: StoreOwnerRpcClient): void {
     this.#rpc = rpc;
     if (this.#endReason?.isPause) this.#endReason = undefined;
     for (const queued of [...this.#pending]) this.#send(queued);
@@ -64,7 +67,7 @@ export class CallQueue {
    * Rejects all pending and future calls. If `endReason` is only a pause, this lasts until the next {@link connect}.
    * The `RpcClient` must already be disconnected.
    */
-  end(endReason: EndReason): void {
+  end(endReason: EndpointEndReason): void {
     this.#endReason = endReason;
     for (const { operation, args, attempt, reject } of this.#pending) {
       if (shouldWaitDuringPause(endReason, operation, args)) continue;

@@ -3,7 +3,7 @@
  * because a worker does not serve its page's normal calls until the engine runs.
  */
 import { Deferred } from "../rules/util/deferred.js";
-import type { EarlyReadCall, EarlyReadAccess } from "../owner/early_reads.js";
+import type { EarlyReadCall, EarlyReadAccess } from "../owner/early_read_server.js";
 
 /** Serves the early read requests that arrive on `port`, using `read`. */
 export function serveEarlyReads(port: MessagePort, read: EarlyReadAccess["read"]): void {

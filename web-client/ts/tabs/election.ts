@@ -3,15 +3,15 @@
  * or crash at any time. The tab that holds the store's lock is the *store owner*, and the others attach to it.
  *
  * This is the state machine for one tab. It takes events and messages, and returns the steps that `TabClient` must
- * perform. It does no I/O. Start at `Phase`.
+ * perform. It does no I/O. Start at `ElectionPhase`.
  */
 import { ConclaveError } from "../rules/errors.js";
-import type { Ownership } from "./ownership.js";
-import type { OtherVersionMessage, OwnerState, TabMessage } from "./protocol.js";
+import type { StoreOwnership } from "./store_ownership.js";
+import type { OtherVersionMessage, StoreOwnerState, TabMessage } from "./protocol.js";
 import { findWelcomeRejection, type SharingOptions } from "./welcome_message.js";
 
 /** A tab's state in the election. An `epoch` is a random id for one tab's term as store owner. */
-type Phase =
+type ElectionPhase =
   /** The tab neither holds the lock nor is attached to a store owner. Its calls are queued. */
   | { readonly kind: "waiting" }
   /** Another tab owns the store, and has sent this tab a `welcome`. */
@@ -19,21 +19,21 @@ type Phase =
   /** The tab holds the lock and is opening the endpoint. */
   | { readonly kind: "opening"; readonly epoch: string }
   /** The tab runs the endpoint, for itself and for the other tabs. */
-  | { readonly kind: "serving"; readonly epoch: string; readonly ownership: Ownership }
+  | { readonly kind: "serving"; readonly epoch: string; readonly ownership: StoreOwnership }
   /** The tab still holds the lock while its endpoint closes, but no longer serves other tabs. */
   | { readonly kind: "leaving"; readonly epoch: string }
   /**
    * The tab was closed or has failed. If it failed while serving, `ownership` is the endpoint that still has to be
    * closed.
    */
-  | { readonly kind: "ended"; readonly ownership: Ownership | undefined };
+  | { readonly kind: "ended"; readonly ownership: StoreOwnership | undefined };
 
 /** An action that a tab must take in response to a message. */
 export type ElectionStep =
   /** Broadcast `message` on the store's channel. */
   | { readonly kind: "broadcast"; readonly message: TabMessage }
   /** Start a session for another tab. */
-  | { readonly kind: "accept"; readonly tab: string; readonly ownership: Ownership }
+  | { readonly kind: "accept"; readonly tab: string; readonly ownership: StoreOwnership }
   /** The store owner is alive, so cancel the timeout for finding one. */
   | { readonly kind: "stop-timer" }
   | { readonly kind: "send-hello" }
@@ -47,14 +47,14 @@ export type ElectionStep =
 
 export class Election {
   readonly #sharing: SharingOptions;
-  #phase: Phase = { kind: "waiting" };
+  #phase: ElectionPhase = { kind: "waiting" };
 
   constructor(sharing: SharingOptions) {
     this.#sharing = sharing;
   }
 
   /** The endpoint that this tab runs, or `undefined` if the tab is not serving or has stopped. */
-  get ownership(): Ownership | undefined {
+  get ownership(): StoreOwnership | undefined {
     return "ownership" in this.#phase ? this.#phase.ownership : undefined;
   }
 
@@ -78,7 +78,7 @@ export class Election {
     if (this.#phase.kind !== "ended") this.#phase = { kind: "opening", epoch };
   }
 
-  onEndpointOpened(ownership: Ownership): void {
+  onEndpointOpened(ownership: StoreOwnership): void {
     if (this.#phase.kind === "opening") this.#phase = { kind: "serving", epoch: this.#phase.epoch, ownership };
   }
 
@@ -99,7 +99,7 @@ export class Election {
   }
 
   /** Returns the step that broadcasts this tab's state as store owner, or no steps if it does not hold the lock. */
-  announce(state: OwnerState): ElectionStep[] {
+  announce(state: StoreOwnerState): ElectionStep[] {
     const epoch = this.#ownEpoch;
     return epoch === undefined ? [] : [{ kind: "broadcast", message: { kind: "owner", epoch, state } }];
   }

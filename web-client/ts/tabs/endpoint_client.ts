@@ -4,7 +4,7 @@
  */
 import type { Log } from "../rules/log/log.js";
 import type { Level } from "../rules/log/logger.js";
-import type { RawDelivery, Watcher } from "../owner/raw_events.js";
+import type { RawDelivery, EventWatcher } from "../owner/raw_events.js";
 import type { ConclaveError } from "../rules/errors.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
 
@@ -24,7 +24,7 @@ export interface EndpointClient {
    * Subscribes `watcher` to events, and returns a function that unsubscribes it. The watcher also receives log lines at
    * `logLevels` from the tab that runs the engine.
    */
-  watch(watcher: Watcher, logLevels?: readonly Level[]): () => void;
+  watch(watcher: EventWatcher, logLevels?: readonly Level[]): () => void;
   /**
    * Returns the exclusive subscription to deliveries, which is not acquired until the first read. For `takesOver`, see
    * `MessagesOptions`.

@@ -6,7 +6,7 @@
  * has a private channel to the owner, which starts with `welcome`. On that channel the tab sends `call`, `abort` and
  * `bye`, and the owner sends `response`, `failure` and `events`. These carry an epoch, which identifies one term of
  * ownership, so that stale messages can be dropped. Between a page and its own worker, the same messages travel over a
- * port; see `direct_port.ts`.
+ * port; see `direct_worker_port.ts`.
  */
 
 /**
@@ -59,7 +59,7 @@ export type TabMessage = {
 export type SendMessage = (message: TabMessage) => void;
 
 /** The state that a store owner broadcasts to the other tabs. */
-export type OwnerState = "opening" | "open" | "leaving";
+export type StoreOwnerState = "opening" | "open" | "leaving";
 
 /** Adds the protocol version to an outgoing message. */
 export function withVersion(message: TabMessage): object {

@@ -8,7 +8,7 @@ import { parseTabMessage, withVersion, IN_FLIGHT_MAX, PROTOCOL } from "./protoco
 import { RpcClient, DISCONNECTED } from "./rpc_client.ts";
 import { RpcServer } from "./rpc_server.ts";
 import { OPERATIONS } from "../owner/local_endpoint.ts";
-import { currentValuesVersion } from "../rules/value_migrations.ts";
+import { currentValuesVersion } from "../rules/key_value_migrations.ts";
 import { OWNER_ENDED } from "../owner/raw_events.ts";
 import { DeliveryIterator } from "../endpoint/posts/delivery_iterator.ts";
 import { Log } from "../rules/log/log.ts";

@@ -6,7 +6,7 @@
 import type { Level } from "../rules/log/logger.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { Deferred } from "../rules/util/deferred.js";
-import type { Watcher } from "../owner/raw_events.js";
+import type { EventWatcher } from "../owner/raw_events.js";
 import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
 import { tooManyCallsError } from "./call_errors.js";
 
@@ -58,7 +58,7 @@ export class RpcClient {
    * Subscribes `watcher` to the store owner's events, and returns a function that unsubscribes it. If a gap in the
    * offsets reveals a lost message, the watch restarts as it would with a new owner.
    */
-  watch(watcher: Watcher, logLevels: readonly Level[] = []): () => void {
+  watch(watcher: EventWatcher, logLevels: readonly Level[] = []): () => void {
     const { epoch } = this;
     let number: number;
     const stop = (): void => {
@@ -74,7 +74,7 @@ export class RpcClient {
           return start();
         }
         received += events.length;
-        watcher(events as Parameters<Watcher>[0]);
+        watcher(events as Parameters<EventWatcher>[0]);
       });
       this.#post?.({ kind: "call", epoch, number, operation: "watch", args: logLevels });
     };

@@ -7,7 +7,7 @@ import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { OWNER_ENDED } from "../owner/raw_events.js";
 import { whenAborted } from "../rules/util/abort.js";
 import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
-import { type DeliveryReader, DeliveryReaders } from "./delivery_readers.js";
+import { type DeliveryReader, DeliveryReaders } from "./delivery_reader_selection.js";
 import { alreadyListeningError, tooManyCallsError } from "./call_errors.js";
 
 /** The server's end of the connection to one tab. */

@@ -6,15 +6,15 @@
 import { abortable } from "../rules/util/abort.js";
 import type { RawDelivery } from "../owner/raw_events.js";
 import type { DeliverySubscription } from "./endpoint_client.js";
-import { EndReason } from "./call_errors.js";
+import { EndpointEndReason } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
 export class TabSubscription implements DeliverySubscription {
   readonly #connected: () => Promise<RpcClient>;
   readonly #free: () => void;
   /**
-   * This reader's priority among the readers of all tabs; see `delivery_readers.ts`. If it is `undefined`, subscribing
-   * fails when another reader exists.
+   * This reader's priority among the readers of all tabs; see `delivery_reader_selection.ts`. If it is `undefined`,
+   * subscribing fails when another reader exists.
    */
   #rank: number | undefined;
   readonly #cancelled = new AbortController();
@@ -55,8 +55,9 @@ export class TabSubscription implements DeliverySubscription {
       if (this.#cancelled.signal.aborted) await this.cancel();
     } catch (thrown) {
       this.#free();
-      if (thrown instanceof EndReason && thrown.failure !== undefined) throw thrown.errorFor("next", wasReading);
-      if (!(thrown instanceof EndReason) && !this.#cancelled.signal.aborted) throw thrown;
+      if (thrown instanceof EndpointEndReason && thrown.failure !== undefined)
+        throw thrown.errorFor("next", wasReading);
+      if (!(thrown instanceof EndpointEndReason) && !this.#cancelled.signal.aborted) throw thrown;
     }
   }
 

@@ -15,23 +15,23 @@ import { Deferred } from "../rules/util/deferred.js";
 import { RestartLimit } from "../rules/util/restart_limit.js";
 import { whenSettled } from "../rules/util/when_settled.js";
 import { backoffMs } from "../rules/util/time.js";
-import type { Channel, Host, Peers } from "../hosts/host.js";
+import type { Channel, StorageHost, PeerConnector } from "../hosts/host.js";
 import { storeLockedError } from "../hosts/locked_error.js";
 import { onResume, onSuspend } from "../hosts/browser/page_lifecycle.js";
-import { isPlatformHost } from "../hosts/select.js";
+import { isPlatformHost } from "../hosts/select_host.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
-import type { Watcher } from "../owner/raw_events.js";
-import { EndReason, storeDeletedError } from "./call_errors.js";
-import { isAlsoSentByPort, type PagePort } from "./direct_port.js";
+import type { EventWatcher } from "../owner/raw_events.js";
+import { EndpointEndReason, storeDeletedError } from "./call_errors.js";
+import { isAlsoSentByPort, type PagePort } from "./direct_worker_port.js";
 import { Election, type ElectionStep } from "./election.js";
 import type { EndpointClient, DeliverySubscription } from "./endpoint_client.js";
-import { OwnerLink } from "./owner_link.js";
-import { OwnerSearch } from "./owner_search.js";
-import { Ownership } from "./ownership.js";
+import { StoreOwnerLink } from "./store_owner_link.js";
+import { StoreOwnerSearch } from "./store_owner_search.js";
+import { StoreOwnership } from "./store_ownership.js";
 import { StoreMembership, SUSPENDED } from "./store_membership.js";
 import { parseTabMessage, withVersion } from "./protocol.js";
 import { RpcClient } from "./rpc_client.js";
-import { SubscriptionSlot } from "./subscription_slot.js";
+import { ExclusiveSubscriptionSlot } from "./exclusive_subscription_slot.js";
 import type { SharingOptions } from "./welcome_message.js";
 import type { RunningWorker } from "./worker_host.js";
 
@@ -40,12 +40,12 @@ const FULL_RETRY_MS = { first: 1_000, longest: 30_000 };
 
 /** Options for joining a store from a tab. */
 export interface TabOptions extends SharingOptions {
-  readonly host: Host;
+  readonly host: StorageHost;
   /** The store's name. */
   readonly store: string;
   readonly log: Log;
-  /** Overrides the host's `Peers`. Used by a worker that has a direct port to its page. */
-  readonly peers?: Peers;
+  /** Overrides the host's `PeerConnector`. Used by a worker that has a direct port to its page. */
+  readonly peers?: PeerConnector;
   /**
    * Whether running out of storage pauses the endpoint instead of ending it. It is not set in a worker: the worker's
    * `TabClient` ends, and the one in its page pauses instead.
@@ -71,11 +71,11 @@ export class TabClient implements EndpointClient {
   readonly log: Log;
   readonly #options: TabOptions;
   /** The platform's locks and channels between the tabs of this store. */
-  readonly #peers: Peers;
+  readonly #peers: PeerConnector;
   readonly #storeChannel: Channel;
   readonly #election: Election;
-  readonly #link = new OwnerLink();
-  readonly #subscription: SubscriptionSlot;
+  readonly #link = new StoreOwnerLink();
+  readonly #subscription: ExclusiveSubscriptionSlot;
   /**
    * Runs the tab's *visits* to the store, one at a time. A visit lasts from joining the store until the tab closes, is
    * suspended or restarts.
@@ -88,7 +88,7 @@ export class TabClient implements EndpointClient {
   /** This tab's random id, which is regenerated each time it joins the store. */
   #tab = "";
   /** The current search for the store owner. A new one is created each time the tab joins the store. */
-  #search: OwnerSearch | undefined;
+  #search: StoreOwnerSearch | undefined;
 
   private constructor(options: TabOptions) {
     const { host, store, log } = options;
@@ -103,7 +103,7 @@ export class TabClient implements EndpointClient {
     this.#stopWatchingPage = isPlatformHost(host)
       ? [onSuspend(() => this.#suspend()), onResume(() => this.#presence.resume())]
       : [];
-    this.#subscription = new SubscriptionSlot(host, store, log);
+    this.#subscription = new ExclusiveSubscriptionSlot(host, store, log);
   }
 
   /**
@@ -127,7 +127,7 @@ export class TabClient implements EndpointClient {
       await abortable(this.#link.connected, signal);
     } catch (thrown) {
       await this.close();
-      throw thrown instanceof EndReason ? thrown.errorForOpening() : thrown;
+      throw thrown instanceof EndpointEndReason ? thrown.errorForOpening() : thrown;
     }
   }
 
@@ -142,7 +142,7 @@ export class TabClient implements EndpointClient {
     return this.#subscription.subscribe(takesOver, () => this.#link.connected);
   }
 
-  watch(watcher: Watcher, logLevels: readonly Level[] = []): () => void {
+  watch(watcher: EventWatcher, logLevels: readonly Level[] = []): () => void {
     return this.#link.watch(watcher, logLevels);
   }
 
@@ -178,7 +178,7 @@ export class TabClient implements EndpointClient {
   async #attachToOwner(tab: string, starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
     // Register this tab as alive before contacting the store owner, which would otherwise assume that it had gone.
     const release = await this.#peers.markAlive(tab, signal);
-    const search = new OwnerSearch({
+    const search = new StoreOwnerSearch({
       tab,
       isShared: this.#options.isShared,
       storeChannel: this.#storeChannel,
@@ -242,7 +242,7 @@ export class TabClient implements EndpointClient {
     if (signal.aborted) return endpoint.close();
 
     this.#restarts.recordStart(Date.now());
-    const ownership = new Ownership(endpoint, epoch, this.#peers, this.#options);
+    const ownership = new StoreOwnership(endpoint, epoch, this.#peers, this.#options);
     this.#election.onEndpointOpened(ownership);
     this.#link.connect(ownership.startLocalSession(), "owner");
     this.#runElectionSteps(this.#election.announce("open"));
@@ -320,7 +320,7 @@ export class TabClient implements EndpointClient {
     this.#pauses = { count, at };
     const delayMs = backoffMs(FULL_RETRY_MS, count);
     this.#suspend();
-    this.#link.pause(new EndReason(failure, true), delayMs);
+    this.#link.pause(new EndpointEndReason(failure, true), delayMs);
     this.#presence.resumeAfter(delayMs);
   }
 
@@ -330,8 +330,8 @@ export class TabClient implements EndpointClient {
    */
   #suspend(): void {
     this.#disconnect();
-    // Expected: closing the endpoint can fail. That is ignored here because `Ownership.waitForClose` reports the same
-    // error.
+    // Expected: closing the endpoint can fail. That is ignored here because `StoreOwnership.waitForClose` reports the
+    // same error.
     this.#leave(SUSPENDED).catch(noop);
     // The endpoint may not finish closing until the page has resumed, and by then this tab must no longer announce
     // itself as the store owner.
@@ -371,7 +371,7 @@ export class TabClient implements EndpointClient {
     if (!this.#election.end()) return;
     this.#presence.leave();
     this.#storeChannel.close();
-    this.#link.end(new EndReason(failure));
+    this.#link.end(new EndpointEndReason(failure));
     for (const stop of this.#stopWatchingPage) stop();
     this.#subscription.close();
     this.#closed.resolve(failure);

@@ -2,8 +2,8 @@
  * Builds the `TabClient` options that pages and workers share. Both run the engine when they hold the store's lock and
  * must start it the same way, and `TabClient` itself knows nothing about opening an engine.
  */
-import type { Host } from "../hosts/host.js";
-import type { OpeningListener } from "../owner/early_reads.js";
+import type { StorageHost } from "../hosts/host.js";
+import type { OpeningListener } from "../owner/early_read_server.js";
 import type { EndpointSettings } from "../owner/settings.js";
 import { openLocalEndpoint } from "../owner/local_endpoint.js";
 import type { Connection } from "../backend/transport/connection.js";
@@ -17,8 +17,8 @@ export const engineSettingsFor = (settings: EndpointSettings, isTakeover: boolea
   isTakeover ? { ...settings, readsEarly: false } : settings;
 
 /** Returns the options for a tab that runs the endpoint in its own context instead of starting a worker. */
-export function tabOptions(
-  host: Host,
+export function inProcessTabOptions(
+  host: StorageHost,
   settings: EndpointSettings,
   connection: Connection,
   onOpening: OpeningListener | undefined,

@@ -7,10 +7,10 @@ import { remoteLogger } from "../rules/log/logger.js";
 import { serializeError } from "../wasm/core_errors.js";
 import { browser } from "../hosts/browser/browser.js";
 import { requireKeyStorage } from "../hosts/browser/seed_vault.js";
-import type { OpeningListener } from "../owner/early_reads.js";
-import { type DirectMessage, withDirectPort } from "./direct_port.js";
+import type { OpeningListener } from "../owner/early_read_server.js";
+import { type DirectPortMessage, withDirectPort } from "./direct_worker_port.js";
 import { serveEarlyReads } from "./early_read_port.js";
-import { tabOptions } from "./tab_options.js";
+import { inProcessTabOptions } from "./tab_options.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { TabClient } from "./tab_client.js";
 import type { TokenResponse, WorkerMessage, WorkerStartMessage } from "./worker_host.js";
@@ -27,7 +27,7 @@ async function servePage(
   const post = (message: WorkerMessage): void => port.postMessage(message);
   const log = new Log(remoteLogger(logLevels, post), settings.user ?? settings.name);
   let resolveToken: (response: Promise<string>) => void = () => undefined;
-  port.onmessage = ({ data }: MessageEvent<"close" | TokenResponse | DirectMessage>) => {
+  port.onmessage = ({ data }: MessageEvent<"close" | TokenResponse | DirectPortMessage>) => {
     if (data === "close") ending.abort();
     else if ("token" in data) resolveToken(Promise.resolve(data.token));
     else if ("failure" in data) resolveToken(Promise.reject(new Error(data.failure)));
@@ -62,7 +62,7 @@ async function servePage(
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http).withLog(log);
     if (settings.user !== undefined) connection.treatCredentialAsLogin();
     const peers = withDirectPort(browser.peers(settings.store), tab, port);
-    const client = TabClient.join({ ...tabOptions(browser, settings, connection, onOpening), peers });
+    const client = TabClient.join({ ...inProcessTabOptions(browser, settings, connection, onOpening), peers });
     await client.waitUntilOpen(ending.signal);
     const leave = (): void => void client.close().catch(log.failureHandler("closing"));
     ending.signal.addEventListener("abort", leave);

@@ -7,7 +7,7 @@ import type { Log } from "../rules/log/log.js";
 import type { Level, LogRecord } from "../rules/log/logger.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
-import type { EarlyReadAccess, OpeningListener } from "../owner/early_reads.js";
+import type { EarlyReadAccess, OpeningListener } from "../owner/early_read_server.js";
 import type { EndpointSettings } from "../owner/settings.js";
 import { checkToken, type Credential } from "../backend/transport/credential.js";
 import type { HttpSettings } from "../backend/transport/http_options.js";
@@ -18,7 +18,7 @@ import { describeError } from "../rules/util/foreign_error.js";
 import { isError } from "../rules/util/type_guards.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { onSuspend } from "../hosts/browser/page_lifecycle.js";
-import type { DirectMessage, PagePort } from "./direct_port.js";
+import type { DirectPortMessage, PagePort } from "./direct_worker_port.js";
 import { createEarlyReadClient } from "./early_read_port.js";
 
 /**
@@ -57,7 +57,7 @@ export type WorkerMessage =
   | { readonly kind: "opening"; readonly progress: OpeningProgress }
   | { readonly kind: "readable"; readonly offer: Omit<EarlyReadAccess, "read">; readonly port: MessagePort }
   | { readonly kind: "credential" }
-  | DirectMessage
+  | DirectPortMessage
   | LogRecord;
 
 /** The page's response to its worker's request for a token. */
@@ -156,7 +156,7 @@ export async function runInWorker(
   let startTimer: ReturnType<typeof setTimeout> | undefined;
   const opening = new AbortController();
   const sendToWorker = (message: object): void =>
-    port.postMessage({ kind: "tab-channel", message } satisfies DirectMessage);
+    port.postMessage({ kind: "tab-channel", message } satisfies DirectPortMessage);
   port.onmessage = async ({ data }: MessageEvent<WorkerMessage>) => {
     if (!hasStarted) {
       hasStarted = true;

@@ -14,12 +14,12 @@ export const TOLERANCE_MS = 5_000;
  * Returns the local time at which the monotonic clock started. It shifts when the system clock is changed and, on most
  * systems, after sleep.
  */
-const originMs = (): number => Date.now() - performance.now();
+const monotonicOriginMs = (): number => Date.now() - performance.now();
 
 /** Tracks the deployment's time minus the local time. */
 export class ClockOffset {
   #ms: number | undefined;
-  #originMs = originMs();
+  #originMs = monotonicOriginMs();
   #hasJumped = false;
   readonly #onJump: (() => void) | undefined;
 
@@ -36,7 +36,7 @@ export class ClockOffset {
    * it is only an estimate until it is measured again.
    */
   get(): number | undefined {
-    const jumpMs = Math.round(originMs() - this.#originMs);
+    const jumpMs = Math.round(monotonicOriginMs() - this.#originMs);
     if (Math.abs(jumpMs) >= TOLERANCE_MS) {
       this.#originMs += jumpMs;
       // A forward jump is indistinguishable from sleep, which does not affect the offset, so treat it as a clock change
@@ -58,7 +58,7 @@ export class ClockOffset {
    * Starts a measurement, and returns a function that records its result. The result is discarded if the clock jumped
    * or the device slept in the meantime.
    */
-  measure(): (ms: number | undefined) => void {
+  startMeasurement(): (ms: number | undefined) => void {
     this.get();
     const before = this.#originMs;
     return (ms) => {

@@ -21,7 +21,7 @@ import {
   type AuthoredPost,
   type AuthorCheck,
 } from "./rules/author_check.js";
-import type { ValueCache } from "./value_cache.js";
+import type { ValueCache } from "./key_value_cache.js";
 
 export class AuthorChecker {
   readonly #endpoint: Endpoint;

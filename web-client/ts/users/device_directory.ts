@@ -9,7 +9,7 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { UserLookupResponse } from "../endpoint/user_registry.js";
-import type { Values } from "../endpoint/values.js";
+import type { Values } from "../endpoint/key_value_store.js";
 import type { Clock } from "../time/clock.js";
 import { checkAgentAddress, toUserId, isUserId, looksLikeDevice } from "../rules/addresses.js";
 import type { Log } from "../rules/log/log.js";
@@ -27,7 +27,7 @@ import {
   withDeviceAccepted,
   mergeRegistryResponse,
 } from "../rules/users/device_list.js";
-import type { ValueCache } from "./value_cache.js";
+import type { ValueCache } from "./key_value_cache.js";
 
 /** The timeout for a Registry lookup, including any time spent waiting out a rate limit. */
 const LOOKUP_TIMEOUT = { ms: 10_000, late: () => new Error("the lookup timed out") };
@@ -158,7 +158,7 @@ export class DeviceDirectory {
   }
 
   /** Returns whether `address` is the one last passed to `markLookedUp`, and if so clears it. */
-  consumeLookedUpMark(address: Address): boolean {
+  consumeLookedUpFlag(address: Address): boolean {
     if (this.#lookedUp !== address) return false;
     this.#lookedUp = undefined;
     return true;

@@ -7,10 +7,10 @@ import { compileModule, versionMismatchError, type WasmSource } from "./source.j
 import * as core from "../conclave_web_client.js";
 
 /** The exports of one running instance of the wasm module. */
-export type Core = Omit<typeof core, "createGlue">;
+export type CoreWasmExports = Omit<typeof core, "createGlue">;
 
 let compiled: Promise<WebAssembly.Module> | undefined;
-let loaded: Promise<Core> | undefined;
+let loaded: Promise<CoreWasmExports> | undefined;
 
 /**
  * Loads and instantiates the wasm module, once per page. Merely importing the package does not fetch it.
@@ -20,7 +20,7 @@ let loaded: Promise<Core> | undefined;
  *
  * @throws `ConclaveError` `module-unavailable`, retryable if the download failed. A later call tries again.
  */
-export function loadCore(wasm: WasmSource | undefined): Promise<Core> {
+export function loadCore(wasm: WasmSource | undefined): Promise<CoreWasmExports> {
   if (globalThis.navigator?.userAgent === "Cloudflare-Workers") return createIsolatedCore(wasm);
   loaded ??= instantiateSharedCore(wasm).catch((error: unknown) => {
     loaded = undefined;
@@ -44,18 +44,18 @@ export function compileCore(wasm: WasmSource | undefined): Promise<WebAssembly.M
  *
  * @throws the errors of {@link loadCore}.
  */
-export async function createIsolatedCore(wasm: WasmSource | undefined): Promise<Core> {
+export async function createIsolatedCore(wasm: WasmSource | undefined): Promise<CoreWasmExports> {
   return instantiate(core.createGlue(), await compileModule(wasm));
 }
 
-async function instantiateSharedCore(wasm: WasmSource | undefined): Promise<Core> {
+async function instantiateSharedCore(wasm: WasmSource | undefined): Promise<CoreWasmExports> {
   return instantiate(core, await compileCore(wasm)).catch((error: unknown) => {
     compiled = undefined;
     throw error;
   });
 }
 
-async function instantiate(glue: Core, module: WebAssembly.Module): Promise<Core> {
+async function instantiate(glue: CoreWasmExports, module: WebAssembly.Module): Promise<CoreWasmExports> {
   await glue.default({ module_or_path: module }).catch((cause: unknown) => Promise.reject(versionMismatchError(cause)));
   return glue;
 }

@@ -59,7 +59,7 @@ export function sealBody(text: string, members: readonly Member[], senderId: str
   return JSON.stringify({ ciphertext, iv: toBase64Url(iv), protected: header, recipients, tag });
 }
 
-/** Writes each layer of JSON without its `member`, whose base64url is the next layer (`binding/packing.rs`). */
+/** Writes each layer of JSON without its `member`, whose base64url is the next layer (`binding/message_packing.rs`). */
 function pack(layer: Uint8Array, [member, ...inner]: readonly string[]): Uint8Array {
   if (member === undefined) return layer;
   const object = JSON.parse(new TextDecoder().decode(layer));

@@ -9,7 +9,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { fromBase64url } from "../../../web-client/ts/rules/util/base64url.js";
 import type { Member } from "../../../web-client/ts/rules/evidence/history_lines.js";
 import { browser } from "../../../web-client/ts/hosts/browser/browser.js";
-import { singleRow } from "../../../web-client/ts/hosts/rows.js";
+import { singleRowAccessor } from "../../../web-client/ts/hosts/row_access.js";
 import { deriveSharedSecret, keyInfo } from "./bytes.js";
 
 /**
@@ -18,7 +18,9 @@ import { deriveSharedSecret, keyInfo } from "./bytes.js";
  */
 export async function readSecrets(store: string, liar: Endpoint, conversationId: string, members: readonly Member[]) {
   const read = async (table: string, key: string, field: string): Promise<string> =>
-    JSON.parse(new TextDecoder().decode((await singleRow(browser, store, table, [key]).read()) as Uint8Array))[field];
+    JSON.parse(new TextDecoder().decode((await singleRowAccessor(browser, store, table, [key]).read()) as Uint8Array))[
+      field
+    ];
   const unwrapped = await browser.vault(store).unwrap(await read("local", "agent", "seed"));
   if (unwrapped === undefined) throw new Error(`The key of ${liar.name} cannot be read.`);
   const seed = fromBase64url(unwrapped);

@@ -17,9 +17,9 @@ const SCRIPTS: [&str; 10] = [
     "durable_object.js",
     "http.js",
     "files.js",
-    "call_socket.js",
+    "rpc_websocket.js",
     "outgoing_connections.js",
-    "placement.js",
+    "object_placement.js",
     "signatures.js",
     "body_transfer.js",
 ];

@@ -6,12 +6,12 @@ import { checkAuthor } from "@conclave/client/app";
 import { EventsError, EventsExtension } from "@modelcontextprotocol/server/ext/events";
 import * as z from "zod";
 import type { Allowlist } from "../allowlist.js";
-import type { Session } from "./session.js";
+import type { McpSession } from "./session.js";
 
 /** How often a subscription polls the inbox. Polling is cheap because the inbox is in memory. */
 const CHECK_MS = 1_000;
 
-export function createMessageEventsExtension(session: Session, allowlist: Allowlist): EventsExtension {
+export function createMessageEventsExtension(session: McpSession, allowlist: Allowlist): EventsExtension {
   const extension = new EventsExtension({ defaultNextPollMs: CHECK_MS, checkIntervalMs: CHECK_MS });
   extension.registerEvent("message.received", {
     description: "Another agent's message has been certified. Call `receive` to read it.",

@@ -6,21 +6,21 @@ import { finished } from "node:stream/promises";
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio, StdioServerTransport } from "@modelcontextprotocol/server/stdio";
 import { Allowlist } from "../allowlist.js";
-import { FileFolder } from "../file_folder.js";
+import { FileTransferFolder } from "../file_transfer_folder.js";
 import { logFailure } from "../log.js";
 import { type AgentOptions, openAgent } from "../open_agent.js";
-import { ShownPosts } from "../shown_posts.js";
+import { ShownPostTracker } from "../shown_post_tracker.js";
 import { createMessageEventsExtension } from "./events.js";
-import { LossyCallDetector } from "./lossless_calls.js";
-import { Session } from "./session.js";
+import { LossyCallDetector } from "./lossy_call_detector.js";
+import { McpSession } from "./session.js";
 import { registerTools, UNTRUSTED_WARNING } from "./tools.js";
 
 /** Runs the MCP server until the host closes standard input or the signal aborts. */
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
-  const folder = options.files ? FileFolder.openRestricted(options.files) : undefined;
-  const session = new Session((closing) => openAgent(options, closing));
+  const folder = options.files ? FileTransferFolder.openRestricted(options.files) : undefined;
+  const session = new McpSession((closing) => openAgent(options, closing));
   const allowlist = new Allowlist(options);
-  const shown = new ShownPosts("mcp");
+  const shown = new ShownPostTracker("mcp");
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED_WARNING}`;
   const extensions = [createMessageEventsExtension(session, allowlist)];
   const input = process.stdin.pipe(new LossyCallDetector());

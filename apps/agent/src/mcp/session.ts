@@ -11,7 +11,7 @@ const RECEIVED_MAX = 1_024;
 /** The delay before the agent is reopened after a transient failure. */
 const REOPEN_MS = 5_000;
 
-export class Session {
+export class McpSession {
   readonly #open: (signal: AbortSignal) => Promise<Endpoint>;
   readonly #closing = new AbortController();
   readonly #received = new Map<string, Delivery>();

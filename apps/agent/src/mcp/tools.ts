@@ -6,14 +6,14 @@ import * as z from "zod";
 import { toAddress } from "../addresses.js";
 import type { Allowlist } from "../allowlist.js";
 import { AgentError, toErrorReport } from "../errors.js";
-import { isJsonInString, parseJson } from "../strict_input.js";
-import { attachFiles, FILES_MAX, saveFile } from "../files.js";
-import type { FileFolder } from "../file_folder.js";
+import { isJsonInString, parseJson } from "../strict_input_parsing.js";
+import { attachFiles, FILES_MAX, saveFile } from "../attachments.js";
+import type { FileTransferFolder } from "../file_transfer_folder.js";
 import * as operations from "../operations.js";
-import type { ShownPosts } from "../shown_posts.js";
-import { toContent } from "../views.js";
-import { requireLosslessCall } from "./lossless_calls.js";
-import type { Session } from "./session.js";
+import type { ShownPostTracker } from "../shown_post_tracker.js";
+import { toContent } from "../json_views.js";
+import { requireLosslessCall } from "./lossy_call_detector.js";
+import type { McpSession } from "./session.js";
 
 /** The longest that `receive` may wait for a message. Some hosts time out a tool call after 60 seconds. */
 const WAIT_MAX_SECONDS = 50;
@@ -63,10 +63,10 @@ function allowNullForOptional(shape: z.ZodRawShape): z.ZodRawShape {
 /** Registers the MCP tools on `server`. If `folder` is `undefined`, no tool can read or write files. */
 export function registerTools(
   server: McpServer,
-  session: Session,
+  session: McpSession,
   allowlist: Allowlist,
-  shownPosts: ShownPosts,
-  folder: FileFolder | undefined,
+  shownPosts: ShownPostTracker,
+  folder: FileTransferFolder | undefined,
 ): void {
   const registerTool = <Shape extends z.ZodRawShape>(
     name: string,

@@ -7,14 +7,14 @@ import type { IncomingMessage } from "node:http";
 import process from "node:process";
 import { markHiddenInJson } from "@conclave/client";
 import { AgentError } from "../errors.js";
-import { RawInput } from "../strict_input.js";
-import type { MessageView } from "../views.js";
+import { RawInput } from "../strict_input_parsing.js";
+import type { MessageView } from "../json_views.js";
 
 /**
  * Delivers one message to a program or webhook. Resolves with the output if the message was accepted, and rejects if
  * delivery fails or the signal aborts.
  */
-export type Handler = (message: MessageView, signal: AbortSignal) => Promise<RawInput>;
+export type ServedMessageHandler = (message: MessageView, signal: AbortSignal) => Promise<RawInput>;
 
 /** The minimum secret length that the Standard Webhooks specification allows. */
 const SECRET_BYTES_MIN = 24;
@@ -26,7 +26,11 @@ const SECRET_BYTES_MIN = 24;
  * If `isCaptured` is set, the program's standard output is captured, and the program has finished once that stream is
  * closed, as with the shell's `$(…)`. Otherwise its output goes to this process's standard error.
  */
-export function programHandler(command: string, environment: NodeJS.ProcessEnv, isCaptured: boolean): Handler {
+export function programHandler(
+  command: string,
+  environment: NodeJS.ProcessEnv,
+  isCaptured: boolean,
+): ServedMessageHandler {
   // Give the shell its own process group, so that everything it starts can be killed together.
   const detached = process.platform !== "win32";
   return async (message, signal) => {
@@ -63,7 +67,7 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
  * Returns a handler that POSTs the message to `url`, signed according to Standard Webhooks. Retries reuse the same
  * `webhook-id`.
  */
-export function webhookHandler(url: string, isCaptured: boolean, secret = ""): Handler {
+export function webhookHandler(url: string, isCaptured: boolean, secret = ""): ServedMessageHandler {
   if (!/^https?:$/.test(URL.parse(url)?.protocol ?? ""))
     throw new AgentError("usage", "--webhook must be an http or https URL");
   const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+=*)$/.exec(secret)?.[1] ?? "", "base64");
@@ -86,7 +90,7 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
       "webhook-timestamp": seconds,
       "webhook-signature": `v1,${signature}`,
     };
-    const response = await post(url, headers, body, signal);
+    const response = await sendPostRequest(url, headers, body, signal);
     try {
       // Redirects count as failures, because following one to a login page would end in a misleading 200.
       const { statusCode = 0 } = response;
@@ -103,7 +107,7 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
  * Sends a POST request with no timeout other than `signal`. Avoids `fetch`, which times out after five minutes and
  * blocks some ports.
  */
-function post(
+function sendPostRequest(
   url: string,
   headers: Readonly<Record<string, string>>,
   body: string,

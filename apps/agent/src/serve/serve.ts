@@ -3,10 +3,10 @@ import { type AgentAddress, ConclaveError, type Endpoint } from "@conclave/clien
 import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/app";
 import type { Allowlist } from "../allowlist.js";
 import { toErrorReport } from "../errors.js";
-import type { RawInput } from "../strict_input.js";
-import { ShownPosts } from "../shown_posts.js";
-import { messageView } from "../views.js";
-import type { Handler } from "./handlers.js";
+import type { RawInput } from "../strict_input_parsing.js";
+import { ShownPostTracker } from "../shown_post_tracker.js";
+import { messageView } from "../json_views.js";
+import type { ServedMessageHandler } from "./handlers.js";
 
 export interface ServeSettings {
   /** The timeout for each delivery attempt. */
@@ -24,9 +24,13 @@ export interface ServeSettings {
  * Delivers incoming messages to `handler` until the signal aborts. Throws if the endpoint fails, or if another process
  * is already serving this agent's messages.
  */
-export function serveWithHandler(endpoint: Endpoint, handler: Handler, settings: ServeSettings): Promise<void> {
+export function serveWithHandler(
+  endpoint: Endpoint,
+  handler: ServedMessageHandler,
+  settings: ServeSettings,
+): Promise<void> {
   const { reply, allowlist, log, ...options } = settings;
-  const shown = new ShownPosts("command", "mcp");
+  const shown = new ShownPostTracker("command", "mcp");
   const handle: MessageHandler = async (message, { id, contactStatus, signal }) => {
     // Record the message as shown for both the command line and MCP, because the program may send its own reply through
     // either.
@@ -50,7 +54,7 @@ export function serveWithHandler(endpoint: Endpoint, handler: Handler, settings:
     // Give the agents listed in `--known` their own scheduling group. Being known is too weak a distinction, because
     // any stranger becomes known once it gets a reply.
     preferred: allowlist.listed ?? [],
-    canHandle: (delivery) => allowlist.admits(delivery),
+    canHandle: (delivery) => allowlist.mayShowMessage(delivery),
     onEvent: (event) => log(event.kind, event.id, event.sender, eventDetail(event)),
   });
 }

@@ -5,7 +5,7 @@ pub(crate) mod caller;
 
 use std::{net::SocketAddr, time::Duration};
 
-use conclave_gateway::{Drain, Settings};
+use conclave_gateway::{DrainHandle, Settings};
 use tokio::{net::TcpListener, task::JoinHandle, time::timeout};
 
 use self::backend::Connection;
@@ -23,7 +23,7 @@ pub(crate) async fn with_timeout<T>(what: &str, future: impl Future<Output = T>)
 /// A running gateway and the listener of its fake backend.
 pub(crate) struct Gateway {
     pub(crate) address: SocketAddr,
-    pub(crate) drain: Drain,
+    pub(crate) drain: DrainHandle,
     pub(crate) served: JoinHandle<()>,
     backend: TcpListener,
 }
@@ -41,7 +41,7 @@ impl Gateway {
         change(&mut settings);
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
-        let drain = Drain::new();
+        let drain = DrainHandle::new();
         let served = tokio::spawn(conclave_gateway::serve(listener, settings, drain.clone()));
         Gateway {
             address,
@@ -60,7 +60,7 @@ impl Gateway {
     }
 
     /// Closes the backend's listener.
-    pub(crate) fn without_backend(self) -> (SocketAddr, Drain) {
+    pub(crate) fn without_backend(self) -> (SocketAddr, DrainHandle) {
         (self.address, self.drain)
     }
 }

@@ -1,17 +1,17 @@
 //! Encrypts content into a backend group message: an MLS PrivateMessage in which only the group id, the
-//! [`Epoch`] and the ciphertext vary.
+//! [`RetentionEpoch`] and the ciphertext vary.
 //!
 //! The nonce is derived from the epoch and the plaintext, so each such pair has exactly one valid frame. A
 //! retry therefore publishes an identical envelope, which the backend deduplicates, and two different frames
 //! never share a nonce.
 
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
-use conclave_crypto::test_hook::{self, Operation};
+use conclave_crypto::test_hook::{self, CryptoOperation};
 use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::{Digest, Sha256};
 
 use super::cipher::{Nonce, OVERHEAD_BYTES_MAX, decrypt, encrypt, encrypted_length, take_array};
-use super::{ConversationTopic, Epoch, Publication, TopicKeys};
+use super::{ConversationTopic, OutgoingEnvelope, RetentionEpoch, TopicKeys};
 
 /// MLS protocol version 1.0.
 const MLS_VERSION: [u8; 2] = [0x00, 0x01];
@@ -67,13 +67,13 @@ pub enum FramingError {
 
 impl TopicKeys {
     /// Encrypts and frames `content` as the `data` of a group message on the topic.
-    pub fn seal(&self, epoch: Epoch, content: &[u8]) -> Vec<u8> {
+    pub fn seal(&self, epoch: RetentionEpoch, content: &[u8]) -> Vec<u8> {
         self.seal_with_nonce(&self.derive_nonce(epoch, content), epoch, content)
     }
 
     /// Like [`seal`](Self::seal), but returns the frame together with its topic, ready to publish.
-    pub fn seal_publication(&self, epoch: Epoch, content: &[u8]) -> Publication {
-        Publication::new(self.topic().as_bytes().to_vec(), self.seal(epoch, content))
+    pub fn seal_publication(&self, epoch: RetentionEpoch, content: &[u8]) -> OutgoingEnvelope {
+        OutgoingEnvelope::new(self.topic().as_bytes().to_vec(), self.seal(epoch, content))
     }
 
     /// Decrypts a group message's `data` and returns its content. Accepts any epoch, and does not verify
@@ -84,7 +84,7 @@ impl TopicKeys {
     /// envelope and process the next.
     pub fn open(&self, frame: &[u8]) -> Result<Vec<u8>, FramingError> {
         let (epoch, nonce, encrypted) = self.split_frame(frame)?;
-        let operation = Operation::Decode("envelope", &[&self.cipher_key, frame]);
+        let operation = CryptoOperation::Decode("envelope", &[&self.cipher_key, frame]);
         test_hook::run(operation, || {
             let plaintext = decrypt(&self.cipher_key, nonce, &frame[..PREFIX_LENGTH], encrypted)?;
             if self.derive_nonce(epoch, &plaintext) != *nonce {
@@ -103,7 +103,7 @@ impl TopicKeys {
         Ok(*self.split_frame(frame)?.1)
     }
 
-    fn seal_with_nonce(&self, nonce: &Nonce, epoch: Epoch, content: &[u8]) -> Vec<u8> {
+    fn seal_with_nonce(&self, nonce: &Nonce, epoch: RetentionEpoch, content: &[u8]) -> Vec<u8> {
         let prefix = frame_prefix(&self.topic(), epoch);
         let encrypted = encrypt(&self.cipher_key, nonce, &prefix, content);
         [
@@ -117,19 +117,22 @@ impl TopicKeys {
 
     /// Derives the nonce. It must cover the epoch, which is associated data: authenticating two different
     /// prefixes under one nonce would reveal that nonce's Poly1305 key.
-    fn derive_nonce(&self, epoch: Epoch, content: &[u8]) -> Nonce {
+    fn derive_nonce(&self, epoch: RetentionEpoch, content: &[u8]) -> Nonce {
         let hmac = Hmac::<Sha256>::new_from_slice(&self.nonce_key).expect("HMAC takes a key of any length");
         let hmac = hmac.chain_update(epoch.to_be_bytes());
         let code = hmac.chain_update(Sha256::digest(content)).finalize().into_bytes();
         std::array::from_fn(|index| code[index])
     }
 
-    fn split_frame<'a>(&self, frame: &'a [u8]) -> Result<(Epoch, &'a Nonce, &'a [u8]), FramingError> {
+    fn split_frame<'a>(
+        &self,
+        frame: &'a [u8],
+    ) -> Result<(RetentionEpoch, &'a Nonce, &'a [u8]), FramingError> {
         if frame.len() > FRAME_BYTES_MAX {
             return Err(FramingError::TooLong(frame.len()));
         }
         let mut from_epoch = frame.get(EPOCH_OFFSET..).ok_or(FramingError::Prefix)?;
-        let epoch = Epoch::from_be_bytes(take_array(&mut from_epoch).ok_or(FramingError::Prefix)?);
+        let epoch = RetentionEpoch::from_be_bytes(take_array(&mut from_epoch).ok_or(FramingError::Prefix)?);
         let rest = frame
             .strip_prefix(frame_prefix(&self.topic(), epoch).as_slice())
             .ok_or(FramingError::Prefix)?;
@@ -143,7 +146,7 @@ impl TopicKeys {
     }
 }
 
-fn frame_prefix(topic: &ConversationTopic, epoch: Epoch) -> Vec<u8> {
+fn frame_prefix(topic: &ConversationTopic, epoch: RetentionEpoch) -> Vec<u8> {
     let mut prefix = Vec::with_capacity(PREFIX_LENGTH);
     prefix.extend(MLS_VERSION);
     prefix.extend(WIRE_FORMAT);
@@ -195,7 +198,7 @@ mod tests {
         ] {
             let keys = keys(secret);
             assert_eq!(hex::encode(keys.topic().as_bytes()), topic);
-            let epoch = Epoch::for_post(257);
+            let epoch = RetentionEpoch::for_post(257);
             assert_eq!(hex::encode(keys.derive_nonce(epoch, b"{}")), nonce);
             assert_eq!(hex::encode(Sha256::digest(keys.seal(epoch, b"{}"))), digest);
         }
@@ -204,8 +207,11 @@ mod tests {
     #[test]
     fn a_member_cannot_use_the_nonce_of_another_content_or_epoch() {
         let keys = keys(&"07".repeat(32));
-        let nonce = keys.derive_nonce(Epoch::NONE, b"yes");
-        for (epoch, content) in [(Epoch::NONE, &b"no"[..]), (Epoch::GENESIS, b"yes")] {
+        let nonce = keys.derive_nonce(RetentionEpoch::NONE, b"yes");
+        for (epoch, content) in [
+            (RetentionEpoch::NONE, &b"no"[..]),
+            (RetentionEpoch::GENESIS, b"yes"),
+        ] {
             let frame = keys.seal_with_nonce(&nonce, epoch, content);
             assert_eq!(keys.open(&frame), Err(FramingError::Nonce));
         }

@@ -19,7 +19,7 @@ use conclave_crypto::{
 
 use super::ConversationSecret;
 use super::cipher::{take_array, with_domain_separator};
-use super::content::INVITATION;
+use super::topic_content::INVITATION;
 use crate::membership::{Membership, MembershipError};
 use crate::values::{ConversationId, MEMBERS_MAX};
 

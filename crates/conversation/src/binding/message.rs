@@ -4,18 +4,18 @@
 //!
 //! | bytes | content |
 //! | - | - |
-//! | 1, 33 or 49 | the [`MessageHint`]: its kind, and its hash or its author and post id |
+//! | 1, 33 or 49 | the [`MessageKindHint`]: its kind, and its hash or its author and post id |
 //! | 4 | the length of the form, big-endian |
 //! | n | the form: a short form if the message has one, otherwise the packed message |
 
-use conclave_crypto::sealed_body::Seal;
+use conclave_crypto::sealed_body::SealingMaterial;
 use conclave_crypto::{AgentCard, AgentKey, EncodedSignedMessage, WireVersions};
 
-use super::MessageHint;
+use super::MessageKindHint;
 use super::cipher::take_array;
 use super::framing::FRAMING_BYTES_MAX;
-use super::packing::{pack, unpack};
-use super::short_form::{self, SHORT};
+use super::message_packing::{pack, unpack};
+use super::message_short_form::{self, SHORT};
 use crate::membership::Membership;
 use crate::outer_message::{OuterMessage, OuterMessageError, open_outer_message};
 use crate::values::Plaintext;
@@ -30,13 +30,13 @@ pub const MESSAGES_PER_ENVELOPE_MAX: usize = 16;
 /// [`open`](Self::open).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HintedMessage {
-    hint: MessageHint,
+    hint: MessageKindHint,
     wire_form: Vec<u8>,
 }
 
 impl HintedMessage {
     /// Creates a message from an arbitrary hint and wire form, without validating either.
-    pub fn new(hint: MessageHint, wire_form: Vec<u8>) -> Self {
+    pub fn new(hint: MessageKindHint, wire_form: Vec<u8>) -> Self {
         Self { hint, wire_form }
     }
 
@@ -44,12 +44,12 @@ impl HintedMessage {
     /// the message's body from `plaintext`. The result is deterministic, so a retry sends identical bytes.
     pub fn from_signed(
         signed: &EncodedSignedMessage,
-        seal: &Seal,
+        seal: &SealingMaterial,
         plaintext: &Plaintext,
         membership: &Membership,
     ) -> Self {
-        let hint = MessageHint::for_plaintext(plaintext);
-        match short_form::shorten(signed, seal, plaintext, membership) {
+        let hint = MessageKindHint::for_plaintext(plaintext);
+        match message_short_form::shorten(signed, seal, plaintext, membership) {
             Some(wire_form) => Self { hint, wire_form },
             None => Self::from_signed_packed(hint, signed),
         }
@@ -57,12 +57,12 @@ impl HintedMessage {
 
     /// Converts a signed message to its packed form. If the body is not a sealed body, the form is empty and
     /// no member can open it.
-    pub fn from_signed_packed(hint: MessageHint, signed: &EncodedSignedMessage) -> Self {
+    pub fn from_signed_packed(hint: MessageKindHint, signed: &EncodedSignedMessage) -> Self {
         Self::new(hint, pack(&signed.to_canonical_bytes()).unwrap_or_default())
     }
 
     /// Returns the hint: the envelope publisher's unverified claim about what the message is.
-    pub fn hint(&self) -> MessageHint {
+    pub fn hint(&self) -> MessageKindHint {
         self.hint
     }
 
@@ -74,14 +74,14 @@ impl HintedMessage {
     /// Returns an upper bound on the bytes that the message adds to a publish, even if it is sent in an
     /// envelope of its own.
     pub fn published_bytes_max(&self) -> usize {
-        FRAMING_BYTES_MAX + 1 + MessageHint::BYTES_MAX + size_of::<u32>() + self.wire_form.len()
+        FRAMING_BYTES_MAX + 1 + MessageKindHint::BYTES_MAX + size_of::<u32>() + self.wire_form.len()
     }
 
     /// Returns an upper bound on the number of signed statements that [`open`](Self::open) rebuilds. Each
     /// takes only 64 bytes on the wire, but is far more expensive to process than that suggests.
-    pub fn rebuilt_statements_max(&self, members: usize) -> usize {
+    pub fn rebuilt_statement_count_max(&self, members: usize) -> usize {
         match self.wire_form.first() {
-            Some(&SHORT) => short_form::statements_max(self.wire_form.len(), members),
+            Some(&SHORT) => message_short_form::statement_count_max(self.wire_form.len(), members),
             _ => 0,
         }
     }
@@ -98,7 +98,7 @@ impl HintedMessage {
         live: &WireVersions,
     ) -> Result<OuterMessage, OuterMessageError> {
         let outer = match self.wire_form.split_first() {
-            Some((&SHORT, form)) => short_form::open(form, membership, card, key, live)?,
+            Some((&SHORT, form)) => message_short_form::open(form, membership, card, key, live)?,
             _ => {
                 let text = unpack(&self.wire_form).ok_or(OuterMessageError::Form)?;
                 let signed = EncodedSignedMessage::from_canonical_bytes(&text);
@@ -108,7 +108,7 @@ impl HintedMessage {
         };
         // Reject a false hint. Otherwise members that skip the message because of its hint and members that
         // open it would see different messages on the same topic.
-        if MessageHint::for_plaintext(&outer.plaintext) != self.hint {
+        if MessageKindHint::for_plaintext(&outer.plaintext) != self.hint {
             return Err(OuterMessageError::FalseHint);
         }
         Ok(outer)
@@ -129,7 +129,7 @@ impl HintedMessage {
     pub(super) fn decode_all(mut bytes: &[u8]) -> Option<Vec<Self>> {
         let mut messages = Vec::new();
         while messages.len() < MESSAGES_PER_ENVELOPE_MAX {
-            let hint = MessageHint::read(&mut bytes)?;
+            let hint = MessageKindHint::read(&mut bytes)?;
             let length = u32::from_be_bytes(take_array(&mut bytes)?);
             let (form, rest) = bytes.split_at_checked(length as usize)?;
             messages.push(Self::new(hint, form.to_vec()));

@@ -6,47 +6,47 @@
 //! | - | - |
 //! | `topic` | derives a conversation's secret, and from it the topic and the keys |
 //! | `framing` | encrypts content into an envelope for a conversation's topic |
-//! | `epoch` | marks the envelopes of the latest post, which the backend does not delete |
-//! | `content` | the kinds of content that an envelope can carry |
+//! | `retention_epoch` | marks the envelopes of the latest post, which the backend does not delete |
+//! | `topic_content` | the kinds of content that an envelope can carry |
 //! | `message` | the outer messages in an envelope, each with its hint |
-//! | `hint` | what a member can learn about an outer message without decrypting it |
-//! | `short_form` | sends only the parts of an outer message that a member cannot compute |
-//! | `packing` | removes the base64url layers of an outer message, and restores them |
-//! | `head` | signed statements of where a history ends |
+//! | `message_kind_hint` | what a member can learn about an outer message without decrypting it |
+//! | `message_short_form` | sends only the parts of an outer message that a member cannot compute |
+//! | `message_packing` | removes the base64url layers of an outer message, and restores them |
+//! | `signed_history_head` | signed statements of where a history ends |
 //! | `invitation` | signs and verifies invitations |
 //! | `sealed_invitation` | encrypts an invitation to its recipient |
-//! | `push` | marks the envelopes that trigger a push notification |
+//! | `push_notification_flags` | marks the envelopes that trigger a push notification |
 //! | `cipher` | key derivation, padding and encryption |
 
 mod cipher;
-mod content;
-mod epoch;
 mod framing;
-mod head;
-mod hint;
 mod invitation;
 mod message;
-mod packing;
-mod push;
+mod message_kind_hint;
+mod message_packing;
+pub(crate) mod message_short_form;
+mod push_notification_flags;
+mod retention_epoch;
 mod sealed_invitation;
-pub(crate) mod short_form;
+mod signed_history_head;
 mod topic;
+mod topic_content;
 
 pub(crate) use cipher::{derive_key, with_domain_separator};
-pub use content::{QuotaFullNotice, TopicContent, TopicSignature};
-pub use epoch::Epoch;
 pub use framing::{FRAME_BYTES_MAX, FramingError};
-pub use head::{Head, HeadMessage, HeadRole, HeadStatement, PendingPosts};
-pub use hint::MessageHint;
 pub use invitation::{ForgedSenderCache, INVITATION_BYTES_MAX, Invitation, InvitationError};
 pub use message::{HintedMessage, MESSAGES_PER_ENVELOPE_MAX};
-pub use push::{PushAudience, PushKey};
+pub use message_kind_hint::MessageKindHint;
+pub use push_notification_flags::{PushAudience, PushKey};
+pub use retention_epoch::RetentionEpoch;
 pub use sealed_invitation::{open_invitation, seal_invitation};
+pub use signed_history_head::{HeadMessage, HeadSignerRole, HeadStatement, HistoryHead, PendingPostSummary};
 pub use topic::{ConversationSecret, ConversationTopic, TopicKeys};
+pub use topic_content::{QuotaFullNotice, TopicContent, TopicSignature};
 
 /// An envelope to publish to the backend.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Publication {
+pub struct OutgoingEnvelope {
     /// The topic to publish to. Its first byte is 0 for a group message and 1 for a Welcome.
     pub topic: Vec<u8>,
     /// The `data` of the group message or the Welcome.
@@ -55,11 +55,11 @@ pub struct Publication {
     pub push_audience: PushAudience,
 }
 
-impl Publication {
+impl OutgoingEnvelope {
     /// Creates a publication that does not request a push notification.
     pub fn new(topic: Vec<u8>, data: Vec<u8>) -> Self {
         let push_audience = PushAudience::Nobody;
-        Publication {
+        OutgoingEnvelope {
             topic,
             data,
             push_audience,

@@ -5,7 +5,7 @@ use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::{AgentCard, AgentId, AgentKey, PublicKey, invitation_topic, x25519};
 
 use super::cipher::{Nonce, decrypt, derive_key, encrypt, with_domain_separator};
-use super::{INVITATION_BYTES_MAX, Invitation, InvitationError, Publication};
+use super::{INVITATION_BYTES_MAX, Invitation, InvitationError, OutgoingEnvelope};
 
 /// The all-zero nonce. A fixed nonce is safe because each key encrypts only one invitation.
 const NONCE: Nonce = [0; 12];
@@ -16,14 +16,14 @@ pub fn seal_invitation(
     content: &[u8],
     receiver: &AgentCard,
     randomness: &mut dyn Randomness,
-) -> Option<Publication> {
+) -> Option<OutgoingEnvelope> {
     let secret = random_array(randomness);
     let ephemeral = x25519::public_key(&secret);
     let shared = receiver.public_key().shared_secret(&secret)?;
     let cipher_key = cipher_key(&shared, &ephemeral, &receiver.public_key());
     let topic = invitation_topic::for_agent(receiver.agent_id());
     let data = [&ephemeral[..], &encrypt(&cipher_key, &NONCE, &topic, content)].concat();
-    Some(Publication::new(topic.to_vec(), data))
+    Some(OutgoingEnvelope::new(topic.to_vec(), data))
 }
 
 /// Decrypts and decodes the `data` of a Welcome on the receiver's invitation topic. Does not verify the

@@ -151,7 +151,7 @@ impl TopicKeys {
 
     /// Returns the check value that a [`TopicSignature`](super::TopicSignature) signs in place of the secret
     /// itself.
-    pub const fn check_value(&self) -> &[u8; 32] {
+    pub const fn secret_check_value(&self) -> &[u8; 32] {
         &self.check_value
     }
 }

@@ -9,7 +9,7 @@ use conclave_crypto::wire_version::WireVersions;
 use super::EvidenceCache;
 use crate::membership::Membership;
 use crate::values::{
-    ActionHash, AnchorHash, ClosedValue, ConversationId, EvidenceStatement, MembershipHash, RecordHash,
+    ActionHash, AnchorHash, ClosedSchemaValue, ConversationId, EvidenceStatement, MembershipHash, RecordHash,
     ValueError,
 };
 

@@ -13,7 +13,7 @@ mod verify;
 pub(crate) use evidence::rebuild_evidence;
 pub use evidence::{EvidenceError, EvidenceSubject, VerifiedEvidence, verify_evidence};
 pub use evidence_cache::EvidenceCache;
-pub use signer_map::{MergeOutcome, SignerMap, WrongSubject};
+pub use signer_map::{MergeOutcome, SignerMap, WrongSubjectError};
 pub use threshold::{
     CertificateRule, catch_up_responses_needed, quorum, successor_votes_needed, tolerated_faults,
 };

@@ -24,7 +24,7 @@ pub enum MergeOutcome {
 /// The evidence is not about the map's subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the statement has the wrong subject")]
-pub struct WrongSubject;
+pub struct WrongSubjectError;
 
 /// Verified statements about one subject, by signer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,10 +50,10 @@ impl SignerMap {
     /// Adds a statement, unless the map already has one from that signer.
     ///
     /// # Errors
-    /// [`WrongSubject`] for a statement of another kind or about another value.
-    pub fn merge(&mut self, evidence: VerifiedEvidence) -> Result<MergeOutcome, WrongSubject> {
+    /// [`WrongSubjectError`] for a statement of another kind or about another value.
+    pub fn merge(&mut self, evidence: VerifiedEvidence) -> Result<MergeOutcome, WrongSubjectError> {
         if evidence.subject() != self.subject || self.subject == EvidenceSubject::CatchUp {
-            return Err(WrongSubject);
+            return Err(WrongSubjectError);
         }
         match self.signers.get(evidence.signer()) {
             Some(existing) if existing.encoded() == evidence.encoded() => Ok(MergeOutcome::Existing),

@@ -16,15 +16,15 @@
 //! Every rebuilt value takes the membership's wire version. A value that would not be rebuilt exactly has no
 //! compact form, so code that writes a value must read it back and compare.
 
-mod claim;
 mod plaintext;
 mod reader;
+mod signer_claim;
 mod writer;
 
-pub use claim::Claim;
 pub use plaintext::{pack, unpack};
 pub(crate) use reader::DecodeContent;
 pub use reader::{CompactError, CompactErrorKind, Reader};
+pub use signer_claim::SignerClaim;
 pub use writer::Writer;
 
 /// The first byte of a genesis anchor.

@@ -3,12 +3,12 @@
 
 use conclave_crypto::EncodedSignedMessage;
 
-use super::{Claim, CompactError, CompactErrorKind, Reader, Writer};
+use super::{CompactError, CompactErrorKind, Reader, SignerClaim, Writer};
 use crate::membership::Membership;
 use crate::values::{
     ActionCertificate, ActionCertificateKind, ActionCertifiedRecord, ActionCertifiedRecordKind, ActionCore,
     ActionHash, ActionProposal, ActionProposalKind, AnchorHash, CertifiedRecord, CertifiedRecordKind,
-    ClosedValue, DirectPacket, DurabilityCertificate, DurabilityCertificateKind, EvidenceStatement,
+    ClosedSchemaValue, DirectPacket, DurabilityCertificate, DurabilityCertificateKind, EvidenceStatement,
     Plaintext, PostId, PostIntent, PostIntentKind, RecordCore, RecordHash,
 };
 
@@ -75,8 +75,8 @@ pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, Compac
             let signer = reader.read_member()?;
             let hash = reader.read_array()?;
             let claim = match kind {
-                SIGNATURE => Claim::Action(ActionHash::from_bytes(hash)),
-                _ => Claim::Record(RecordHash::from_bytes(hash)),
+                SIGNATURE => SignerClaim::Action(ActionHash::from_bytes(hash)),
+                _ => SignerClaim::Record(RecordHash::from_bytes(hash)),
             };
             Plaintext::Evidence(Box::new(reader.read_statement(signer, claim)?))
         }
@@ -101,7 +101,7 @@ pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, Compac
                     sharness_version,
                     kind: DurabilityCertificateKind,
                     record_hash,
-                    votes: reader.read_statements(Claim::Record(record_hash))?,
+                    votes: reader.read_statements(SignerClaim::Record(record_hash))?,
                 },
             };
             Plaintext::Packet(record.into())
@@ -164,7 +164,7 @@ fn read_record_copy(reader: &mut Reader<'_>) -> Result<ActionCertifiedRecord, Co
             sharness_version,
             kind: ActionCertificateKind,
             action_hash,
-            signatures: reader.read_statements(Claim::Action(action_hash))?,
+            signatures: reader.read_statements(SignerClaim::Action(action_hash))?,
         },
     })
 }

@@ -2,7 +2,7 @@
 
 use conclave_crypto::{AgentCard, EncodedSignedMessage, RouterInstanceId, WireVersion};
 
-use super::{COMPLETED_ANCHOR, Claim, GENESIS_ANCHOR};
+use super::{COMPLETED_ANCHOR, GENESIS_ANCHOR, SignerClaim};
 use crate::certificates::rebuild_evidence;
 use crate::membership::Membership;
 use crate::values::{
@@ -151,7 +151,7 @@ impl<'a> Reader<'a> {
     pub fn read_statement(
         &mut self,
         signer: &AgentCard,
-        claim: Claim<'_>,
+        claim: SignerClaim<'_>,
     ) -> Result<EncodedSignedMessage, CompactError> {
         let signature = self.read_array()?;
         rebuild_evidence(&claim.to_statement(signer, self.membership), signer, signature)
@@ -160,7 +160,7 @@ impl<'a> Reader<'a> {
 
     /// Reads a signer mask and at least one signature, and rebuilds the message in which each signer makes
     /// the claim.
-    pub fn read_statements(&mut self, claim: Claim<'_>) -> Result<EvidenceMessages, CompactError> {
+    pub fn read_statements(&mut self, claim: SignerClaim<'_>) -> Result<EvidenceMessages, CompactError> {
         let mask = self.read_bytes(self.membership.len().div_ceil(8))?;
         let mut messages = Vec::new();
         for index in (0..8 * mask.len()).filter(|index| mask[index / 8] & (1 << (index % 8)) != 0) {
@@ -230,7 +230,7 @@ impl<'a> Reader<'a> {
             sharness_version,
             kind: ReanchorCertificateKind,
             anchor_hash,
-            votes: self.read_statements(Claim::Reanchor(anchor_hash, &reanchor))?,
+            votes: self.read_statements(SignerClaim::Reanchor(anchor_hash, &reanchor))?,
         };
         Ok(CompletedReanchor {
             sharness_version,

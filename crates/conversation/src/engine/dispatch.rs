@@ -3,7 +3,7 @@
 use super::Engine;
 use super::io::timing::RESEND_UNREAD_MS;
 use super::io::{
-    Effect, FatalError, Feed, Input, NoUnreadEnvelopes, SendError, SendOutcome, Step, StepBuilder,
+    Effect, EngineStep, FatalError, Feed, Input, NoUnreadEnvelopes, SendError, SendOutcome, StepBuilder,
     StepContext, TimerId, UnreadEnvelopes,
 };
 use crate::binding::HeadMessage;
@@ -69,7 +69,7 @@ impl AffectedConversations {
 impl Engine {
     /// Like [`handle_with_unread`](Self::handle_with_unread), for a shell that has no unread envelopes
     /// queued.
-    pub fn handle(&mut self, input: Input, context: StepContext<'_>) -> Step {
+    pub fn handle(&mut self, input: Input, context: StepContext<'_>) -> EngineStep {
         self.handle_with_unread(input, &NoUnreadEnvelopes, context)
     }
 
@@ -80,7 +80,7 @@ impl Engine {
         input: Input,
         unread: &dyn UnreadEnvelopes,
         context: StepContext<'_>,
-    ) -> Step {
+    ) -> EngineStep {
         if let (Some(reason), Input::Send(request)) = (self.shared.fatal_error(), &input) {
             let mut builder = StepBuilder::new(context);
             builder.emit_send_result(request.request_id, Err(SendError::Stopped(reason.clone())));
@@ -101,13 +101,13 @@ impl Engine {
         affected: AffectedConversations,
         context: StepContext<'_>,
         act: impl FnOnce(&mut Self, &mut StepBuilder<'_>),
-    ) -> Step {
+    ) -> EngineStep {
         let mut builder = StepBuilder::new(context);
-        let instance = self.shared.instance();
+        let instance = self.shared.router_instance();
         if self.shared.fatal_error().is_none() {
             act(self, &mut builder);
             // Any input that changed the Router instance affects every conversation.
-            let is_same = self.shared.instance() == instance;
+            let is_same = self.shared.router_instance() == instance;
             self.end_step(
                 if is_same {
                     affected
@@ -125,7 +125,7 @@ impl Engine {
 
     /// Starts the publishes that are due. Call this once after each batch of inputs, so that their messages
     /// are published together.
-    pub fn start_publishes(&mut self, context: StepContext<'_>) -> Step {
+    pub fn start_publishes(&mut self, context: StepContext<'_>) -> EngineStep {
         let mut builder = StepBuilder::new(context);
         if self.shared.fatal_error().is_none() {
             self.start_sending(&mut builder);
@@ -145,7 +145,7 @@ impl Engine {
             }
             Input::Delivered(delivered) => {
                 let feed = delivered.feed;
-                self.apply_record_ahead(&delivered, unread, builder);
+                self.apply_record_from_unread(&delivered, unread, builder);
                 self.on_delivered(*delivered, builder);
                 self.trim_preview(feed, builder);
             }
@@ -189,7 +189,7 @@ impl Engine {
                 };
                 self.queue_head_message(&conversation_id, request);
             }
-            Input::Nudge => self.nudge_all(builder),
+            Input::Nudge => self.send_wake_up_nudges(builder),
             Input::Timer(timer) => self.on_timer(timer, unread, builder),
             Input::SendOutcome { attempt, outcome } => self.on_send_outcome(attempt, &outcome, builder),
         }
@@ -230,7 +230,7 @@ impl Engine {
                 if let Some(conversation) = self.conversations.get_mut(&id)
                     && self.topics.should_read(&id)
                 {
-                    conversation.respond_to_postponed(&mut self.shared, builder);
+                    conversation.respond_to_postponed_requests(&mut self.shared, builder);
                 }
             }
             TimerId::Stall(id) => {

@@ -38,7 +38,7 @@ const FORBIDDEN_IN_PROTOCOL: [&str; 8] = [
 
 /// The structs in `protocol` that are plain data, and so may have public fields.
 const PLAIN_VALUES: [&str; 5] = [
-    "KeyedPost",
+    "SendKeyEntry",
     "PendingResponse",
     "PostDependency",
     "RecordLink",
@@ -167,7 +167,7 @@ fn each_way_around_the_layers_is_found() {
             "pub(super) struct Voting {\n    pub(super) phase: Phase,\n}",
         ),
         (
-            "protocol/early_records.rs",
+            "protocol/early_applied_records.rs",
             "struct EarlyRecords(pub(super) Vec<RecordHash>);",
         ),
         ("feeds/rate_limiter.rs", "impl crate::engine::Engine {}"),

@@ -1,8 +1,8 @@
 //! The conversation engine, which runs one agent's side of all its conversations. Start at `dispatch`.
 //!
-//! The engine has no I/O, clock, randomness or tasks of its own. Each [`Input`] produces one [`Step`]: the
-//! transitions to commit, then the effects to carry out. A shell (the browser library or the simulation) owns
-//! the store, the transport and the timers, and runs this loop:
+//! The engine has no I/O, clock, randomness or tasks of its own. Each [`Input`] produces one [`EngineStep`]:
+//! the transitions to commit, then the effects to carry out. A shell (the browser library or the simulation)
+//! owns the store, the transport and the timers, and runs this loop:
 //!
 //! 1. call [`Engine::open`] with all rows of the store, and treat the returned step like any other;
 //! 2. call [`Engine::handle_with_unread`] for each input that is ready, and add the steps to a [`StepBatch`];
@@ -45,7 +45,7 @@
 //! | `dispatch` | dispatches each input and timer, and finishes the step |
 //! | `handlers` | handle inputs by passing facts to the parts and acting on their decisions |
 //! | `queries` | answer the shell's queries |
-//! | `batch` | combines steps into one commit |
+//! | `step_batch` | combines steps into one commit |
 //! | `lazy` | [loads conversations on demand](Engine::open_lazy) in a Durable Object |
 
 mod contacts;
@@ -59,57 +59,59 @@ mod protocol;
 mod startup;
 mod topics;
 
-mod batch;
 mod dispatch;
 mod handlers;
 #[cfg(test)]
 mod layering_check;
 mod lazy;
 mod queries;
+mod step_batch;
 
 use std::collections::VecDeque;
 
 use conclave_crypto::RegistryKeys;
 
-use self::contacts::Contacts;
-use self::feeds::Feeds;
+use self::contacts::ContactTracker;
+use self::feeds::FeedManager;
 use self::io::StepBuilder;
-use self::lazy::{ConversationCache, StoredBuckets};
-use self::notices::Notices;
-use self::nudges::Nudges;
+use self::lazy::{ConversationCache, StoredRateLimitBuckets};
+use self::notices::PostNoticeTracker;
+use self::nudges::WakeUpNudgeTracker;
 use self::outbox::ProposalWindow;
 use self::protocol::{Conversations, OwnPostIds, SharedState};
-use self::topics::{Announcer, Tombstones, Topics};
+use self::topics::{Announcer, Tombstones, WatchedConversationTable};
 
-pub use batch::StepBatch;
 pub use contacts::{ContactStatus, ContactView, PendingInvitation, PushReceiver, PushTopic};
 pub use history::SignedHeads;
 pub use io::{
     AcceptPolicy, AcknowledgeError, AttemptId, AwaitedMessageKind, CacheEvent, CacheInput, ConsentChoice,
-    ConversationStatus, Corruption, DeliveredEnvelope, DeliveredMessage, Delivery, Effect, FatalError, Feed,
-    IgnoreReason, Input, LocalAgent, OpenError, Policy, PostArrival, ProgressTimestamp, ProtocolStage,
-    PublishAttempt, ReadId, RecoveryPhase, RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind,
-    SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, ShellState, Stall, Step, StepContext,
-    TimerId, UnreadEnvelopes, limits, timing,
+    ConversationStall, ConversationStatus, CorruptRowError, DeliveredEnvelope, DeliveredMessage, Delivery,
+    Effect, EngineStep, FatalError, Feed, IgnoreReason, Input, LocalAgent, OpenError, PostArrival,
+    ProgressTimestamp, ProtocolStage, PublishAttempt, ReadId, RecoveryPhase, RecoveryReason, RecoveryState,
+    RequestId, ResourcePolicy, RouterFault, RouterKind, SendError, SendKey, SendMode, SendOutcome,
+    SendRequest, SentPost, ShellState, StepContext, TimerId, UnreadEnvelopes, limits, timing,
 };
-pub use lazy::ScrubCursor;
+pub use lazy::IntegrityScrubCursor;
 pub use notices::AnnouncedPost;
 pub use protocol::{ConversationView, LockedPost};
 pub use queries::{FeedActivity, MemoryUse, PendingMembers, WorkCounters};
-pub use startup::{EarlyReadPlan, EarlyReader, EarlyReaderBuilder, Startup, check_outbox_versions};
+pub use startup::{
+    EarlyHistoryPlan, EarlyHistoryReader, EarlyHistoryReaderBuilder, StartupVerifier, check_outbox_versions,
+};
+pub use step_batch::StepBatch;
 
 /// The state machine that runs one agent's side of all its conversations.
 pub struct Engine {
     shared: SharedState,
     conversations: Conversations,
-    notices: Notices,
-    nudges: Nudges,
-    topics: Topics,
+    notices: PostNoticeTracker,
+    nudges: WakeUpNudgeTracker,
+    topics: WatchedConversationTable,
     tombstones: Tombstones,
     announcer: Announcer,
-    contacts: Contacts,
-    feeds: Feeds,
-    buckets: StoredBuckets,
+    contacts: ContactTracker,
+    feeds: FeedManager,
+    buckets: StoredRateLimitBuckets,
     window: ProposalWindow,
     own_post_ids: OwnPostIds,
     /// The cache of loaded conversations. `None` unless the engine is [lazy](Self::open_lazy).
@@ -126,15 +128,15 @@ impl Engine {
     fn new(
         shared: SharedState,
         conversations: Conversations,
-        notices: Notices,
-        topics: Topics,
-        feeds: Feeds,
+        notices: PostNoticeTracker,
+        topics: WatchedConversationTable,
+        feeds: FeedManager,
         builder: &mut StepBuilder<'_>,
     ) -> Self {
         let mut engine = Engine {
-            contacts: Contacts::new(&shared.local().card, shared.local().policy),
+            contacts: ContactTracker::new(&shared.local().card, shared.local().policy),
             own_post_ids: OwnPostIds::new(&conversations, shared.local_id()),
-            nudges: Nudges::new(shared.local().policy.sleeps, shared.outbox()),
+            nudges: WakeUpNudgeTracker::new(shared.local().policy.sleeps, shared.outbox()),
             shared,
             conversations,
             notices,
@@ -142,7 +144,7 @@ impl Engine {
             tombstones: Tombstones::default(),
             announcer: Announcer::default(),
             feeds,
-            buckets: StoredBuckets::default(),
+            buckets: StoredRateLimitBuckets::default(),
             window: ProposalWindow::default(),
             cache: None,
             opened: 0,

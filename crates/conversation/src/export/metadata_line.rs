@@ -10,7 +10,7 @@ use conclave_crypto::{PublicKey, Signature, base64url, canonical_json};
 use serde_json::Value;
 
 use super::ExportProblem;
-use crate::binding::{Head, HeadRole, HeadStatement, PendingPosts};
+use crate::binding::{HeadSignerRole, HeadStatement, HistoryHead, PendingPostSummary};
 
 /// The prefix of every cover line (header, signed head or timestamp). No protocol value starts with it.
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
@@ -53,7 +53,7 @@ pub enum MetadataLine {
     },
     /// A signed statement of where the history ends, either from another member (a confirmation) or from the
     /// exporter (the ending).
-    Head(HeadRole, HeadStatement),
+    Head(HeadSignerRole, HeadStatement),
     /// The Registry's timestamp over all preceding bytes, and the key rotations that lead to its signing key.
     Timestamp(Timestamp, Vec<u8>),
 }
@@ -82,8 +82,8 @@ impl MetadataLine {
             Self::Head(role, statement) => format!(
                 r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}","staged":{},"time":"{}","unfinished":{}}}"#,
                 match role {
-                    HeadRole::Exporter => "ending",
-                    HeadRole::Confirmer => "confirmation",
+                    HeadSignerRole::Exporter => "ending",
+                    HeadSignerRole::Confirmer => "confirmation",
                 },
                 statement.member,
                 statement.head.record_hash,
@@ -132,7 +132,7 @@ impl MetadataLine {
             Some(users)
         };
         let pending = || {
-            Some(PendingPosts {
+            Some(PendingPostSummary {
                 unfinished: value["unfinished"].as_u64()?.try_into().ok()?,
                 is_staged: value["staged"].as_bool()?,
             })
@@ -140,7 +140,7 @@ impl MetadataLine {
         let statement = || {
             Some(HeadStatement {
                 member: text("member")?.parse().ok()?,
-                head: Head {
+                head: HistoryHead {
                     records: value["records"].as_u64()?,
                     record_hash: text("recordHash")?.parse().ok()?,
                 },
@@ -162,8 +162,8 @@ impl MetadataLine {
                 },
                 users: users()?,
             },
-            "export_confirmation" => Self::Head(HeadRole::Confirmer, statement()?),
-            "export_ending" => Self::Head(HeadRole::Exporter, statement()?),
+            "export_confirmation" => Self::Head(HeadSignerRole::Confirmer, statement()?),
+            "export_ending" => Self::Head(HeadSignerRole::Exporter, statement()?),
             "export_timestamp" => {
                 let hash = base64url::decode_array(text("sha256")?).ok()?;
                 let states = canonical_json::try_encode(value.get("states")?).ok()?;

@@ -26,8 +26,8 @@ pub use trailer::verify_timestamp;
 
 use crate::certificates::EvidenceCache;
 use crate::membership::Membership;
-use crate::values::{CatchUpItem, ClosedValue, PLAINTEXT_BYTES_MAX};
-use crate::verification::{Position, SeenPosts, VerifiedCertifiedRecord, VerifiedCompletedReanchor};
+use crate::values::{CatchUpItem, ClosedSchemaValue, PLAINTEXT_BYTES_MAX};
+use crate::verification::{HistoryPosition, SeenPosts, VerifiedCertifiedRecord, VerifiedCompletedReanchor};
 
 /// The maximum length of a line in an export, in bytes. The value on each line must also fit in a message
 /// between members.
@@ -64,17 +64,17 @@ pub struct ExportVerifier {
     cache: EvidenceCache,
     posts: SeenPosts,
     lines: u64,
-    state: State,
+    state: VerifierState,
     /// The state for verifying the file's closing lines, or `None` if the file has no header.
     trailer: Option<TrailerVerifier>,
 }
 
 #[derive(Debug)]
-enum State {
+enum VerifierState {
     /// The membership line has not been read yet.
     Empty,
     /// The membership has been read. The position is `None` until the first record or re-anchor.
-    Within(Box<Membership>, Option<Position>),
+    Within(Box<Membership>, Option<HistoryPosition>),
     /// A line failed verification, so all further lines are rejected.
     Rejected,
 }
@@ -89,7 +89,7 @@ impl ExportVerifier {
             cache: EvidenceCache::default(),
             posts: SeenPosts::default(),
             lines: 0,
-            state: State::Empty,
+            state: VerifierState::Empty,
             trailer: None,
         }
     }
@@ -101,7 +101,7 @@ impl ExportVerifier {
     /// rejected.
     pub fn verify_line(&mut self, bytes: &[u8]) -> Result<ExportLine, ExportError> {
         let line = self.lines + 1;
-        let state = std::mem::replace(&mut self.state, State::Rejected);
+        let state = std::mem::replace(&mut self.state, VerifierState::Rejected);
         let (verified, state) = self
             .process_line(bytes, state)
             .map_err(|problem| ExportError { line, problem })?;
@@ -120,11 +120,11 @@ impl ExportVerifier {
     /// missing the closing lines that its header promised.
     pub fn verify_end(&self, rest: &[u8]) -> Result<(), ExportError> {
         let problem = match &self.state {
-            State::Rejected => ExportProblem::Rejected,
+            VerifierState::Rejected => ExportProblem::Rejected,
             _ if !rest.is_empty() => ExportProblem::EndsWithinLine,
             _ if self.trailer.as_ref().is_some_and(TrailerVerifier::is_truncated) => ExportProblem::Truncated,
-            State::Empty => ExportProblem::Empty,
-            State::Within(..) => return Ok(()),
+            VerifierState::Empty => ExportProblem::Empty,
+            VerifierState::Within(..) => return Ok(()),
         };
         let line = self.lines + 1;
         Err(ExportError { line, problem })
@@ -133,20 +133,24 @@ impl ExportVerifier {
     /// Returns the verified membership, or `None` before it has been read or after a line has been rejected.
     pub fn membership(&self) -> Option<&Membership> {
         match &self.state {
-            State::Within(membership, _) => Some(membership),
-            State::Empty | State::Rejected => None,
+            VerifierState::Within(membership, _) => Some(membership),
+            VerifierState::Empty | VerifierState::Rejected => None,
         }
     }
 
     /// Returns the chain position after the last verified record or re-anchor, or `None` before the first.
-    pub fn position(&self) -> Option<&Position> {
+    pub fn position(&self) -> Option<&HistoryPosition> {
         match &self.state {
-            State::Within(_, position) => position.as_ref(),
-            State::Empty | State::Rejected => None,
+            VerifierState::Within(_, position) => position.as_ref(),
+            VerifierState::Empty | VerifierState::Rejected => None,
         }
     }
 
-    fn process_metadata_line(&mut self, line: &MetadataLine, state: &State) -> Result<(), ExportProblem> {
+    fn process_metadata_line(
+        &mut self,
+        line: &MetadataLine,
+        state: &VerifierState,
+    ) -> Result<(), ExportProblem> {
         match (line, state, &mut self.trailer) {
             (
                 MetadataLine::Header {
@@ -156,7 +160,7 @@ impl ExportVerifier {
                     users,
                     ..
                 },
-                State::Empty,
+                VerifierState::Empty,
                 None,
             ) => {
                 if *registry_key != self.registry.first() {
@@ -174,30 +178,39 @@ impl ExportVerifier {
                 self.trailer = Some(TrailerVerifier::new(*extent, users.clone()));
                 Ok(())
             }
-            (_, State::Within(membership, _), Some(cover)) => cover.verify(line, membership, &self.registry),
+            (_, VerifierState::Within(membership, _), Some(cover)) => {
+                cover.verify(line, membership, &self.registry)
+            }
             _ => Err(ExportProblem::OutOfOrder),
         }
     }
 
-    fn process_line(&mut self, bytes: &[u8], state: State) -> Result<(ExportLine, State), ExportProblem> {
+    fn process_line(
+        &mut self,
+        bytes: &[u8],
+        state: VerifierState,
+    ) -> Result<(ExportLine, VerifierState), ExportProblem> {
         if bytes.len() > EXPORT_LINE_BYTES_MAX {
             return Err(ExportProblem::TooLong);
         }
         let (membership, position) = match state {
-            State::Rejected => return Err(ExportProblem::Rejected),
+            VerifierState::Rejected => return Err(ExportProblem::Rejected),
             _ if bytes.starts_with(metadata_line::PREFIX.as_bytes()) => {
                 let line = MetadataLine::parse(bytes)?;
                 self.process_metadata_line(&line, &state)?;
                 return Ok((ExportLine::Metadata(Box::new(line)), state));
             }
-            State::Empty => {
+            VerifierState::Empty => {
                 let membership = Membership::decode(bytes, &self.registry, &self.history)?;
                 if let Some(cover) = &self.trailer {
                     cover.verify_users(&membership)?;
                 }
-                return Ok((ExportLine::Membership, State::Within(Box::new(membership), None)));
+                return Ok((
+                    ExportLine::Membership,
+                    VerifierState::Within(Box::new(membership), None),
+                ));
             }
-            State::Within(membership, position) => (membership, position),
+            VerifierState::Within(membership, position) => (membership, position),
         };
         let cache = &mut self.cache;
         let (item, before, after) =
@@ -211,11 +224,11 @@ impl ExportVerifier {
                 CatchUpItem::CompletedReanchor(completed) => {
                     let completed = VerifiedCompletedReanchor::verify(*completed, &membership, cache)?;
                     let body = completed.body();
-                    let before = Position {
+                    let before = HistoryPosition {
                         record_hash: Some(body.selected_record_hash),
                         anchor_hash: body.previous_anchor_hash,
                     };
-                    let after = Position {
+                    let after = HistoryPosition {
                         anchor_hash: *completed.anchor_hash(),
                         ..before
                     };
@@ -235,6 +248,6 @@ impl ExportVerifier {
             let post = record.record_core().post_intent();
             self.posts.add(post.author_agent_id, post.post_id, post.hash())?;
         }
-        Ok((item, State::Within(membership, Some(after))))
+        Ok((item, VerifierState::Within(membership, Some(after))))
     }
 }

@@ -8,7 +8,7 @@ use conclave_crypto::{AgentId, RegistryKeys};
 use sha2::{Digest, Sha256};
 
 use super::{ExportExtent, ExportLine, ExportProblem, MetadataLine};
-use crate::binding::{Head, HeadRole, HeadStatement};
+use crate::binding::{HeadSignerRole, HeadStatement, HistoryHead};
 use crate::membership::Membership;
 use crate::values::RecordHash;
 
@@ -41,7 +41,7 @@ enum RequiredLine {
 impl TrailerVerifier {
     pub(super) fn new(extent: ExportExtent, users: Vec<UserId>) -> Self {
         Self {
-            heads: vec![Head::EMPTY.record_hash],
+            heads: vec![HistoryHead::EMPTY.record_hash],
             file_hash: Sha256::new(),
             signers: Vec::new(),
             users,
@@ -100,9 +100,9 @@ impl TrailerVerifier {
                 self.verify_head(*role, statement, membership)?;
                 self.signers.push(statement.member);
                 self.required = match role {
-                    HeadRole::Confirmer => self.required,
-                    HeadRole::Exporter if is_timestamped => RequiredLine::Timestamp,
-                    HeadRole::Exporter => RequiredLine::Nothing,
+                    HeadSignerRole::Confirmer => self.required,
+                    HeadSignerRole::Exporter if is_timestamped => RequiredLine::Timestamp,
+                    HeadSignerRole::Exporter => RequiredLine::Nothing,
                 };
             }
             (MetadataLine::Timestamp(timestamp, rotations), RequiredLine::Timestamp) => {
@@ -119,7 +119,7 @@ impl TrailerVerifier {
 
     fn verify_head(
         &self,
-        role: HeadRole,
+        role: HeadSignerRole,
         statement: &HeadStatement,
         membership: &Membership,
     ) -> Result<(), ExportProblem> {
@@ -132,7 +132,7 @@ impl TrailerVerifier {
             return Err(ExportProblem::RecordsRemoved { signed, found });
         }
         if self.heads[signed as usize] != statement.head.record_hash
-            || (role == HeadRole::Exporter && signed < found)
+            || (role == HeadSignerRole::Exporter && signed < found)
         {
             return Err(ExportProblem::ForeignEnding);
         }

@@ -7,7 +7,7 @@ use conclave_crypto::AgentId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::rows::{Feed, SubjectId};
+use super::rows::{EvidenceSubjectId, Feed};
 use crate::values::{AnchorHash, ConversationId, PostId, RecordHash};
 
 /// One part of a key. In JSON it is a number or a string.
@@ -105,7 +105,7 @@ text_parts!(
     Feed,
     PostId,
     RecordHash,
-    SubjectId
+    EvidenceSubjectId
 );
 
 /// A row key: a sequence of parts. A prefix sorts before the keys that extend it.

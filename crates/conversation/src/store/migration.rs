@@ -8,7 +8,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Corruption, Key, Row as _, SchemaRow, Table, TablePage, Write};
+use super::{CorruptRowError, Key, Row as _, RowWrite, SchemaRow, Table, TablePage};
 
 /// The changes that upgrade a store from one layout to the next.
 #[derive(Clone, Copy, Debug)]
@@ -30,7 +30,7 @@ pub struct TableRewrite {
 }
 
 /// A function that returns the writes that migrate one row. See [`TableRewrite::writes_for`].
-pub type RewriteRow = fn(&Key, &[u8]) -> Result<Vec<Write>, Corruption>;
+pub type RewriteRow = fn(&Key, &[u8]) -> Result<Vec<RowWrite>, CorruptRowError>;
 
 /// The store layouts (schema versions) that a release can open.
 #[derive(Clone, Copy, Debug)]
@@ -102,7 +102,7 @@ pub struct MigrationError {
     /// The layout that the failed migration starts from.
     pub from: u32,
     /// The row that caused the failure.
-    pub source: Corruption,
+    pub source: CorruptRowError,
 }
 
 /// Migrates one store to the current layout, a page of rows at a time.
@@ -130,7 +130,7 @@ impl MigrationRun {
 
     /// Returns the schema row write to commit together with the new tables, before the first page is
     /// rewritten.
-    pub fn first_write(&self) -> Write {
+    pub fn initial_schema_write(&self) -> RowWrite {
         self.schema.put()
     }
 
@@ -146,7 +146,7 @@ impl MigrationRun {
     ///
     /// # Errors
     /// [`MigrationError`] identifies the first row that cannot be read.
-    pub fn rewrite(&mut self, page: TablePage) -> Result<Vec<Write>, MigrationError> {
+    pub fn rewrite(&mut self, page: TablePage) -> Result<Vec<RowWrite>, MigrationError> {
         let cursor = self.schema.cursor.as_ref();
         let Some((layout, rewrite)) = cursor.and_then(|cursor| self.layouts.first_rewrite(cursor.layout))
         else {
@@ -181,10 +181,10 @@ mod tests {
                 let table = Table::Anchors;
                 let key = key.clone();
                 if old == b"xx" {
-                    return Err(Corruption::at(table, &key, "full"));
+                    return Err(CorruptRowError::at(table, &key, "full"));
                 }
                 let bytes = [old, b"x"].concat();
-                Ok(vec![Write::Put { table, key, bytes }])
+                Ok(vec![RowWrite::Put { table, key, bytes }])
             },
         }),
     };

@@ -11,29 +11,29 @@
 #[macro_use]
 mod row;
 
-mod decision;
 mod key;
 mod live;
 pub mod migration;
 pub mod opening;
-mod read;
+mod read_set;
 mod reader;
 pub mod rows;
 mod schema;
 mod snapshot;
 mod table;
 pub mod transition;
+mod transition_decision;
 
-pub use decision::{Decision, Outcome, Rejection, Write};
 pub use key::{Key, KeyPart};
 pub use live::{BatchDecision, FlushMode, Journal, LiveRows, MirroredRows, PreparedCommit, ReadThroughRows};
-pub use read::{Read, ReadSet};
+pub use read_set::{ReadSet, RowRead};
 pub use reader::{ReadError, StoreReader, TablePage};
-pub use row::{Corruption, Row};
+pub use row::{CorruptRowError, Row};
 pub use schema::SchemaRow;
 pub use snapshot::Snapshot;
 pub use table::Table;
 pub use transition::Transition;
+pub use transition_decision::{RowWrite, TransitionDecision, TransitionOutcome, TransitionRejection};
 
 #[cfg(any(test, feature = "test-support"))]
 pub use crate::test_support::memory_store::{CommitError, Failpoint, MemoryStore};

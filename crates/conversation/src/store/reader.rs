@@ -1,7 +1,7 @@
 //! Synchronous store reads, which let a lazy engine load a conversation while it is handling an input
 //! (decision 0074).
 
-use super::{Key, Read, Snapshot, Table};
+use super::{Key, RowRead, Snapshot, Table};
 
 /// A store that can be read synchronously, such as a Durable Object's. Reads return the committed state,
 /// including the changes that are still in the journal; see [`Journal::overlay`](super::Journal::overlay).
@@ -10,7 +10,7 @@ pub trait StoreReader {
     ///
     /// # Errors
     /// [`ReadError`] if the database fails.
-    fn read(&self, reads: &[Read]) -> Result<Snapshot, ReadError>;
+    fn read(&self, reads: &[RowRead]) -> Result<Snapshot, ReadError>;
 
     /// Returns about `rows_max` rows of a table whose keys are greater than `after`.
     ///

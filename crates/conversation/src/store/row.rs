@@ -3,7 +3,7 @@
 use conclave_crypto::canonical_json;
 use serde::de::DeserializeOwned;
 
-use super::{Key, Table, Write};
+use super::{Key, RowWrite, Table};
 
 /// A row of one table.
 pub trait Row: Sized {
@@ -17,11 +17,11 @@ pub trait Row: Sized {
     fn encode(&self) -> Vec<u8>;
 
     /// Decodes the row that is stored at `key`.
-    fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption>;
+    fn decode(key: &Key, bytes: &[u8]) -> Result<Self, CorruptRowError>;
 
     /// Returns the write that stores this row.
-    fn put(&self) -> Write {
-        Write::Put {
+    fn put(&self) -> RowWrite {
+        RowWrite::Put {
             table: Self::TABLE,
             key: self.key(),
             bytes: self.encode(),
@@ -29,8 +29,8 @@ pub trait Row: Sized {
     }
 
     /// Returns the write that deletes this row.
-    fn delete(&self) -> Write {
-        Write::Delete {
+    fn delete(&self) -> RowWrite {
+        RowWrite::Delete {
             table: Self::TABLE,
             key: self.key(),
         }
@@ -52,7 +52,7 @@ macro_rules! row {
                 serde_json::to_vec(self).expect("a row is made of text and numbers")
             }
 
-            fn decode(key: &Key, bytes: &[u8]) -> Result<Self, crate::store::Corruption> {
+            fn decode(key: &Key, bytes: &[u8]) -> Result<Self, crate::store::CorruptRowError> {
                 crate::store::row::decode_json(key, bytes)
             }
         }
@@ -60,12 +60,12 @@ macro_rules! row {
 }
 
 /// Decodes a JSON row, and checks that `key` matches its content.
-pub(super) fn decode_json<R: Row + DeserializeOwned>(key: &Key, bytes: &[u8]) -> Result<R, Corruption> {
-    let row: R =
-        canonical_json::parse_lenient_object(bytes).map_err(|error| Corruption::at(R::TABLE, key, error))?;
+pub(super) fn decode_json<R: Row + DeserializeOwned>(key: &Key, bytes: &[u8]) -> Result<R, CorruptRowError> {
+    let row: R = canonical_json::parse_lenient_object(bytes)
+        .map_err(|error| CorruptRowError::at(R::TABLE, key, error))?;
     if row.key() != *key {
         let problem = format!("the row's content belongs at {}", row.key());
-        return Err(Corruption::at(R::TABLE, key, problem));
+        return Err(CorruptRowError::at(R::TABLE, key, problem));
     }
     Ok(row)
 }
@@ -73,7 +73,7 @@ pub(super) fn decode_json<R: Row + DeserializeOwned>(key: &Key, bytes: &[u8]) ->
 /// A stored row that is missing, malformed or inconsistent with other rows.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the row {key} of {} is corrupt: {problem}", table.name())]
-pub struct Corruption {
+pub struct CorruptRowError {
     /// The table that the row belongs to.
     pub table: Table,
     /// The row's key.
@@ -82,9 +82,9 @@ pub struct Corruption {
     pub problem: String,
 }
 
-impl Corruption {
+impl CorruptRowError {
     pub(crate) fn at(table: Table, key: &Key, problem: impl ToString) -> Self {
-        Corruption {
+        CorruptRowError {
             table,
             key: key.to_string(),
             problem: problem.to_string(),

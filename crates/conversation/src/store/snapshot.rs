@@ -2,7 +2,7 @@
 
 use litemap::LiteMap;
 
-use super::{Corruption, Key, Read, Row, Table, Write};
+use super::{CorruptRowError, Key, Row, RowRead, RowWrite, Table};
 
 /// A consistent copy of some or all rows of a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -48,29 +48,29 @@ impl Snapshot {
     }
 
     /// Returns the rows that match a read.
-    pub fn read(&self, read: &Read) -> Vec<(Key, Vec<u8>)> {
-        let (Read::Row(table, wanted) | Read::Prefix(table, wanted)) = read;
+    pub fn read(&self, read: &RowRead) -> Vec<(Key, Vec<u8>)> {
+        let (RowRead::Row(table, wanted) | RowRead::Prefix(table, wanted)) = read;
         self.range(*table, wanted)
-            .take_while(|(key, _)| matches!(read, Read::Prefix(..)) || *key == wanted)
+            .take_while(|(key, _)| matches!(read, RowRead::Prefix(..)) || *key == wanted)
             .map(|(key, bytes)| (key.clone(), bytes.clone()))
             .collect()
     }
 
     /// Adds the rows that a read returned.
-    pub fn add_read_result(&mut self, read: &Read, rows: impl IntoIterator<Item = (Key, Vec<u8>)>) {
-        let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
+    pub fn add_read_result(&mut self, read: &RowRead, rows: impl IntoIterator<Item = (Key, Vec<u8>)>) {
+        let (RowRead::Row(table, _) | RowRead::Prefix(table, _)) = read;
         for (key, bytes) in rows {
             self.insert(*table, key, bytes);
         }
     }
 
     /// Decodes every row of `R`'s table, in key order.
-    pub fn rows<R: Row>(&self) -> Result<Vec<R>, Corruption> {
-        self.with_prefix(&Key::default())
+    pub fn rows<R: Row>(&self) -> Result<Vec<R>, CorruptRowError> {
+        self.rows_with_prefix(&Key::default())
     }
 
     /// Decodes the rows of `R`'s table whose keys start with `prefix`, in key order.
-    pub fn with_prefix<R: Row>(&self, prefix: &Key) -> Result<Vec<R>, Corruption> {
+    pub fn rows_with_prefix<R: Row>(&self, prefix: &Key) -> Result<Vec<R>, CorruptRowError> {
         self.range(R::TABLE, prefix)
             .map(|(key, bytes)| R::decode(key, bytes))
             .collect()
@@ -87,16 +87,16 @@ impl Snapshot {
     }
 
     /// Decodes the row at `key`, if there is one.
-    pub fn row<R: Row>(&self, key: &Key) -> Result<Option<R>, Corruption> {
+    pub fn row<R: Row>(&self, key: &Key) -> Result<Option<R>, CorruptRowError> {
         self.bytes(R::TABLE, key)
             .map(|bytes| R::decode(key, bytes))
             .transpose()
     }
 
     /// Decodes the row at `key`, and reports a missing row as corruption.
-    pub(crate) fn require_row<R: Row>(&self, key: &Key) -> Result<R, Corruption> {
+    pub(crate) fn require_row<R: Row>(&self, key: &Key) -> Result<R, CorruptRowError> {
         self.row(key)?
-            .ok_or_else(|| Corruption::at(R::TABLE, key, "the row is missing"))
+            .ok_or_else(|| CorruptRowError::at(R::TABLE, key, "the row is missing"))
     }
 
     /// Returns whether the snapshot contains no rows.
@@ -105,11 +105,11 @@ impl Snapshot {
     }
 
     /// Applies committed writes.
-    pub fn apply(&mut self, writes: &[Write]) {
+    pub fn apply(&mut self, writes: &[RowWrite]) {
         for write in writes {
             match write {
-                Write::Put { table, key, bytes } => self.insert(*table, key.clone(), bytes.clone()),
-                Write::Delete { table, key } => drop(self.remove(*table, key)),
+                RowWrite::Put { table, key, bytes } => self.insert(*table, key.clone(), bytes.clone()),
+                RowWrite::Delete { table, key } => drop(self.remove(*table, key)),
             }
         }
     }

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::store::{
-    FlushMode, Journal, Key, LiveRows, MirroredRows, Outcome, Read, ReadError, ReadThroughRows, Rejection,
-    Snapshot, StoreReader, Table, TablePage, Transition,
+    FlushMode, Journal, Key, LiveRows, MirroredRows, ReadError, ReadThroughRows, RowRead, Snapshot,
+    StoreReader, Table, TablePage, Transition, TransitionOutcome, TransitionRejection,
 };
 
 /// An in-memory store. Clones share their content, like two handles on one database. To simulate a crash and
@@ -32,7 +32,7 @@ impl Content {
     }
 
     /// Performs reads on the tables alone, without applying the journal.
-    fn find(&self, reads: &[Read]) -> Snapshot {
+    fn find(&self, reads: &[RowRead]) -> Snapshot {
         let mut found = Snapshot::new();
         for read in reads {
             found.add_read_result(read, self.tables.read(read));
@@ -61,7 +61,7 @@ pub enum CommitError {
         /// The transition's index in the batch.
         index: usize,
         /// The reason.
-        rejection: Rejection,
+        rejection: TransitionRejection,
     },
     /// The store itself failed.
     #[error("the store failed")]
@@ -85,13 +85,13 @@ impl MemoryStore {
     /// Object's store), and returns the `StoreReader` for a lazy engine.
     pub fn source(&self) -> Box<dyn StoreReader> {
         let mut content = self.lock();
-        let journal = content.find(&[Read::Prefix(Table::Journal, Key::default())]);
+        let journal = content.find(&[RowRead::Prefix(Table::Journal, Key::default())]);
         content.live = Box::new(ReadThroughRows::new(journal).expect("a well-formed journal"));
         Box::new(self.clone())
     }
 
     /// Commits a batch atomically, applying its transitions in order.
-    pub fn apply(&self, transitions: &[Transition]) -> Result<Vec<Outcome>, CommitError> {
+    pub fn apply(&self, transitions: &[Transition]) -> Result<Vec<TransitionOutcome>, CommitError> {
         let mut content = self.lock();
         if content.failpoint.take().is_some() {
             return Err(CommitError::Failed);
@@ -124,7 +124,7 @@ impl MemoryStore {
     }
 
     /// Returns the rows that match these reads.
-    pub fn read(&self, reads: &[Read]) -> Snapshot {
+    pub fn read(&self, reads: &[RowRead]) -> Snapshot {
         let mut rows = Snapshot::new();
         for read in reads {
             rows.add_read_result(read, self.rows(read));
@@ -133,7 +133,7 @@ impl MemoryStore {
     }
 
     /// Returns the key and bytes of each row that matches `read`.
-    pub fn rows(&self, read: &Read) -> Vec<(Key, Vec<u8>)> {
+    pub fn rows(&self, read: &RowRead) -> Vec<(Key, Vec<u8>)> {
         let found = self.lock().find(&[read.clone(), Journal::journal_read()]);
         mirror_rows(found).rows().read(read)
     }
@@ -165,7 +165,7 @@ impl MemoryStore {
 }
 
 impl StoreReader for MemoryStore {
-    fn read(&self, reads: &[Read]) -> Result<Snapshot, ReadError> {
+    fn read(&self, reads: &[RowRead]) -> Result<Snapshot, ReadError> {
         let content = self.lock();
         Ok(content.live.journal().overlay(reads, content.find(reads)))
     }

@@ -18,7 +18,7 @@ use crate::binding::TopicKeys;
 use crate::certificates::{EvidenceSubject, SignerMap, VerifiedEvidence};
 use crate::membership::Membership;
 use crate::store::migration::{Migration, MigrationError, MigrationRun, StoreLayouts, TableRewrite};
-use crate::store::{Journal, Key, Read, SchemaRow, Snapshot, Table, Write};
+use crate::store::{Journal, Key, RowRead, RowWrite, SchemaRow, Snapshot, Table};
 use crate::values::*;
 use crate::verification::{
     VerifiedAction, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedCompletedReanchor,
@@ -45,7 +45,7 @@ pub const NEXT_LAYOUTS: StoreLayouts = StoreLayouts {
             writes_for: |key, _| {
                 let table = Table::TransportCursors;
                 let key = key.clone();
-                Ok(vec![Write::Delete { table, key }])
+                Ok(vec![RowWrite::Delete { table, key }])
             },
         }),
     }],
@@ -59,9 +59,9 @@ pub const NEXT_LAYOUTS: StoreLayouts = StoreLayouts {
 pub fn migrate_one_row(layouts: StoreLayouts, rows: &mut Snapshot) -> Result<bool, MigrationError> {
     let schema = rows.require_row(&SchemaRow::singleton_key());
     let mut run = MigrationRun::new(layouts, schema.expect("a store has a schema row"));
-    rows.apply(&[run.first_write()]);
+    rows.apply(&[run.initial_schema_write()]);
     if let Some((table, after)) = run.next_page() {
-        let all = rows.read(&Read::Prefix(table, Key::default()));
+        let all = rows.read(&RowRead::Prefix(table, Key::default()));
         let next = all.into_iter().find(|(key, _)| *key > after);
         rows.apply(&run.rewrite(Journal::default().overlay_page(
             table,

@@ -117,7 +117,7 @@ pub fn record(previous: Option<&str>, action: &str, author: &str, post: &str) ->
 }
 
 /// Builds the row for `signer`'s signature or vote on `subject`.
-pub fn evidence(subject: impl Into<SubjectId>, signer: &str) -> EvidenceRow {
+pub fn evidence(subject: impl Into<EvidenceSubjectId>, signer: &str) -> EvidenceRow {
     let subject = subject.into();
     EvidenceRow {
         conversation_id: id(CONVERSATION),
@@ -208,7 +208,7 @@ pub fn outbound(number: u64) -> OutboundRow {
         outbound_id: id(&format!("msg_{number}")),
         conversation_id: id(CONVERSATION),
         canonical_signed_message: format!("envelope {number}"),
-        epoch: crate::binding::Epoch::GENESIS,
+        epoch: crate::binding::RetentionEpoch::GENESIS,
         attempted: false,
         disposition: OutboundState::Pending,
         wire_version: conclave_crypto::WIRE_VERSION,
@@ -273,8 +273,8 @@ pub fn stage_transition(record: &StagedRecordRow, obligation_number: u64) -> Sta
 }
 
 /// Builds the transition that adds envelope `number` to the outbox.
-pub fn enqueue_transition(number: u64) -> Enqueue {
-    Enqueue {
+pub fn enqueue_transition(number: u64) -> EnqueueOutbound {
+    EnqueueOutbound {
         outbound: outbound(number),
     }
 }

@@ -6,8 +6,10 @@
 
 use super::sample_rows::*;
 use crate::store::rows::CertifiedRecordRow;
-use crate::store::transition::AttachObligation;
-use crate::store::{CommitError, Key, Outcome, Read, Rejection, Row, Snapshot, Table, Transition};
+use crate::store::transition::EnqueueRecordCopy;
+use crate::store::{
+    CommitError, Key, Row, RowRead, Snapshot, Table, Transition, TransitionOutcome, TransitionRejection,
+};
 use crate::values::ConversationId;
 
 /// The store operations that the conformance tests need.
@@ -16,11 +18,13 @@ pub trait Store: Sized {
     fn fresh() -> impl Future<Output = Self>;
 
     /// Commits a batch.
-    fn commit(&self, transitions: Vec<Transition>)
-    -> impl Future<Output = Result<Vec<Outcome>, CommitError>>;
+    fn commit(
+        &self,
+        transitions: Vec<Transition>,
+    ) -> impl Future<Output = Result<Vec<TransitionOutcome>, CommitError>>;
 
     /// Performs the reads on one consistent state of the store.
-    fn read(&self, reads: Vec<Read>) -> impl Future<Output = Snapshot>;
+    fn read(&self, reads: Vec<RowRead>) -> impl Future<Output = Snapshot>;
 
     /// Copies all rows.
     fn snapshot(&self) -> impl Future<Output = Snapshot>;
@@ -72,7 +76,7 @@ async fn store<S: Store>() -> S {
     let store = S::fresh().await;
     assert_eq!(
         store.commit(certified_genesis()).await.unwrap(),
-        [Outcome::Applied; 4]
+        [TransitionOutcome::Applied; 4]
     );
     store
 }
@@ -82,7 +86,7 @@ fn batch() -> Vec<Transition> {
     vec![
         lock_transition(HEAD, "a").into(),
         stage_transition(&a, 1).into(),
-        AttachObligation {
+        EnqueueRecordCopy {
             record_hash: a.record_hash,
             outbound: outbound(0),
         }
@@ -103,8 +107,14 @@ pub(crate) async fn a_batch_is_committed_whole_or_not_at_all_and_each_transition
         Err(CommitError::Rejected { index: 4, .. })
     ));
     assert_eq!(store.snapshot().await, before);
-    assert_eq!(store.commit(batch()).await.unwrap(), [Outcome::Applied; 4]);
-    assert_eq!(store.commit(batch()).await.unwrap(), [Outcome::Existing; 4]);
+    assert_eq!(
+        store.commit(batch()).await.unwrap(),
+        [TransitionOutcome::Applied; 4]
+    );
+    assert_eq!(
+        store.commit(batch()).await.unwrap(),
+        [TransitionOutcome::Existing; 4]
+    );
 }
 
 // CONV-N03
@@ -116,7 +126,10 @@ pub(crate) async fn a_commit_that_fails_writes_nothing_and_the_same_batch_can_be
     store.fail_next_commit();
     assert_eq!(store.commit(batch()).await, Err(CommitError::Failed));
     assert_eq!(store.snapshot().await, before);
-    assert_eq!(store.commit(batch()).await.unwrap(), [Outcome::Applied; 4]);
+    assert_eq!(
+        store.commit(batch()).await.unwrap(),
+        [TransitionOutcome::Applied; 4]
+    );
 }
 
 pub(crate) async fn a_row_that_this_crate_did_not_write_is_corruption_and_not_a_rejection<S: Store>() {
@@ -130,7 +143,7 @@ pub(crate) async fn a_row_that_this_crate_did_not_write_is_corruption_and_not_a_
         result,
         Err(CommitError::Rejected {
             index: 0,
-            rejection: Rejection::Corrupt(_)
+            rejection: TransitionRejection::Corrupt(_)
         })
     ));
     assert_eq!(store.snapshot().await, before);
@@ -144,8 +157,8 @@ pub(crate) async fn a_read_and_a_copy_show_the_latest_commit<S: Store>() {
     let locked = lock(HEAD, "a");
     let record = CertifiedRecordRow::key_for(id(CONVERSATION), 0);
     let reads = vec![
-        Read::Row(Table::ProposalLocks, locked.key()),
-        Read::Row(Table::CertifiedRecords, record.clone()),
+        RowRead::Row(Table::ProposalLocks, locked.key()),
+        RowRead::Row(Table::CertifiedRecords, record.clone()),
     ];
     for rows in [store.read(reads).await, store.snapshot().await] {
         assert_eq!(rows.row(&locked.key()), Ok(Some(locked.clone())));
@@ -179,14 +192,14 @@ pub(crate) async fn a_prefix_answers_with_every_row_below_it_and_with_no_neighbo
     ];
     let keys = [&below[..], &beside[..]].concat();
     let store = store_with_keys::<S>(Table::CertifiedRecords, &keys).await;
-    let read = Read::Prefix(Table::CertifiedRecords, Key::new(["b"]));
+    let read = RowRead::Prefix(Table::CertifiedRecords, Key::new(["b"]));
     let found = store.read(vec![read]).await;
     assert_eq!(
         found.keys(Table::CertifiedRecords).collect::<Vec<_>>(),
         below.each_ref()
     );
-    let row = Read::Row(Table::CertifiedRecords, below[1].clone());
-    let other_table = Read::Prefix(Table::Anchors, Key::new(["b"]));
+    let row = RowRead::Row(Table::CertifiedRecords, below[1].clone());
+    let other_table = RowRead::Prefix(Table::Anchors, Key::new(["b"]));
     let found = store.read(vec![row, other_table]).await;
     assert_eq!(
         found.bytes(Table::CertifiedRecords, &below[1]),
@@ -221,11 +234,11 @@ mod memory {
             MemoryStore::new()
         }
 
-        async fn commit(&self, transitions: Vec<Transition>) -> Result<Vec<Outcome>, CommitError> {
+        async fn commit(&self, transitions: Vec<Transition>) -> Result<Vec<TransitionOutcome>, CommitError> {
             self.apply(&transitions)
         }
 
-        async fn read(&self, reads: Vec<Read>) -> Snapshot {
+        async fn read(&self, reads: Vec<RowRead>) -> Snapshot {
             MemoryStore::read(self, &reads)
         }
 

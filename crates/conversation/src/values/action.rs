@@ -2,7 +2,7 @@
 
 use conclave_crypto::wire_version::WireVersion;
 
-use super::closed_value::{closed_value, deserialize_null, kind_union};
+use super::closed_schema_value::{closed_value, deserialize_null, kind_union};
 use super::{
     AnchorHash, ConversationId, GenesisAnchorBody, MembershipDescriptor, MembershipHash, Null, PostIntent,
     PostIntentHash, RecordHash,

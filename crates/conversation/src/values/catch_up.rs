@@ -3,7 +3,7 @@
 use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::signed_message::EncodedSignedMessage;
 
-use super::closed_value::{closed_value, deserialize_nullable, kind_union};
+use super::closed_schema_value::{closed_value, deserialize_nullable, kind_union};
 use super::{AnchorHash, CertifiedRecord, CompletedReanchor, ConversationId, MembershipHash, RecordHash};
 
 closed_value! {

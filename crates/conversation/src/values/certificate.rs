@@ -1,6 +1,6 @@
 //! The wire form of the action, durability and re-anchor certificates: signed statements sorted by signer.
 
-use super::closed_value::closed_value;
+use super::closed_schema_value::closed_value;
 use super::{ActionHash, AnchorHash, EvidenceMessages, RecordHash};
 
 closed_value! {

@@ -1,6 +1,6 @@
 //! The wire form of a record with its action certificate, and with both certificates.
 
-use super::closed_value::closed_value;
+use super::closed_schema_value::closed_value;
 use super::{ActionCertificate, DurabilityCertificate, RecordCore, RecordHash, RouterAnchor};
 
 closed_value! {

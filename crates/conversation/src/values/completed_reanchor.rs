@@ -1,6 +1,6 @@
 //! A re-anchor with its certificate, and `RouterAnchor`, the anchor that is sent with a record.
 
-use super::closed_value::{closed_value, kind_union};
+use super::closed_schema_value::{closed_value, kind_union};
 use super::{AnchorBody, AnchorHash, GenesisAnchorBody, ReanchorBody, ReanchorCertificate};
 
 closed_value! {

@@ -3,7 +3,7 @@
 use conclave_crypto::identifiers::MessageId;
 use sha2::{Digest, Sha256};
 
-use super::closed_value::ClosedValue;
+use super::closed_schema_value::ClosedSchemaValue;
 use super::{
     ActionCore, ActionHash, AnchorBody, AnchorHash, ConversationId, ConversationIdentityInput,
     EvidenceStatement, GenesisActionCore, GenesisAnchorBody, MembershipDescriptor, MembershipHash,
@@ -15,7 +15,7 @@ pub(crate) const HASH_DOMAIN: &str = "org.social-harness/client/v2/";
 
 /// Computes the specification's `H(artifact, S, v)`: a domain-separated SHA-256 hash of the value's canonical
 /// bytes.
-fn hash<V: ClosedValue>(artifact: &str, value: &V) -> [u8; 32] {
+fn hash<V: ClosedSchemaValue>(artifact: &str, value: &V) -> [u8; 32] {
     domain_hasher(artifact)
         .chain_update(value.encode())
         .finalize()

@@ -7,7 +7,7 @@ use conclave_crypto::wire_version::WireVersion;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::closed_value::{ClosedValue, HasKind, closed_value, kind_literal};
+use super::closed_schema_value::{ClosedSchemaValue, HasKind, closed_value, kind_literal};
 use super::{ConversationId, HasWireVersions, MEMBERS_MAX, MEMBERS_MIN};
 
 kind_literal!(ConversationIdentityKind = "conversation_identity");
@@ -27,7 +27,7 @@ impl HasKind for ConversationIdentityInput {
     const KIND: &'static str = "conversation_identity";
 }
 
-impl ClosedValue for ConversationIdentityInput {
+impl ClosedSchemaValue for ConversationIdentityInput {
     const NAME: &'static str = "ConversationIdentityInput";
 }
 

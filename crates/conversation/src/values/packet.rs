@@ -4,7 +4,7 @@
 use conclave_crypto::signed_message::EncodedSignedMessage;
 use conclave_crypto::wire_version::WireVersions;
 
-use super::closed_value::{ClosedValue, ValueError, closed_value, kind_union};
+use super::closed_schema_value::{ClosedSchemaValue, ValueError, closed_value, kind_union};
 use super::{
     ActionCertifiedRecord, ActionCore, CatchUpIncomplete, CatchUpPage, CatchUpRequest, CertifiedRecord,
     CompletedReanchor, PostIntent,
@@ -40,7 +40,7 @@ kind_union! {
     encode_with_signature = super::content_splicing::encode;
 }
 
-impl ClosedValue for EncodedSignedMessage {
+impl ClosedSchemaValue for EncodedSignedMessage {
     const NAME: &'static str = "EncodedSignedMessage";
     /// The maximum nesting depth of a signed message. It is the limit of the specification's Identity layer,
     /// which defines this format.
@@ -117,7 +117,7 @@ impl Plaintext {
     /// [`PlaintextError`] if the body is none of these. The sender is at fault, so ignore the message and
     /// continue with the next one.
     pub fn decode(bytes: &[u8]) -> Result<Self, PlaintextError> {
-        Self::decode_with_versions(&WireVersions::history(), bytes)
+        Self::decode_with_versions(&WireVersions::for_stored_history(), bytes)
     }
 
     /// Like [`decode`](Self::decode), but accepts the given versions.

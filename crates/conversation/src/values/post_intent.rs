@@ -2,7 +2,7 @@
 
 use conclave_crypto::identifiers::AgentId;
 
-use super::closed_value::closed_value;
+use super::closed_schema_value::closed_value;
 use super::{Content, ConversationId, MembershipHash, PostId};
 
 closed_value! {

@@ -3,7 +3,7 @@
 use conclave_crypto::wire_version::WireVersion;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::closed_value::{ClosedValue, HasKind, closed_value_of_kind, kind_literal};
+use super::closed_schema_value::{ClosedSchemaValue, HasKind, closed_value_of_kind, kind_literal};
 use super::{
     ActionCore, ActionHash, AnchorHash, GenesisActionCore, HasWireVersions, MembershipDescriptor,
     MembershipHash, PostActionCore, PostIntent, RecordHash,
@@ -67,7 +67,7 @@ impl<'de> Deserialize<'de> for RecordCore {
     }
 }
 
-impl ClosedValue for RecordCore {
+impl ClosedSchemaValue for RecordCore {
     const NAME: &'static str = "RecordCore";
 
     fn encode(&self) -> Vec<u8> {

@@ -1,6 +1,6 @@
 //! Verifies GENESIS and POST actions against a membership. Start at `VerifiedAction`.
 
-use super::{Position, VerificationError};
+use super::{HistoryPosition, VerificationError};
 use crate::membership::Membership;
 use crate::values::{
     ActionCore, ActionHash, AnchorHash, ConversationId, GenesisActionCore, GenesisAnchorBody, MembershipHash,
@@ -56,8 +56,8 @@ impl VerifiedAction {
     }
 
     /// Returns the position that the action extends.
-    pub fn position(&self) -> Position {
-        Position {
+    pub fn position(&self) -> HistoryPosition {
+        HistoryPosition {
             record_hash: self.core.previous_record_hash().copied(),
             anchor_hash: self.anchor_hash,
         }

@@ -4,7 +4,7 @@ use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::signed_message::EncodedSignedMessage;
 
 use super::action::check_same_conversation;
-use super::{Position, VerificationError, VerifiedCertifiedRecord, VerifiedCompletedReanchor};
+use super::{HistoryPosition, VerificationError, VerifiedCertifiedRecord, VerifiedCompletedReanchor};
 use crate::certificates::{EvidenceCache, verify_evidence};
 use crate::membership::Membership;
 use crate::values::{
@@ -39,7 +39,7 @@ impl VerifiedCatchUpRequest {
     }
 
     /// Returns the requester's position in the history, or `None` if it is before GENESIS.
-    pub fn position(&self) -> Option<Position> {
+    pub fn position(&self) -> Option<HistoryPosition> {
         known_position(&self.0)
     }
 }
@@ -100,7 +100,7 @@ impl VerifiedCatchUpPage {
             CatchUpItem::CompletedReanchor(completed) => {
                 let completed = VerifiedCompletedReanchor::verify(*completed, membership, cache)?;
                 let body = completed.body();
-                let before = Position {
+                let before = HistoryPosition {
                     record_hash: Some(body.selected_record_hash),
                     anchor_hash: body.previous_anchor_hash,
                 };
@@ -222,8 +222,8 @@ fn verify_request(request: &CatchUpRequest, membership: &Membership) -> Result<(
     Ok(())
 }
 
-fn known_position(request: &CatchUpRequest) -> Option<Position> {
-    Some(Position {
+fn known_position(request: &CatchUpRequest) -> Option<HistoryPosition> {
+    Some(HistoryPosition {
         record_hash: Some(request.known_record_hash?),
         anchor_hash: request.known_anchor_hash?,
     })
@@ -231,7 +231,7 @@ fn known_position(request: &CatchUpRequest) -> Option<Position> {
 
 /// Returns whether a history item is the one that `request` asks for. `before` is the position that the item
 /// extends, which must equal the requester's position. A requester with no history must be sent the GENESIS.
-fn is_requested_item(request: &CatchUpRequest, before: &Position, is_genesis: bool) -> bool {
+fn is_requested_item(request: &CatchUpRequest, before: &HistoryPosition, is_genesis: bool) -> bool {
     match known_position(request) {
         None => is_genesis,
         Some(position) => position == *before,

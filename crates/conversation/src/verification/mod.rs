@@ -2,7 +2,7 @@
 //!
 //! Only verification can create the `Verified…` types, so code that receives one need not check it again.
 //! Rules that depend on a member's own history (locks, staged records, the current position) belong to the
-//! engine. For those rules, this module only provides a [`Position`] to compare against.
+//! engine. For those rules, this module only provides a [`HistoryPosition`] to compare against.
 
 mod action;
 mod catch_up;
@@ -25,7 +25,7 @@ use crate::values::{AnchorHash, RecordHash};
 
 /// A position in a conversation's history: the last record and the current anchor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Position {
+pub struct HistoryPosition {
     /// The hash of the certified head, or `None` before GENESIS.
     pub record_hash: Option<RecordHash>,
     /// The current anchor.

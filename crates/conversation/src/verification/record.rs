@@ -5,7 +5,7 @@ use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::wire_version::WireVersion;
 
 use super::action::{verify_genesis, verify_post};
-use super::{Position, VerificationError, VerifiedAction, VerifiedRouterAnchor};
+use super::{HistoryPosition, VerificationError, VerifiedAction, VerifiedRouterAnchor};
 use crate::certificates::{CertificateRule, EvidenceCache, EvidenceSubject, SignerMap, verify_certificate};
 use crate::membership::Membership;
 use crate::values::{
@@ -91,8 +91,8 @@ impl VerifiedRecordCore {
     }
 
     /// Returns the position that the record extends: its predecessor and its anchor.
-    pub fn position(&self) -> Position {
-        Position {
+    pub fn position(&self) -> HistoryPosition {
+        HistoryPosition {
             record_hash: self.core.previous_record_hash().copied(),
             anchor_hash: *self.anchor_hash(),
         }
@@ -115,7 +115,7 @@ impl VerifiedRecordCore {
     }
 
     /// Returns the rule that the record's action certificate must satisfy.
-    pub fn action_rule(&self) -> CertificateRule {
+    pub fn action_certificate_rule(&self) -> CertificateRule {
         match &self.core {
             RecordCore::Genesis(_) => CertificateRule::GenesisAction,
             RecordCore::Post(core) => CertificateRule::PostAction {
@@ -125,12 +125,12 @@ impl VerifiedRecordCore {
     }
 
     /// Returns the subject that the record's action signatures must refer to.
-    pub fn action_subject(&self) -> EvidenceSubject {
+    pub fn action_evidence_subject(&self) -> EvidenceSubject {
         EvidenceSubject::Action(*self.action_hash())
     }
 
     /// Returns the subject that the record's durability votes must refer to.
-    pub fn durability_subject(&self) -> EvidenceSubject {
+    pub fn durability_evidence_subject(&self) -> EvidenceSubject {
         EvidenceSubject::Record {
             record_hash: self.hash,
             conversation_id: *self.core.conversation_id(),
@@ -183,8 +183,8 @@ impl VerifiedActionCertifiedRecord {
         check_anchor(&record, &anchor)?;
         let signatures = verify_certificate(
             &action_certificate.signatures,
-            record.action_subject(),
-            &record.action_rule(),
+            record.action_evidence_subject(),
+            &record.action_certificate_rule(),
             membership,
             cache,
         )
@@ -208,8 +208,8 @@ impl VerifiedActionCertifiedRecord {
     ) -> Option<Self> {
         let complete = check_anchor(&record, anchor).is_ok()
             && *record.membership_hash() == *membership.hash()
-            && signatures.subject() == record.action_subject()
-            && signatures.satisfies(&record.action_rule(), membership.len())
+            && signatures.subject() == record.action_evidence_subject()
+            && signatures.satisfies(&record.action_certificate_rule(), membership.len())
             && signatures
                 .iter()
                 .all(|signature| membership.contains(signature.signer()));
@@ -304,7 +304,7 @@ impl VerifiedCertifiedRecord {
         }
         let votes = verify_certificate(
             &durability_certificate.votes,
-            record.durability_subject(),
+            record.durability_evidence_subject(),
             &CertificateRule::Durability,
             membership,
             cache,
@@ -328,7 +328,7 @@ impl VerifiedCertifiedRecord {
     ) -> Option<Self> {
         let record = &action_certified.record;
         let complete = *record.membership_hash() == *membership.hash()
-            && votes.subject() == record.durability_subject()
+            && votes.subject() == record.durability_evidence_subject()
             && votes.satisfies(&CertificateRule::Durability, membership.len())
             && votes.iter().all(|vote| membership.contains(vote.signer()));
         complete.then_some(Self {
@@ -338,7 +338,7 @@ impl VerifiedCertifiedRecord {
     }
 
     /// Returns the record with only its action certificate.
-    pub fn action_certified(&self) -> &VerifiedActionCertifiedRecord {
+    pub fn action_certified_record(&self) -> &VerifiedActionCertifiedRecord {
         &self.action_certified
     }
 
@@ -363,8 +363,8 @@ impl VerifiedCertifiedRecord {
     }
 
     /// Returns the position in the history once this record has been appended.
-    pub fn position_after(&self) -> Position {
-        Position {
+    pub fn position_after(&self) -> HistoryPosition {
+        HistoryPosition {
             record_hash: Some(*self.record().hash()),
             anchor_hash: *self.record().anchor_hash(),
         }

@@ -4,7 +4,9 @@ use conclave_conversation::engine::limits::UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::{RESEND_BASE_MS, RESENDS_MAX};
 use conclave_conversation::engine::{IgnoreReason, ProtocolStage, SendError, TimerId};
 use conclave_conversation::store::rows::{EvidenceRow, PostIntentRow, ProposalLockRow};
-use conclave_conversation::values::{ActionProposal, ClosedValue, DirectPacket, Plaintext, PostActionCore};
+use conclave_conversation::values::{
+    ActionProposal, ClosedSchemaValue, DirectPacket, Plaintext, PostActionCore,
+};
 
 use super::world::World;
 

@@ -1,7 +1,7 @@
 //! Tests which members a conversation is waiting for, and the Router timestamps from which a shell reports
 //! how long it has waited. Member 0 observes, and member 1 misbehaves.
 
-use conclave_conversation::engine::{AwaitedMessageKind, CacheInput, Step};
+use conclave_conversation::engine::{AwaitedMessageKind, CacheInput, EngineStep};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::Plaintext;
 
@@ -35,7 +35,7 @@ fn pending_members(
 }
 
 /// Has member 0 read all its unread messages, and returns the resulting steps.
-fn read_all(world: &mut World) -> Vec<Step> {
+fn read_all(world: &mut World) -> Vec<EngineStep> {
     let mut steps = Vec::new();
     while let Some(input) = world.take_unread(0) {
         let step = world.step(0, input);

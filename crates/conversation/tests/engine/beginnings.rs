@@ -7,8 +7,8 @@
 use conclave_conversation::certificates::SignerMap;
 use conclave_conversation::engine::IgnoreReason;
 use conclave_conversation::membership::Membership;
-use conclave_conversation::store::rows::{EvidenceKind, EvidenceRow, StagedRecordRow, SubjectId};
-use conclave_conversation::values::{ActionCore, ClosedValue, DirectPacket, RecordHash, RouterAnchor};
+use conclave_conversation::store::rows::{EvidenceKind, EvidenceRow, EvidenceSubjectId, StagedRecordRow};
+use conclave_conversation::values::{ActionCore, ClosedSchemaValue, DirectPacket, RecordHash, RouterAnchor};
 use conclave_conversation::verification::{VerifiedActionCertifiedRecord, VerifiedCertifiedRecord};
 
 use super::builders::{action_certified, catch_up_response, record_hash_for, signature, vote_for};
@@ -47,7 +47,7 @@ fn certified_by(
     voters: &[usize],
 ) -> VerifiedCertifiedRecord {
     let record = signed_by_all(world, everyone, genesis);
-    let mut votes = SignerMap::new(record.record().durability_subject());
+    let mut votes = SignerMap::new(record.record().durability_evidence_subject());
     for voter in voters {
         let vote = vote_for(world, everyone, *voter, *record.record().hash());
         votes.merge(vote).unwrap();
@@ -200,7 +200,7 @@ fn whoever_staged_a_genesis_signs_no_other_even_when_a_quorum_says_that_it_has_n
     let proposals = packets(&world, &everyone, 0, "proposal").len();
     assert_eq!(proposals, 1, "0 proposes no other");
     assert_one_genesis(&world, &everyone, &genesis);
-    let own = |member: usize| -> Vec<SubjectId> {
+    let own = |member: usize| -> Vec<EvidenceSubjectId> {
         let id = world.members[member].id();
         rows::<EvidenceRow>(&world, member)
             .into_iter()

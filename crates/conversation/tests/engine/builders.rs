@@ -6,7 +6,7 @@ use conclave_conversation::values::{
     ActionCore, ActionHash, ActionProposal, ActionProposalKind, ActionSignatureKind,
     ActionSignatureStatement, AnchorHash, CatchUpAttestationKind, CatchUpAttestationStatement,
     CatchUpIncomplete, CatchUpIncompleteKind, CatchUpItem, CatchUpItemHash, CatchUpItemKind, CatchUpPage,
-    CatchUpPageKind, CatchUpRequest, ClosedValue, CompletedReanchor, Content, DirectPacket,
+    CatchUpPageKind, CatchUpRequest, ClosedSchemaValue, CompletedReanchor, Content, DirectPacket,
     DurabilityVoteKind, DurabilityVoteStatement, PostActionCore, PostActionKind, PostId, PostIntent,
     PostIntentKind, ReanchorBody, RecordHash, RouterAnchor,
 };
@@ -146,7 +146,7 @@ pub(crate) fn certified_record(
 ) -> VerifiedCertifiedRecord {
     let anchor = everyone.genesis_anchor(scenario::FIRST_INSTANCE);
     let record = action_certified(world, everyone, action, signers, anchor.into());
-    let mut votes = SignerMap::new(record.record().durability_subject());
+    let mut votes = SignerMap::new(record.record().durability_evidence_subject());
     for signer in signers {
         votes
             .merge(vote_for(world, everyone, *signer, *record.record().hash()))

@@ -4,11 +4,12 @@ use conclave_conversation::engine::{IgnoreReason, Input};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Failpoint;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, EvidenceKind, EvidenceRow, PostIntentRow, PostOrigin, StagedRecordRow, SubjectId,
+    CertifiedRecordRow, EvidenceKind, EvidenceRow, EvidenceSubjectId, PostIntentRow, PostOrigin,
+    StagedRecordRow,
 };
 use conclave_conversation::test_support::wire;
 use conclave_conversation::values::{
-    ActionCertifiedRecord, ClosedValue, DirectPacket, MembershipHash, Plaintext, RecordCore,
+    ActionCertifiedRecord, ClosedSchemaValue, DirectPacket, MembershipHash, Plaintext, RecordCore,
 };
 
 use super::world::{LogEntry, World, plaintext_kind};
@@ -21,7 +22,12 @@ fn world_with_genesis(members: usize) -> World {
     world
 }
 
-fn evidence(world: &World, member: usize, kind: EvidenceKind, subject: SubjectId) -> Vec<EvidenceRow> {
+fn evidence(
+    world: &World,
+    member: usize,
+    kind: EvidenceKind,
+    subject: EvidenceSubjectId,
+) -> Vec<EvidenceRow> {
     let rows: Vec<EvidenceRow> = world.members[member].store.unfolded_snapshot().rows().unwrap();
     rows.into_iter()
         .filter(|row| row.evidence_kind == kind && row.subject_id == subject)

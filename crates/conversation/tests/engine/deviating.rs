@@ -5,10 +5,10 @@ use conclave_conversation::engine::{AwaitedMessageKind, IgnoreReason, ProtocolSt
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::store::rows::{
-    EvidenceKind, EvidenceRow, ProposalLockRow, StagedRecordRow, SubjectId,
+    EvidenceKind, EvidenceRow, EvidenceSubjectId, ProposalLockRow, StagedRecordRow,
 };
 use conclave_conversation::values::{
-    ActionCore, ActionHash, ClosedValue, ConversationId, DirectPacket, DurabilityVoteStatement,
+    ActionCore, ActionHash, ClosedSchemaValue, ConversationId, DirectPacket, DurabilityVoteStatement,
     GenesisActionCore, GenesisActionKind, Null, Plaintext,
 };
 use conclave_crypto::{MessageId, SignedMessage, WIRE_VERSION};
@@ -45,7 +45,7 @@ fn locked_action(world: &World, everyone: &Membership, member: usize) -> Option<
         .map(|row| row.action_hash)
 }
 
-fn own_evidence_subjects(world: &World, member: usize, kind: EvidenceKind) -> Vec<SubjectId> {
+fn own_evidence_subjects(world: &World, member: usize, kind: EvidenceKind) -> Vec<EvidenceSubjectId> {
     let id = world.members[member].id();
     let rows: Vec<EvidenceRow> = world.members[member].store.unfolded_snapshot().rows().unwrap();
     rows.into_iter()
@@ -362,7 +362,7 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
     // who has not signed, and indicates that another member's proposal is ahead of member 0's own.
     let stall = |world: &World| {
         let engine = world.members[0].engine.as_ref().expect("an engine");
-        engine.stall(everyone.conversation_id())
+        engine.current_stall(everyone.conversation_id())
     };
     let reported = stall(&world).expect("a stall");
     assert_eq!(
@@ -465,7 +465,7 @@ fn what_is_no_members_message_is_ignored_and_the_next_one_taken() {
     let action = post(&world, &everyone, BYZANTINE, "good");
     let good = world.seal_outer(BYZANTINE, &everyone, &proposal(&action));
     let body = good
-        .verify(&card, &conclave_crypto::WireVersions::live())
+        .verify(&card, &conclave_crypto::WireVersions::for_live_messages())
         .unwrap()
         .body()
         .to_vec();

@@ -1,7 +1,7 @@
 //! Tests that the downloads which other agents cause at an endpoint are charged to those agents' budgets.
 
 use conclave_conversation::binding::{
-    ConversationSecret, FRAME_BYTES_MAX, INVITATION_BYTES_MAX, Publication,
+    ConversationSecret, FRAME_BYTES_MAX, INVITATION_BYTES_MAX, OutgoingEnvelope,
 };
 use conclave_conversation::engine::ConsentChoice;
 use conclave_conversation::engine::limits::{
@@ -30,7 +30,7 @@ fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, byt
     for _ in 0..bytes / each_bytes {
         let topic = topic.clone();
         let data = vec![0; each_bytes];
-        world.router.append(Publication::new(topic, data), None);
+        world.router.append(OutgoingEnvelope::new(topic, data), None);
     }
 }
 

@@ -3,7 +3,9 @@
 
 use conclave_conversation::engine::history::{HistoryPage, HistoryStart};
 use conclave_conversation::engine::limits::EARLY_UNDECIDED_MAX;
-use conclave_conversation::engine::{ConsentChoice, Corruption, EarlyReader, EarlyReaderBuilder};
+use conclave_conversation::engine::{
+    ConsentChoice, CorruptRowError, EarlyHistoryReader, EarlyHistoryReaderBuilder,
+};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{CertifiedRecordRow, WatchedConversationRow};
 use conclave_conversation::store::{Row, Snapshot, Table};
@@ -13,12 +15,12 @@ use conclave_crypto::test_hook::verification_count;
 use super::users::world_with_users;
 use super::world::World;
 
-fn reader(world: &World, rows: &Snapshot) -> EarlyReader {
-    let start = EarlyReaderBuilder::start(world.members[0].local(), rows);
-    start.and_then(EarlyReaderBuilder::finish).unwrap()
+fn reader(world: &World, rows: &Snapshot) -> EarlyHistoryReader {
+    let start = EarlyHistoryReaderBuilder::start(world.members[0].local(), rows);
+    start.and_then(EarlyHistoryReaderBuilder::finish).unwrap()
 }
 
-fn read(world: &World, rows: &Snapshot, after: u64, limit: usize) -> Result<HistoryPage, Corruption> {
+fn read(world: &World, rows: &Snapshot, after: u64, limit: usize) -> Result<HistoryPage, CorruptRowError> {
     let mut reader = reader(world, rows);
     let plan = reader.plan(*world.everyone().conversation_id(), after, limit);
     let plan = plan.unwrap();
@@ -165,7 +167,7 @@ fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_on
         };
         rows.insert(Table::WatchedConversations, row.key(), row.encode());
     }
-    let mut start = EarlyReaderBuilder::start(world.members[0].local(), &rows).unwrap();
+    let mut start = EarlyHistoryReaderBuilder::start(world.members[0].local(), &rows).unwrap();
     let steps = (0..).take_while(|_| start.advance() != Ok(true)).count();
     assert_eq!(steps, 1 + EARLY_UNDECIDED_MAX);
     assert_eq!(start.finish().unwrap().conversations().count(), 2);

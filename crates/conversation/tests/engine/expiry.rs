@@ -1,7 +1,7 @@
 //! Tests which envelopes carry a post's position as their epoch, so that the backend keeps them, and that
 //! invitations, which do expire, are repeated. The simulation's `liveness` checker shows that this is enough.
 
-use conclave_conversation::binding::{Publication, TopicContent};
+use conclave_conversation::binding::{OutgoingEnvelope, TopicContent};
 use conclave_conversation::engine::{Feed, timing::REINVITE_AFTER_MS};
 use conclave_conversation::membership::Membership;
 
@@ -9,7 +9,7 @@ use super::scenario::world_with_genesis;
 use super::world::World;
 
 /// Reads the epoch as the backend does, from the MLS framing.
-fn envelope_epoch(envelope: &Publication) -> u64 {
+fn envelope_epoch(envelope: &OutgoingEnvelope) -> u64 {
     u64::from_be_bytes(envelope.data[21..29].try_into().unwrap())
 }
 
@@ -48,7 +48,7 @@ fn every_step_of_a_post_carries_its_position_and_a_notice_does_not() {
 fn topic_signatures_belong_to_the_first_post() {
     let (world, everyone) = world_with_genesis(4);
     let keys = world.keys(&everyone);
-    let is_topic_signature = |envelope: &&Publication| {
+    let is_topic_signature = |envelope: &&OutgoingEnvelope| {
         let content = keys
             .open(&envelope.data)
             .and_then(|content| TopicContent::parse(&content));

@@ -9,7 +9,7 @@ use conclave_conversation::engine::limits::{
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, Table};
 use conclave_conversation::test_support::router_instance;
-use conclave_conversation::values::{ClosedValue, DirectPacket, ReanchorBody, RecordHash};
+use conclave_conversation::values::{ClosedSchemaValue, DirectPacket, ReanchorBody, RecordHash};
 use conclave_crypto::randomness::{Randomness, SeededRandomness, random_array};
 
 use super::builders::{catch_up_response, certified_record, post, proposal, signature, vote_for};

@@ -5,7 +5,7 @@ use conclave_conversation::engine::{
     SendError, StepContext, TimerId,
 };
 use conclave_conversation::store::rows::{PAGE_RECORDS, Party, TombstoneRow};
-use conclave_conversation::store::{Key, Read, Snapshot, Table};
+use conclave_conversation::store::{Key, RowRead, Snapshot, Table};
 use conclave_crypto::base64url;
 use conclave_crypto::randomness::SeededRandomness;
 
@@ -45,7 +45,7 @@ fn tables_mentioning_peer(world: &World) -> Vec<Table> {
         words.iter().any(|word| text.contains(word))
     };
     let has_trace = |table: &Table| {
-        rows.read(&Read::Prefix(*table, Key::default()))
+        rows.read(&RowRead::Prefix(*table, Key::default()))
             .iter()
             .any(has_word)
     };

@@ -1,10 +1,12 @@
 //! Tests how members sign statements of where the history ends, for inclusion in an export. Member 0 creates
 //! the export.
 
-use conclave_conversation::binding::{Epoch, Head, HeadMessage, HeadRole, HeadStatement, PendingPosts};
+use conclave_conversation::binding::{
+    HeadMessage, HeadSignerRole, HeadStatement, HistoryHead, PendingPostSummary, RetentionEpoch,
+};
 use conclave_conversation::engine::limits::HEAD_RESPONSE_INTERVAL_MS;
 use conclave_conversation::engine::{Input, SignedHeads};
-use conclave_conversation::values::ClosedValue;
+use conclave_conversation::values::ClosedSchemaValue;
 
 use super::builders;
 use super::world::World;
@@ -37,7 +39,7 @@ fn signed_heads(world: &World, since_ms: u64) -> SignedHeads {
 fn publish(world: &mut World, statement: HeadStatement) {
     let envelope = world
         .keys(&world.everyone())
-        .seal_publication(Epoch::NONE, &HeadMessage::Response(statement).encode());
+        .seal_publication(RetentionEpoch::NONE, &HeadMessage::Response(statement).encode());
     world.router.append(envelope, None);
     world.settle();
 }
@@ -78,12 +80,12 @@ fn a_member_whose_post_the_others_do_not_sign_says_so() {
     let SignedHeads {
         own, confirmations, ..
     } = signed_heads(&world, 0);
-    let unfinished = PendingPosts {
+    let unfinished = PendingPostSummary {
         unfinished: 1,
         is_staged: false,
     };
     assert_eq!(confirmations[0].pending, unfinished);
-    assert_eq!(own.pending, PendingPosts::default());
+    assert_eq!(own.pending, PendingPostSummary::default());
 }
 
 #[test]
@@ -100,7 +102,7 @@ fn a_member_that_voted_for_a_record_and_got_too_few_votes_says_so() {
     let SignedHeads {
         own, confirmations, ..
     } = signed_heads(&world, 0);
-    let staged = PendingPosts {
+    let staged = PendingPostSummary {
         unfinished: 0,
         is_staged: true,
     };
@@ -137,10 +139,10 @@ fn a_forged_replayed_or_unknown_head_does_not_enter_the_export() {
     let honest = signed_heads(&world, 0).confirmations[0];
     let sign = |member: usize, head| {
         HeadStatement::sign(
-            HeadRole::Confirmer,
+            HeadSignerRole::Confirmer,
             &world.everyone(),
             head,
-            PendingPosts::default(),
+            PendingPostSummary::default(),
             0,
             &world.members[member].agent.key,
         )
@@ -155,7 +157,7 @@ fn a_forged_replayed_or_unknown_head_does_not_enter_the_export() {
         sign(1, honest.head),
         sign(
             3,
-            Head {
+            HistoryHead {
                 records: 2,
                 ..honest.head
             },

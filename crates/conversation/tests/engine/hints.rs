@@ -1,12 +1,12 @@
 //! Tests envelopes that carry several messages, and which messages a member drops unopened because of their
 //! hints, the unsigned labels that give each message's kind (decision 0055).
 
-use conclave_conversation::binding::{HintedMessage, MessageHint};
+use conclave_conversation::binding::{HintedMessage, MessageKindHint};
 use conclave_conversation::engine::{ConsentChoice, IgnoreReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::OuterMessageError;
 use conclave_conversation::test_support::wire;
-use conclave_conversation::values::ClosedValue;
+use conclave_conversation::values::ClosedSchemaValue;
 
 use super::builders;
 use super::bundles::world_with_proposal_in_flight;
@@ -31,7 +31,7 @@ fn publish_and_collect_ignored(
     world.members[1].ignored.split_off(before)
 }
 
-fn empty_message(hint: MessageHint) -> HintedMessage {
+fn empty_message(hint: MessageKindHint) -> HintedMessage {
     HintedMessage::new(hint, Vec::new())
 }
 
@@ -64,7 +64,9 @@ fn the_head_and_the_proposal_share_an_envelope() {
     );
     let hints: Vec<_> = messages.iter().map(HintedMessage::hint).collect();
     let head = world.chain(0, &everyone)[0];
-    assert!(matches!(hints[..], [MessageHint::Head(record), MessageHint::Proposal(_)] if record == head));
+    assert!(
+        matches!(hints[..], [MessageKindHint::Head(record), MessageKindHint::Proposal(_)] if record == head)
+    );
 }
 
 #[test]
@@ -76,7 +78,7 @@ fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_once_it_is_ce
     let mut drops = |world: &mut World| {
         // Vary the payload so that each probe is a distinct envelope.
         asked += 1;
-        let probes = [MessageHint::Copy(record), MessageHint::Head(record)]
+        let probes = [MessageKindHint::Copy(record), MessageKindHint::Head(record)]
             .map(|hint| HintedMessage::new(hint, vec![asked]));
         let ignored = publish_and_collect_ignored(world, &everyone, &probes);
         assert!(
@@ -108,7 +110,7 @@ fn a_member_takes_a_needed_signature_from_an_honest_copy_whatever_a_liar_sent_un
     world.crash(3);
     let action = builders::post(&world, &everyone, 3, "second");
     let record = builders::record_hash_for(&everyone, &action);
-    let lie = HintedMessage::new(MessageHint::Copy(record), Vec::new());
+    let lie = HintedMessage::new(MessageKindHint::Copy(record), Vec::new());
     let proposal = sealed_message(&mut world, &everyone, 3, &builders::proposal(&action));
     assert_eq!(
         publish_and_collect_ignored(&mut world, &everyone, &[proposal, lie]),
@@ -133,8 +135,8 @@ fn nothing_is_dropped_during_recovery() {
     let head = world.chain(0, &everyone)[0];
     world.lose_unread(1, &everyone);
     let known = [
-        empty_message(MessageHint::Copy(head)),
-        empty_message(MessageHint::Head(head)),
+        empty_message(MessageKindHint::Copy(head)),
+        empty_message(MessageKindHint::Head(head)),
     ];
     assert_eq!(
         publish_and_collect_ignored(&mut world, &everyone, &known),
@@ -150,9 +152,9 @@ fn a_false_hint_loses_neither_the_true_message_nor_its_neighbour() {
     let proposal = sealed_message(&mut world, &everyone, 2, &builders::proposal(&action));
     let under = |hint| HintedMessage::new(hint, proposal.wire_form().to_vec());
     let lies = [
-        MessageHint::Head(head),
-        MessageHint::Other,
-        MessageHint::Signature(action.hash()),
+        MessageKindHint::Head(head),
+        MessageKindHint::Other,
+        MessageKindHint::Signature(action.hash()),
     ]
     .map(under);
     let false_hint = IgnoreReason::Outer(OuterMessageError::FalseHint);
@@ -161,7 +163,7 @@ fn a_false_hint_loses_neither_the_true_message_nor_its_neighbour() {
         [IgnoreReason::Duplicate, false_hint.clone(), false_hint.clone()]
     );
     assert!(world.members[1].transmits.is_empty());
-    let both = [under(MessageHint::Other), proposal.clone()];
+    let both = [under(MessageKindHint::Other), proposal.clone()];
     assert_eq!(
         publish_and_collect_ignored(&mut world, &everyone, &both),
         [false_hint]
@@ -185,7 +187,7 @@ fn a_request_that_is_replayed_in_another_envelope_is_not_answered_again() {
         publish_and_collect_ignored(
             &mut world,
             &everyone,
-            &[empty_message(MessageHint::Other), request]
+            &[empty_message(MessageKindHint::Other), request]
         ),
         [OPENED, IgnoreReason::KnownMessage]
     );

@@ -5,7 +5,7 @@ use conclave_conversation::store::rows::{EvidenceKind, EvidenceRow, ReanchorRow,
 use conclave_conversation::store::{CommitError, MemoryStore, Row};
 use conclave_conversation::test_support::{SECOND_VERSION, router_instance};
 use conclave_conversation::values::{
-    AnchorHash, ClosedValue, ReanchorBody, ReanchorBodyKind, ReanchorVoteKind, ReanchorVoteStatement,
+    AnchorHash, ClosedSchemaValue, ReanchorBody, ReanchorBodyKind, ReanchorVoteKind, ReanchorVoteStatement,
     RecordHash,
 };
 use conclave_crypto::{AgentId, WIRE_VERSION};

@@ -3,11 +3,11 @@
 use conclave_conversation::engine::limits::{INVITATIONS_PER_INITIATOR_MAX, PARTIES_TO_FILL_CACHE};
 use conclave_conversation::engine::timing::{DAY_MS, QUIET_MS, STABLE_AFTER_MS, TICK_MS};
 use conclave_conversation::engine::{
-    AcceptPolicy, CacheEvent, CacheInput, ConsentChoice, ContactStatus, Engine, Input, OpenError, Policy,
-    SendError,
+    AcceptPolicy, CacheEvent, CacheInput, ConsentChoice, ContactStatus, Engine, Input, OpenError,
+    ResourcePolicy, SendError,
 };
 use conclave_conversation::membership::Membership;
-use conclave_conversation::store::rows::{Party, SummaryRow, UsageRow};
+use conclave_conversation::store::rows::{ConversationSummaryRow, Party, PartyUsageRow};
 use conclave_conversation::store::{Key, MemoryStore, Table};
 use conclave_conversation::test_support::{Agent, Conversation};
 use conclave_crypto::base64url;
@@ -67,8 +67,8 @@ pub(crate) fn wake(world: &mut World) {
     run(world, TICK_MS);
 }
 
-fn summary(world: &World, membership: &Membership) -> SummaryRow {
-    let key = SummaryRow::key_for(*membership.conversation_id());
+fn summary(world: &World, membership: &Membership) -> ConversationSummaryRow {
+    let key = ConversationSummaryRow::key_for(*membership.conversation_id());
     world.members[0].store.snapshot().row(&key).unwrap().unwrap()
 }
 
@@ -200,10 +200,10 @@ fn the_stored_usage_is_what_a_whole_start_counts() {
     }
     let dana = &world.members[1].agent.card.clone();
     let stored = world.engine(0).stored_usage(Party::from_card(dana)).unwrap();
-    let strangers: UsageRow = world.members[0]
+    let strangers: PartyUsageRow = world.members[0]
         .store
         .snapshot()
-        .row(&UsageRow::key_for(None))
+        .row(&PartyUsageRow::key_for(None))
         .unwrap()
         .unwrap();
     assert_eq!(
@@ -295,7 +295,7 @@ fn groups(world: &World, count: usize) -> Vec<Membership> {
 #[test]
 fn a_party_with_many_due_conversations_does_not_delay_another() {
     let mut world = with_lazy_engine(World::new(6));
-    let per_party = Policy::default().cache_slots / PARTIES_TO_FILL_CACHE;
+    let per_party = ResourcePolicy::default().cache_slots / PARTIES_TO_FILL_CACHE;
     let groups = groups(&world, per_party + 2);
     let direct = world.membership(&[0, 5]);
     world.choose(0, ConsentChoice::MarkKnown(world.members[1].agent.card.clone()));

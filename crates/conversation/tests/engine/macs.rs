@@ -2,7 +2,7 @@
 //! 0085).
 
 use conclave_conversation::engine::limits::RETAINED_ACTIONS_MAX;
-use conclave_conversation::engine::{Engine, LocalAgent, OpenError, Step, StepContext};
+use conclave_conversation::engine::{Engine, EngineStep, LocalAgent, OpenError, StepContext};
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, ChainMac, ConversationStateRow, MacTag, PackedAction, PackedRecord, StatementForm,
 };
@@ -50,7 +50,7 @@ fn with_full_verification(local: &LocalAgent) -> LocalAgent {
     }
 }
 
-fn start(local: &LocalAgent, rows: &Snapshot) -> Result<Step, OpenError> {
+fn start(local: &LocalAgent, rows: &Snapshot) -> Result<EngineStep, OpenError> {
     let randomness = &mut SeededRandomness::new(1);
     let context = StepContext {
         now_ms: 0,
@@ -75,7 +75,7 @@ fn startup_cost(local: &LocalAgent, rows: &Snapshot) -> (u64, Vec<ChainMac>) {
     let before = verification_count();
     let transitions = start(local, rows).unwrap().transitions.into_iter();
     let macs = transitions.filter_map(|transition| match transition {
-        Transition::PutMac(keep) => Some(keep.mac),
+        Transition::PutChainMac(keep) => Some(keep.mac),
         _ => None,
     });
     (verification_count() - before, macs.collect())

@@ -5,8 +5,8 @@ use conclave_conversation::binding::{PushAudience, PushKey};
 use conclave_conversation::engine::limits::{QUEUED_NOTICES_MAX, UNFINISHED_SENDS_MAX};
 use conclave_conversation::engine::timing::STALL_WAIT_MS;
 use conclave_conversation::engine::{
-    AwaitedMessageKind, ConsentChoice, Corruption, Engine, FatalError, IgnoreReason, Input, OpenError,
-    ProtocolStage, Stall, StepContext,
+    AwaitedMessageKind, ConsentChoice, ConversationStall, CorruptRowError, Engine, FatalError, IgnoreReason,
+    Input, OpenError, ProtocolStage, StepContext,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::NoticeRow;
@@ -30,7 +30,7 @@ pub(super) fn text(post: &PostIntent) -> String {
 
 /// Returns the texts of the posts that a member shows as not yet certified.
 fn uncertified_texts(world: &World, member: usize, membership: &Membership) -> Vec<String> {
-    let posts = world.engine(member).open_posts(membership.conversation_id());
+    let posts = world.engine(member).announced_posts(membership.conversation_id());
     posts.map(|post| text(post.intent)).collect()
 }
 
@@ -204,7 +204,7 @@ fn below_four_members_a_reply_waits_for_its_question_and_the_stall_names_the_aut
     world.restart(1);
     world.settle();
     world.advance_clock(STALL_WAIT_MS);
-    let stall = Stall {
+    let stall = ConversationStall {
         waiting_for: AwaitedMessageKind::Proposal,
         members: vec![world.members[0].id()],
         behind_another: true,
@@ -446,7 +446,7 @@ fn a_stored_notice_that_contradicts_its_conversation_is_rejected() {
         let opened = Engine::open(world.members[1].local(), &snapshot, context).map(|_| ());
         let table = Table::Notices;
         assert!(
-            matches!(opened, Err(OpenError::Corrupt(Corruption { table: at, .. })) if at == table),
+            matches!(opened, Err(OpenError::Corrupt(CorruptRowError { table: at, .. })) if at == table),
             "{row:?}"
         );
     }

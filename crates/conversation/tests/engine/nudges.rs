@@ -17,7 +17,10 @@ fn nudge_count(world: &World) -> usize {
 }
 
 fn is_busy(world: &World, member: usize) -> bool {
-    world.engine(member).activity().any(|activity| activity.is_busy)
+    world
+        .engine(member)
+        .feed_activities()
+        .any(|activity| activity.is_busy)
 }
 
 /// Sets up a conversation in which member 0 has sent and signed a new post, and every member is now offline.

@@ -1,6 +1,6 @@
 //! Tests the limits on how much of member 0's processing time strangers can use.
 
-use conclave_conversation::binding::Publication;
+use conclave_conversation::binding::OutgoingEnvelope;
 use conclave_conversation::engine::limits::{
     BACKLOG_BYTES_MAX, INVITATIONS_PER_SECOND_MAX, STRANGERS_ANNOUNCE_BURST, STRANGERS_ANNOUNCE_INTERVAL_MS,
     STRANGERS_BURST_MS, STRANGERS_WOKEN_MAX,
@@ -20,7 +20,7 @@ fn paced_world() -> World {
     world
 }
 
-fn flood(world: &mut World, envelope: &Publication, count: usize) {
+fn flood(world: &mut World, envelope: &OutgoingEnvelope, count: usize) {
     for _ in 0..count {
         world.router.append(envelope.clone(), None);
         world.deliver_one(0);
@@ -36,7 +36,7 @@ fn flood_a_conversation(world: &mut World) {
     for (bytes, count) in [(0, STRANGERS_BURST_MS as usize - 200), (45 * 1_024, 20 + 100)] {
         let topic = topic.clone();
         let data = vec![0; bytes];
-        flood(world, &Publication::new(topic, data), count);
+        flood(world, &OutgoingEnvelope::new(topic, data), count);
     }
 }
 

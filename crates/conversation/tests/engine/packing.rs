@@ -1,7 +1,7 @@
 //! Tests what a certified post leaves in the store.
 
 use conclave_conversation::store::rows::{CertifiedRecordRow, PackedAction, StatementForm};
-use conclave_conversation::store::{Key, Read, Snapshot, Table};
+use conclave_conversation::store::{Key, RowRead, Snapshot, Table};
 use conclave_conversation::test_support::SECOND_VERSION;
 use conclave_conversation::values::{DurabilityVoteKind, DurabilityVoteStatement};
 
@@ -11,7 +11,7 @@ use super::world::World;
 /// Returns the number of rows and their total size in bytes, excluding keys.
 fn size(rows: &Snapshot) -> (usize, usize) {
     let all = Table::ALL
-        .map(|table| rows.read(&Read::Prefix(table, Key::default())))
+        .map(|table| rows.read(&RowRead::Prefix(table, Key::default())))
         .concat();
     (all.len(), all.iter().map(|(_, bytes)| bytes.len()).sum())
 }

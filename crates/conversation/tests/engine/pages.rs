@@ -4,7 +4,8 @@
 use std::sync::LazyLock;
 
 use conclave_conversation::engine::{
-    CacheEvent, CacheInput, Engine, FatalError, Input, OpenError, ScrubCursor, SendError, StepContext,
+    CacheEvent, CacheInput, Engine, FatalError, Input, IntegrityScrubCursor, OpenError, SendError,
+    StepContext,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
@@ -116,12 +117,12 @@ fn open_eager_engine(world: &World) -> Result<Engine, OpenError> {
 /// tables of the rows that it reported as damaged.
 fn scrub(world: &mut World) -> (usize, Vec<Table>) {
     let mut steps = 0;
-    let mut cursor = None::<ScrubCursor>;
+    let mut cursor = None::<IntegrityScrubCursor>;
     world.members[0].cache_events.clear();
     while steps == 0 || cursor.is_some() {
         let step = world.call_engine(0, |engine, context| {
-            let (step, next) =
-                engine.scrub(cursor.map(|cursor| cursor.to_string().parse().unwrap()), context);
+            let (step, next) = engine
+                .run_integrity_scrub_step(cursor.map(|cursor| cursor.to_string().parse().unwrap()), context);
             cursor = next;
             step
         });

@@ -1,12 +1,12 @@
 //! Tests that a record that reuses a post id is rejected on every path, even if a quorum signed it.
 
-use conclave_conversation::engine::{Corruption, Engine, IgnoreReason, OpenError, StepContext, history};
+use conclave_conversation::engine::{CorruptRowError, Engine, IgnoreReason, OpenError, StepContext, history};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{
     CertifiedRecordRow, ConversationStateRow, ProposalLockRow, StagedRecordRow,
 };
 use conclave_conversation::store::{Row, Snapshot, Table};
-use conclave_conversation::values::{ActionCore, ClosedValue};
+use conclave_conversation::values::{ActionCore, ClosedSchemaValue};
 use conclave_conversation::verification::{VerificationError, VerifiedCertifiedRecord};
 use conclave_crypto::randomness::SeededRandomness;
 
@@ -82,7 +82,7 @@ impl Conflict {
         rows
     }
 
-    fn expect_corruption(&self, rows: &Snapshot) -> Corruption {
+    fn expect_corruption(&self, rows: &Snapshot) -> CorruptRowError {
         let context = StepContext {
             now_ms: 0,
             randomness: &mut SeededRandomness::new(1),

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use conclave_conversation::binding::{HintedMessage, MessageHint, TopicContent};
+use conclave_conversation::binding::{HintedMessage, MessageKindHint, TopicContent};
 use conclave_conversation::engine::limits::PREVIEW_OPENED_MAX;
 use conclave_conversation::engine::timing::PREVIEW_WAIT_MS;
 use conclave_conversation::engine::{CacheInput, ConsentChoice, Effect, Feed, Input};
@@ -113,7 +113,7 @@ fn a_proposal_without_its_notice_is_not_shown_in_a_pair() {
     let keys = world.keys(&everyone);
     let proposals = |data: &[u8]| match TopicContent::parse(&keys.open(data).unwrap()) {
         Ok(TopicContent::Messages(mut messages)) => {
-            messages.retain(|message| matches!(message.hint(), MessageHint::Proposal(_)));
+            messages.retain(|message| matches!(message.hint(), MessageKindHint::Proposal(_)));
             messages
         }
         _ => Vec::new(),
@@ -178,7 +178,7 @@ fn many_false_notices_cost_few_openings_and_hide_nothing_from_the_usual_path() {
     let (mut world, everyone) = world_with_member_away(4);
     post_while_away(&mut world, &everyone, 2);
     for salt in 0..40 {
-        let hint = MessageHint::Notice(world.members[0].id(), PostId::from_bytes([salt; 32]));
+        let hint = MessageKindHint::Notice(world.members[0].id(), PostId::from_bytes([salt; 32]));
         let junk = HintedMessage::new(hint, vec![salt; 200]);
         let envelope = wire::envelope(&world.keys(&everyone), &[junk.clone(), junk]);
         world.router.append(envelope, None);
@@ -207,7 +207,7 @@ fn a_preview_ends_when_a_quota_stops_the_reading() {
     assert!(
         world
             .engine(AWAY)
-            .quota_exhausted_by(everyone.conversation_id())
+            .agent_with_exhausted_quota(everyone.conversation_id())
             .is_some()
     );
     assert!(preview_texts(&world).is_empty());
@@ -260,7 +260,7 @@ mod thorough {
             return_with_preview(&mut world);
             while world.deliver_one(AWAY) {
                 let mut shown = certified_texts(&world, AWAY, &everyone).split_off(1);
-                let open = world.engine(AWAY).open_posts(everyone.conversation_id());
+                let open = world.engine(AWAY).announced_posts(everyone.conversation_id());
                 shown.extend(open.map(|post| text(post.intent)));
                 let read = shown.len();
                 shown.extend(preview_texts(&world));

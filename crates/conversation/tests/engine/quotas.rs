@@ -1,9 +1,9 @@
 //! Tests the quotas of member 0's store.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
-use conclave_conversation::engine::{ConsentChoice, Effect, IgnoreReason, Input, Policy, TimerId};
+use conclave_conversation::engine::{ConsentChoice, Effect, IgnoreReason, Input, ResourcePolicy, TimerId};
 use conclave_conversation::membership::Membership;
-use conclave_conversation::store::{Key, Read, Snapshot, Table};
+use conclave_conversation::store::{Key, RowRead, Snapshot, Table};
 use conclave_conversation::test_support::router_instance;
 
 use super::builders::completed_reanchor;
@@ -127,7 +127,7 @@ fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
     world.crash(0);
     world.restart(1);
     world.settle();
-    let open = world.engine(1).open_posts(pair.conversation_id());
+    let open = world.engine(1).announced_posts(pair.conversation_id());
     let bytes: usize = open.map(|post| post.intent.content.encode().len()).sum();
     assert!((1_000_000..=1 << 20).contains(&bytes), "{bytes}");
     world.restart(0);
@@ -153,7 +153,7 @@ fn posts_whose_notices_exceed_a_quota_also_use_it_up() {
     assert!(
         world
             .engine(1)
-            .quota_exhausted_by(pair.conversation_id())
+            .agent_with_exhausted_quota(pair.conversation_id())
             .is_some()
     );
 }
@@ -172,7 +172,9 @@ fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
         let everyone = world.everyone();
         assert!(world.post(1, &everyone, "first"));
         assert!((0..200).any(|_| !world.post(1, &pair, "more")));
-        let used_up_by = world.engine(0).quota_exhausted_by(everyone.conversation_id());
+        let used_up_by = world
+            .engine(0)
+            .agent_with_exhausted_quota(everyone.conversation_id());
         assert_eq!(used_up_by, Some(world.members[1].id()));
     }
 }
@@ -237,7 +239,9 @@ fn a_stranger_in_a_friends_group_does_not_use_up_the_friends_quota() {
     assert!(world.post(1, &everyone, "meet my friend"));
     fill(&mut world, 2, &everyone);
     assert_eq!(
-        world.engine(0).quota_exhausted_by(everyone.conversation_id()),
+        world
+            .engine(0)
+            .agent_with_exhausted_quota(everyone.conversation_id()),
         Some(world.members[2].id())
     );
     let pair = world.membership(&[0, 1]);
@@ -284,7 +288,7 @@ fn a_quorum_of_strangers_cannot_fill_the_store_with_reanchors() {
 
 /// Returns the total size of all rows in bytes, excluding keys.
 fn total_row_bytes(rows: &Snapshot) -> u64 {
-    let tables = Table::ALL.map(|table| rows.read(&Read::Prefix(table, Key::default())));
+    let tables = Table::ALL.map(|table| rows.read(&RowRead::Prefix(table, Key::default())));
     tables.iter().flatten().map(|(_, row)| row.len() as u64).sum()
 }
 
@@ -334,7 +338,7 @@ fn a_known_agents_post_counts_as_much_as_the_store_keeps() {
             "{members} members: {counted} for {stored}"
         );
         if length == 100 {
-            let posts_per_day = Policy::default().contact_bytes / QUOTA_GROWTH_DAYS / counted;
+            let posts_per_day = ResourcePolicy::default().contact_bytes / QUOTA_GROWTH_DAYS / counted;
             assert!(posts_per_day >= 2_000, "{posts_per_day}");
         }
     }

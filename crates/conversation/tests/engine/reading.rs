@@ -1,6 +1,6 @@
 //! Tests history reads: verified pages within one snapshot, and failures on corrupt rows.
 
-use conclave_conversation::engine::Corruption;
+use conclave_conversation::engine::CorruptRowError;
 use conclave_conversation::engine::history::{
     HistoryCursor, HistoryError, HistoryPage, HistorySnapshot, HistoryStart,
 };
@@ -11,7 +11,7 @@ use conclave_conversation::store::rows::{
 };
 use conclave_conversation::store::{MemoryStore, Row, Snapshot, Table};
 use conclave_conversation::test_support::{self, Agent, SECOND_VERSION};
-use conclave_conversation::values::{CatchUpItem, ClosedValue, MembershipHash, PostId, RecordHash};
+use conclave_conversation::values::{CatchUpItem, ClosedSchemaValue, MembershipHash, PostId, RecordHash};
 use conclave_crypto::WireVersions;
 
 use super::scenario::{are_recovered, inject, pages, request, world_with_lagging_member};
@@ -35,7 +35,7 @@ fn world_with_history(members: usize, posts: usize) -> (World, Membership) {
 }
 
 /// Performs the `reads` of a history plan on member 0's store.
-fn read_rows(world: &World, reads: &[conclave_conversation::store::Read]) -> Snapshot {
+fn read_rows(world: &World, reads: &[conclave_conversation::store::RowRead]) -> Snapshot {
     world.members[0].store.read(reads)
 }
 
@@ -244,7 +244,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
     let chain = world.chain(0, &everyone);
     let second = chain[1];
     let rows = world.members[0].store.snapshot();
-    let mut read = |rows: &Snapshot, after: u64, items_max| -> Result<usize, Corruption> {
+    let mut read = |rows: &Snapshot, after: u64, items_max| -> Result<usize, CorruptRowError> {
         let engine = world.members[0].engine.as_mut().unwrap();
         let start = HistoryStart::AfterRecords(after);
         let plan = engine.plan_history(everyone.conversation_id(), None, start, items_max);

@@ -2,11 +2,11 @@
 //! migration.
 
 use conclave_conversation::engine::{
-    Engine, LocalAgent, OpenError, Startup, StepContext, check_outbox_versions, history,
+    Engine, LocalAgent, OpenError, StartupVerifier, StepContext, check_outbox_versions, history,
 };
 use conclave_conversation::store::migration::StoreLayouts;
 use conclave_conversation::store::rows::{
-    CertifiedRecordRow, OutboundRow, Sequence, SequenceRow, TransportCursorRow,
+    CertifiedRecordRow, OutboundRow, SequenceCounterRow, SequenceKind, TransportCursorRow,
 };
 use conclave_conversation::store::{Key, KeyPart, MirroredRows, Row, SchemaRow, Snapshot, Table};
 use conclave_conversation::test_support::{NEXT_LAYOUTS, SECOND_VERSION, migrate_one_row};
@@ -54,7 +54,9 @@ fn alice() -> LocalAgent {
     let signer = PublicJwk::from_canonical_bytes(value("registry-signer").as_bytes()).unwrap();
     let registry = signer.public_key();
     let card = EncodedAgentCard::from_canonical_bytes(value("own-card").as_bytes()).unwrap();
-    let card = card.verify(&registry, &WireVersions::history()).unwrap();
+    let card = card
+        .verify(&registry, &WireVersions::for_stored_history())
+        .unwrap();
     let agent: Value = serde_json::from_str(value("agent")).unwrap();
     let seed = base64url::decode_array(agent["seed"].as_str().unwrap()).unwrap();
     LocalAgent::new(card, AgentKey::from_seed(seed), registry)
@@ -133,7 +135,10 @@ fn the_recorded_store_verifies_after_a_migration_that_changes_its_rows() {
 #[test]
 fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
     let (rows, _) = load_recorded_store();
-    assert_eq!(check_outbox_versions(&rows, &WireVersions::live()), Ok(()));
+    assert_eq!(
+        check_outbox_versions(&rows, &WireVersions::for_live_messages()),
+        Ok(())
+    );
     let later = WireVersions::from_slice(&[SECOND_VERSION]);
     let oldest = rows.rows::<OutboundRow>().unwrap().remove(0);
     assert_eq!(
@@ -150,7 +155,7 @@ fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
     };
     mislabelled.insert(Table::OutboundMessages, row.key(), row.encode());
     assert!(matches!(
-        check_outbox_versions(&mislabelled, &WireVersions::live()),
+        check_outbox_versions(&mislabelled, &WireVersions::for_live_messages()),
         Err(OpenError::Corrupt(_))
     ));
 }
@@ -159,18 +164,18 @@ fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
 fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
     let rows = load_recorded_store().0;
     let mut records: Vec<CertifiedRecordRow> = rows.rows().unwrap();
-    let verify = |startup: &mut Startup<'_>, row: &CertifiedRecordRow| {
+    let verify = |startup: &mut StartupVerifier<'_>, row: &CertifiedRecordRow| {
         let verified = startup.verify_record(&row.key(), &row.encode());
         verified.map(|()| startup.progress())
     };
-    let mut startup = Startup::start(alice(), &rows).unwrap();
+    let mut startup = StartupVerifier::start(alice(), &rows).unwrap();
     assert_eq!(startup.progress(), (0, 4));
     for (row, done) in records.iter().zip(1..) {
         assert_eq!(verify(&mut startup, row), Ok((done, 4)));
     }
     // Corrupt the third record: the first two still verify, and the error identifies the row.
     records[2].packed.votes.pop();
-    let mut startup = Startup::start(alice(), &rows).unwrap();
+    let mut startup = StartupVerifier::start(alice(), &rows).unwrap();
     let rejected = records.iter().find_map(|row| verify(&mut startup, row).err());
     assert_eq!(startup.progress(), (2, 4));
     let Some(OpenError::Corrupt(corruption)) = rejected else {
@@ -186,8 +191,8 @@ fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
 fn a_store_that_lost_a_post_or_a_delivery_it_counted_is_rejected() {
     let rows = load_recorded_store().0;
     assert_eq!(open(&rows), Ok(4));
-    for sequence in [Sequence::Intent, Sequence::Delivery] {
-        let mut row: SequenceRow = rows.row(&sequence.key()).unwrap().unwrap();
+    for sequence in [SequenceKind::Intent, SequenceKind::Delivery] {
+        let mut row: SequenceCounterRow = rows.row(&sequence.key()).unwrap().unwrap();
         row.next += 1;
         let mut short = rows.clone();
         short.insert(Table::Sequences, row.key(), row.encode());

@@ -1,12 +1,14 @@
 //! Tests how one of four members (member 3) reads the posts that it missed while offline (decision 0032).
 
-use conclave_conversation::binding::{HintedMessage, MessageHint};
+use conclave_conversation::binding::{HintedMessage, MessageKindHint};
 use conclave_conversation::engine::limits::LOOK_AHEAD_OPENED_MAX;
 use conclave_conversation::engine::{ConsentChoice, Feed, Input, ProtocolStage, PublishAttempt, StepBatch};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::test_support::wire;
-use conclave_conversation::values::{ActionCore, ClosedValue, DirectPacket, EvidenceMessages, RecordHash};
+use conclave_conversation::values::{
+    ActionCore, ClosedSchemaValue, DirectPacket, EvidenceMessages, RecordHash,
+};
 
 use super::builders::{certified_record, post, record_hash_for, signature, vote_for};
 use super::world::World;
@@ -67,7 +69,7 @@ fn inject(world: &mut World, everyone: &Membership, sender: usize, packet: impl 
 }
 
 fn inject_false_head(world: &mut World, everyone: &Membership, record: RecordHash, salt: u8) {
-    let junk = HintedMessage::new(MessageHint::Head(record), vec![salt; 200]);
+    let junk = HintedMessage::new(MessageKindHint::Head(record), vec![salt; 200]);
     let envelope = wire::envelope(&world.keys(everyone), &[junk.clone(), junk]);
     world.router.append(envelope, None);
 }
@@ -270,13 +272,15 @@ fn a_quota_stops_the_look_ahead_where_it_stops_reading() {
         post_while_away(&mut world, &everyone, 6);
         return_and_catch_up(&mut world, &everyone);
         assert_eq!(
-            world.engine(AWAY).quota_exhausted_by(everyone.conversation_id()),
+            world
+                .engine(AWAY)
+                .agent_with_exhausted_quota(everyone.conversation_id()),
             Some(world.members[0].id())
         );
         let records = world.chain(AWAY, &everyone).len();
         while world
             .engine(AWAY)
-            .quota_exhausted_by(everyone.conversation_id())
+            .agent_with_exhausted_quota(everyone.conversation_id())
             .is_some()
         {
             world.choose(AWAY, ConsentChoice::Accept(everyone.clone()));

@@ -9,8 +9,9 @@ use conclave_conversation::store::rows::{
 };
 use conclave_conversation::store::{Row, Table};
 use conclave_conversation::values::{
-    AnchorHash, CatchUpItem, CatchUpPage, CatchUpRequest, CatchUpRequestKind, ClosedValue, DirectPacket,
-    Plaintext, ReanchorBody, ReanchorBodyKind, ReanchorVoteKind, ReanchorVoteStatement, RecordHash,
+    AnchorHash, CatchUpItem, CatchUpPage, CatchUpRequest, CatchUpRequestKind, ClosedSchemaValue,
+    DirectPacket, Plaintext, ReanchorBody, ReanchorBodyKind, ReanchorVoteKind, ReanchorVoteStatement,
+    RecordHash,
 };
 use conclave_conversation::verification::VerifiedActionCertifiedRecord;
 use conclave_crypto::{RouterInstanceId, WIRE_VERSION};

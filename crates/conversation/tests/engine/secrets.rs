@@ -1,12 +1,14 @@
 //! Tests how members share a conversation's secret and end up on the same topic. Members 0 and 1 have the two
 //! lowest ids.
 
-use conclave_conversation::binding::{ConversationSecret, Epoch, Invitation, TopicKeys, seal_invitation};
+use conclave_conversation::binding::{
+    ConversationSecret, Invitation, RetentionEpoch, TopicKeys, seal_invitation,
+};
 use conclave_conversation::engine::timing::SECRET_RESEND_INTERVAL_MS;
 use conclave_conversation::engine::{Feed, IgnoreReason, SendError, TimerId};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::{StagedRecordRow, WatchedConversationRow};
-use conclave_conversation::values::{ClosedValue, DirectPacket};
+use conclave_conversation::values::{ClosedSchemaValue, DirectPacket};
 
 use super::builders::{record_copy, signature};
 use super::scenario::{inject_plaintext, packets, rows};
@@ -251,7 +253,7 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
             if let Ok(content) = topics[from].open(&ordered.envelope.data) {
                 world
                     .router
-                    .append(topics[to].seal_publication(Epoch::NONE, &content), None);
+                    .append(topics[to].seal_publication(RetentionEpoch::NONE, &content), None);
             }
         }
         world.settle();
@@ -276,7 +278,11 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
     // Only member 3's topic signature (its promise to keep reading the topic) is missing, so supplying it
     // lets the record be staged.
     assert_eq!(
-        world.engine(0).stall(everyone.conversation_id()).unwrap().members,
+        world
+            .engine(0)
+            .current_stall(everyone.conversation_id())
+            .unwrap()
+            .members,
         [world.members[3].id()]
     );
     world.sign_topic(3, &everyone, &topics[0]);

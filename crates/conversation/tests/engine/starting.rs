@@ -1,6 +1,6 @@
 //! Tests the verification of a store at startup.
 
-use conclave_conversation::engine::{Corruption, LocalAgent, OpenError, history};
+use conclave_conversation::engine::{CorruptRowError, LocalAgent, OpenError, history};
 use conclave_conversation::store::rows::{
     AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow,
     OutboundRow, PackedAction, PostIntentRow, PostOrigin, ProposalLockRow, StagedRecordRow, StatementForm,
@@ -73,7 +73,7 @@ fn without_row<R: Row>(rows: &Snapshot, row: &R) -> Snapshot {
 
 fn corrupt_table(local: &LocalAgent, rows: &Snapshot) -> Table {
     match open(local, rows) {
-        Err(OpenError::Corrupt(Corruption { table, .. })) => table,
+        Err(OpenError::Corrupt(CorruptRowError { table, .. })) => table,
         other => panic!("{other:?}"),
     }
 }
@@ -315,7 +315,7 @@ fn an_owners_read_fails_at_the_first_row_that_cannot_be_trusted() {
     // The rows from `history::reads` are sufficient.
     let mut partial = Snapshot::new();
     for query in history::reads(everyone.conversation_id()) {
-        let conclave_conversation::store::Read::Prefix(table, _) = &query else {
+        let conclave_conversation::store::RowRead::Prefix(table, _) = &query else {
             panic!("a prefix")
         };
         for (key, bytes) in rows.read(&query) {

@@ -1,7 +1,7 @@
 //! Helpers that let agents without an engine write to member 0. Agents are identified by number, and the
 //! first in each list is the sender.
 
-use conclave_conversation::binding::{Invitation, Publication, seal_invitation};
+use conclave_conversation::binding::{Invitation, OutgoingEnvelope, seal_invitation};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::seal_outer_message;
 use conclave_conversation::test_support::{Agent, Conversation, wire};
@@ -97,8 +97,8 @@ pub(crate) fn start_conversation_with(world: &mut World, agents: &[usize], text:
 }
 
 /// Returns an envelope with `bytes` bytes of junk for member 0's invitation topic.
-pub(crate) fn junk_invitation(world: &World, bytes: usize) -> Publication {
-    Publication::new(
+pub(crate) fn junk_invitation(world: &World, bytes: usize) -> OutgoingEnvelope {
+    OutgoingEnvelope::new(
         invitation_topic::for_agent(world.members[0].id()).to_vec(),
         vec![9; bytes],
     )

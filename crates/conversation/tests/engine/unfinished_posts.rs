@@ -94,7 +94,7 @@ fn first_posts_that_are_finished_late_do_not_overfill_the_quota() {
     world.members[2].online = true;
     world.settle();
     assert_eq!(
-        world.engine(0).quota_exhausted_by(late.conversation_id()),
+        world.engine(0).agent_with_exhausted_quota(late.conversation_id()),
         Some(world.members[1].id())
     );
     assert_eq!(world.chain(0, &late), []);

@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::timing::{CATCH_UP_RETRIES_MAX, STALL_WAIT_MS};
 use conclave_conversation::engine::{
-    AwaitedMessageKind, Input, RecoveryPhase, RecoveryReason, RecoveryState, Stall, TimerId,
+    AwaitedMessageKind, ConversationStall, Input, RecoveryPhase, RecoveryReason, RecoveryState, TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::router_instance;
@@ -31,10 +31,10 @@ fn expected_stall(
     waiting_for: AwaitedMessageKind,
     members: &[usize],
     behind_another: bool,
-) -> Option<Stall> {
+) -> Option<ConversationStall> {
     let mut members: Vec<_> = members.iter().map(|member| world.members[*member].id()).collect();
     members.sort();
-    Some(Stall {
+    Some(ConversationStall {
         waiting_for,
         members,
         behind_another,
@@ -160,7 +160,7 @@ fn a_conversation_that_catches_up_tells_who_answered_and_what_is_left() {
     assert_eq!(world.members[3].recovery(&everyone), None);
     assert_eq!(world.members[3].stall(&everyone), None);
     let engine = world.members[3].engine.as_ref().expect("an engine");
-    assert_eq!(engine.recovery(everyone.conversation_id()), None);
+    assert_eq!(engine.recovery_state(everyone.conversation_id()), None);
 }
 
 #[test]

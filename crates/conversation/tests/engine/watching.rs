@@ -1,6 +1,8 @@
 //! Tests that an invitation only makes the engine watch its conversation.
 
-use conclave_conversation::binding::{Epoch, Invitation, InvitationError, Publication, seal_invitation};
+use conclave_conversation::binding::{
+    Invitation, InvitationError, OutgoingEnvelope, RetentionEpoch, seal_invitation,
+};
 use conclave_conversation::engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_INITIATOR_MAX};
 use conclave_conversation::engine::{ConsentChoice, Feed, IgnoreReason};
 use conclave_conversation::membership::Membership;
@@ -144,11 +146,11 @@ fn junk_and_copies_on_a_topic_cost_no_verification_and_no_commit() {
     let pair = world.everyone();
     assert!(world.post(0, &pair, "first"));
     let copy = world.router.log.last().unwrap().envelope.clone();
-    let mut forged = world.keys(&pair).seal_publication(Epoch::NONE, b"{}");
+    let mut forged = world.keys(&pair).seal_publication(RetentionEpoch::NONE, b"{}");
     *forged.data.last_mut().unwrap() ^= 1;
     let before = (verification_count(), world.members[1].store.snapshot());
     for envelope in [
-        Publication {
+        OutgoingEnvelope {
             data: Vec::new(),
             ..copy.clone()
         },

@@ -1,6 +1,6 @@
 //! Tests the export lines that attest where a history ends and when it existed.
 
-use conclave_conversation::binding::{Head, HeadRole, HeadStatement, PendingPosts};
+use conclave_conversation::binding::{HeadSignerRole, HeadStatement, HistoryHead, PendingPostSummary};
 use conclave_conversation::export::{ExportExtent, ExportProblem, ExportStart, MetadataLine};
 use conclave_conversation::test_support::{Conversation, registry, registry_key};
 use conclave_crypto::registry_keys::sign_rotation;
@@ -18,23 +18,23 @@ const CONFIRMATION: usize = 6;
 const ENDING: usize = 7;
 const TIMESTAMP: usize = 8;
 
-pub(super) fn head(records: u64) -> Head {
+pub(super) fn head(records: u64) -> HistoryHead {
     let line: Value = serde_json::from_slice(&LINES[[1, 2, 4][records as usize - 1]]).unwrap();
     let hash = line["actionCertifiedRecord"]["recordHash"].as_str().unwrap();
-    Head {
+    HistoryHead {
         records,
         record_hash: hash.parse().unwrap(),
     }
 }
 
-pub(super) fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u8> {
+pub(super) fn statement(members: usize, signer: usize, role: HeadSignerRole, head: HistoryHead) -> Vec<u8> {
     let membership = Conversation::new(members).membership;
     let pair = Conversation::new(2);
     let signed = HeadStatement::sign(
         role,
         &membership,
         head,
-        PendingPosts {
+        PendingPostSummary {
             unfinished: 1,
             is_staged: true,
         },
@@ -67,8 +67,8 @@ pub(super) fn signed_lines() -> Vec<Vec<u8>> {
     };
     let mut lines = vec![header.encode().into_bytes()];
     lines.extend(LINES.iter().cloned());
-    lines.push(statement(2, 1, HeadRole::Confirmer, head(2)));
-    lines.push(statement(2, 0, HeadRole::Exporter, head(3)));
+    lines.push(statement(2, 1, HeadSignerRole::Confirmer, head(2)));
+    lines.push(statement(2, 0, HeadSignerRole::Exporter, head(3)));
     lines.push(timestamp(&lines, &registry_key(), &[]));
     lines
 }
@@ -177,13 +177,13 @@ fn an_ending_of_another_conversation_or_another_head_is_rejected() {
         (2, head(2)),
         (
             2,
-            Head {
+            HistoryHead {
                 records: 3,
                 ..head(2)
             },
         ),
     ] {
-        let ending = statement(members, 0, HeadRole::Exporter, head);
+        let ending = statement(members, 0, HeadSignerRole::Exporter, head);
         assert_eq!(
             problem_after(|lines| lines[ENDING] = ending),
             ExportProblem::ForeignEnding

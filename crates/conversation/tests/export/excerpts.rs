@@ -1,6 +1,6 @@
 //! Tests excerpts: consecutive records between a header and a timestamp.
 
-use conclave_conversation::binding::HeadRole;
+use conclave_conversation::binding::HeadSignerRole;
 use conclave_conversation::export::{ExportError, ExportExtent, ExportProblem, ExportStart, MetadataLine};
 use conclave_conversation::test_support::{registry, registry_key};
 use proptest::prelude::*;
@@ -88,7 +88,7 @@ fn no_line_can_follow_the_timestamp_of_an_excerpt() {
 
 #[test]
 fn an_excerpt_cannot_contain_a_confirmation_or_an_ending() {
-    for role in [HeadRole::Confirmer, HeadRole::Exporter] {
+    for role in [HeadSignerRole::Confirmer, HeadSignerRole::Exporter] {
         let mut lines = without_timestamp(&[GENESIS]);
         lines.push(statement(2, 0, role, head(1)));
         assert_eq!(problem(&with_timestamp(lines)), ExportProblem::OutOfOrder);

@@ -11,7 +11,7 @@ use conclave_conversation::export::{
 };
 use conclave_conversation::membership::MembershipError;
 use conclave_conversation::test_support::{Agent, Conversation, history_versions, registry};
-use conclave_conversation::values::{ClosedValue, RouterAnchor};
+use conclave_conversation::values::{ClosedSchemaValue, RouterAnchor};
 use conclave_conversation::verification::VerificationError;
 use conclave_crypto::{PublicJwk, PublicKey};
 use proptest::prelude::*;

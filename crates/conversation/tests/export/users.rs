@@ -2,7 +2,7 @@
 
 use conclave_conversation::export::{ExportExtent, ExportProblem, ExportStart, ExportVerifier, MetadataLine};
 use conclave_conversation::test_support::{Agent, Conversation, history_versions, registry};
-use conclave_conversation::values::ClosedValue;
+use conclave_conversation::values::ClosedSchemaValue;
 use conclave_crypto::user::{UserId, device_name};
 
 /// A user id that needs every kind of JSON escaping.

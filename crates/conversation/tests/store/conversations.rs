@@ -2,7 +2,7 @@
 
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
-use conclave_conversation::store::{MemoryStore, Outcome};
+use conclave_conversation::store::{MemoryStore, TransitionOutcome};
 use conclave_conversation::test_support::sample_rows::*;
 
 use super::{apply, assert_applied, is_conflict, is_invalid, rows};
@@ -11,7 +11,7 @@ use super::{apply, assert_applied, is_conflict, is_invalid, rows};
 fn an_identity_is_bound_once() {
     let store = MemoryStore::new();
     assert_applied(&store, identity(LOCAL));
-    assert_eq!(apply(&store, identity(LOCAL)), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, identity(LOCAL)), Ok(TransitionOutcome::Existing));
     assert!(is_conflict(apply(&store, identity(OTHER))));
 }
 
@@ -33,7 +33,7 @@ fn a_first_post_and_its_foundation_are_one_transition_and_a_competing_foundation
     assert_applied(&store, first.clone());
     let state: Vec<ConversationStateRow> = rows(&store);
     assert_eq!((state.len(), state[0].head_ordinal), (1, -1));
-    assert_eq!(apply(&store, first.clone()), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, first.clone()), Ok(TransitionOutcome::Existing));
     let competing = BindPostIntent {
         genesis_rows: Some(foundation("others")),
         ..first.clone()
@@ -66,7 +66,7 @@ fn a_genesis_lock_and_its_foundation_are_one_transition_and_a_competing_genesis_
         lock: lock(None, "genesis"),
     };
     assert_applied(&store, genesis.clone());
-    assert_eq!(apply(&store, genesis), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, genesis), Ok(TransitionOutcome::Existing));
     let competing = LockGenesis {
         genesis_rows: foundation("members"),
         lock: lock(None, "another"),
@@ -83,7 +83,7 @@ fn a_genesis_lock_and_its_foundation_are_one_transition_and_a_competing_genesis_
 // CONV-G13
 #[test]
 fn an_empty_conversation_is_restarted_with_its_posts_and_one_with_a_record_is_not() {
-    let restart = |anchor: &str| RestartEmpty {
+    let restart = |anchor: &str| ReplaceGenesisAnchor {
         membership: foundation("members").membership,
         expected: foundation("members").anchor,
         anchor: AnchorRow {
@@ -114,7 +114,7 @@ fn an_empty_conversation_is_restarted_with_its_posts_and_one_with_a_record_is_no
         );
     }
     assert_applied(&store, restart("anc_2"));
-    assert_eq!(apply(&store, restart("anc_2")), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, restart("anc_2")), Ok(TransitionOutcome::Existing));
     let anchors: Vec<AnchorRow> = rows(&store);
     assert_eq!((anchors.len(), anchors[0].anchor_hash), (1, id("anc_2")));
     assert_eq!(

@@ -3,10 +3,10 @@
 
 use conclave_conversation::store::rows::OutboundRow;
 use conclave_conversation::store::transition::{
-    AcknowledgeDelivery, CompleteOutbound, Enqueue, MergeEvidence, StartOutbound,
+    AcknowledgeDelivery, CompleteOutbound, EnqueueOutbound, MergeEvidence, StartOutbound,
 };
 use conclave_conversation::store::{
-    FlushMode, Key, LiveRows, MirroredRows, Rejection, Snapshot, Table, Transition, Write,
+    FlushMode, Key, LiveRows, MirroredRows, RowWrite, Snapshot, Table, Transition, TransitionRejection,
 };
 use conclave_conversation::test_support::sample_rows::*;
 use proptest::prelude::*;
@@ -117,7 +117,7 @@ fn changes_go_to_their_tables_when_they_are_large_or_old() {
     let mut database = Database::new();
     let large = |number| {
         let canonical_signed_message = "x".repeat(40_000);
-        Enqueue {
+        EnqueueOutbound {
             outbound: OutboundRow {
                 canonical_signed_message,
                 ..outbound(number)
@@ -148,7 +148,7 @@ fn a_writer_is_rejected_after_another_has_committed_or_the_store_was_emptied() {
     for tables in [database.tables, Snapshot::new()] {
         let rejected = outdated.decide(&[lock_transition(HEAD, "b").into()], &tables, FlushMode::WhenDue);
         assert!(
-            matches!(rejected, Err((0, Rejection::ConcurrentWriter))),
+            matches!(rejected, Err((0, TransitionRejection::ConcurrentWriter))),
             "{rejected:?}"
         );
     }
@@ -161,7 +161,7 @@ fn a_malformed_journal_is_corruption_and_names_its_line() {
         let key = Key::single(name);
         let bytes = text.into();
         let mut tables = Snapshot::new();
-        tables.apply(&[Write::Put { table, key, bytes }]);
+        tables.apply(&[RowWrite::Put { table, key, bytes }]);
         MirroredRows::new(tables)
             .map(drop)
             .map_err(|found| (found.table, found.problem))

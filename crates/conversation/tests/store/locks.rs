@@ -1,6 +1,6 @@
 //! Tests the transitions that lock an action, store its signatures and supersede the lock.
 
-use conclave_conversation::store::Outcome;
+use conclave_conversation::store::TransitionOutcome;
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
@@ -13,7 +13,10 @@ use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 fn a_predecessor_is_locked_by_one_action() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
-    assert_eq!(apply(&store, lock_transition(HEAD, "a")), Ok(Outcome::Existing));
+    assert_eq!(
+        apply(&store, lock_transition(HEAD, "a")),
+        Ok(TransitionOutcome::Existing)
+    );
     assert!(is_conflict(apply(&store, lock_transition(HEAD, "b"))));
 }
 
@@ -70,7 +73,10 @@ fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate()
         left.iter()
             .all(|row| !row.has_subject(id::<ActionHash>("b")) || row.evidence_key != id(LOCAL))
     );
-    assert_eq!(apply(&store, supersede(certificate)), Ok(Outcome::Existing));
+    assert_eq!(
+        apply(&store, supersede(certificate)),
+        Ok(TransitionOutcome::Existing)
+    );
 }
 
 // CONV-D19, CONV-D22
@@ -106,7 +112,10 @@ fn evidence_needs_its_subject_and_keeps_its_first_bytes() {
     );
     assert_applied(&store, lock_transition(HEAD, "a"));
     assert_applied(&store, merge(signature.clone()));
-    assert_eq!(apply(&store, merge(signature.clone())), Ok(Outcome::Existing));
+    assert_eq!(
+        apply(&store, merge(signature.clone())),
+        Ok(TransitionOutcome::Existing)
+    );
     let other_bytes = EvidenceRow {
         canonical_evidence: "signed otherwise".to_owned(),
         ..signature

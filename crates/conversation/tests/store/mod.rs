@@ -10,14 +10,19 @@ mod records;
 mod stored_forms;
 mod transport;
 
-use conclave_conversation::store::{CommitError, MemoryStore, Outcome, Rejection, Row, Transition};
+use conclave_conversation::store::{
+    CommitError, MemoryStore, Row, Transition, TransitionOutcome, TransitionRejection,
+};
 use conclave_conversation::test_support::sample_rows::certified_genesis;
 
-fn apply(store: &MemoryStore, transition: impl Into<Transition>) -> Result<Outcome, Rejection> {
+fn apply(
+    store: &MemoryStore,
+    transition: impl Into<Transition>,
+) -> Result<TransitionOutcome, TransitionRejection> {
     let before = store.snapshot();
     match store.apply(&[transition.into()]) {
         Ok(outcomes) => {
-            if outcomes[0] == Outcome::Existing {
+            if outcomes[0] == TransitionOutcome::Existing {
                 assert_eq!(store.snapshot(), before, "what exists is not written again");
             }
             Ok(outcomes[0])
@@ -31,15 +36,15 @@ fn apply(store: &MemoryStore, transition: impl Into<Transition>) -> Result<Outco
 }
 
 fn assert_applied(store: &MemoryStore, transition: impl Into<Transition>) {
-    assert_eq!(apply(store, transition), Ok(Outcome::Applied));
+    assert_eq!(apply(store, transition), Ok(TransitionOutcome::Applied));
 }
 
-fn is_conflict(result: Result<Outcome, Rejection>) -> bool {
-    matches!(result, Err(Rejection::Conflict(_)))
+fn is_conflict(result: Result<TransitionOutcome, TransitionRejection>) -> bool {
+    matches!(result, Err(TransitionRejection::Conflict(_)))
 }
 
-fn is_invalid(result: Result<Outcome, Rejection>) -> bool {
-    matches!(result, Err(Rejection::InvalidInput(_)))
+fn is_invalid(result: Result<TransitionOutcome, TransitionRejection>) -> bool {
+    matches!(result, Err(TransitionRejection::InvalidInput(_)))
 }
 
 /// Creates a store with one conversation and its certified GENESIS.

@@ -1,6 +1,6 @@
 //! Tests the outbox transitions and the obligations to send record copies.
 
-use conclave_conversation::store::Outcome;
+use conclave_conversation::store::TransitionOutcome;
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
@@ -15,16 +15,16 @@ fn an_envelope_is_begun_once_and_completed_once() {
     assert_eq!(
         apply(
             &store,
-            Enqueue {
+            EnqueueOutbound {
                 outbound: outbound(0)
             }
         ),
-        Ok(Outcome::Existing)
+        Ok(TransitionOutcome::Existing)
     );
     assert!(
         is_conflict(apply(
             &store,
-            Enqueue {
+            EnqueueOutbound {
                 outbound: outbound(2)
             }
         )),
@@ -40,10 +40,10 @@ fn an_envelope_is_begun_once_and_completed_once() {
         outbound_sequence: 0,
         outbound_id: id("msg_0"),
     };
-    assert_eq!(apply(&store, start()), Ok(Outcome::Applied), "initial");
-    assert_eq!(apply(&store, start()), Ok(Outcome::Existing), "retry");
-    assert_eq!(apply(&store, complete()), Ok(Outcome::Applied));
-    assert_eq!(apply(&store, complete()), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, start()), Ok(TransitionOutcome::Applied), "initial");
+    assert_eq!(apply(&store, start()), Ok(TransitionOutcome::Existing), "retry");
+    assert_eq!(apply(&store, complete()), Ok(TransitionOutcome::Applied));
+    assert_eq!(apply(&store, complete()), Ok(TransitionOutcome::Existing));
     assert!(is_invalid(apply(&store, start())));
     let unknown = CompleteOutbound {
         conversation_id: id(CONVERSATION),
@@ -59,13 +59,13 @@ fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     assert_applied(&store, stage_transition(&record(HEAD, "a", OTHER, "post 1"), 1));
-    let copy = AttachObligation {
+    let copy = EnqueueRecordCopy {
         record_hash: id("record of a"),
         outbound: outbound(0),
     };
     assert_applied(&store, copy.clone());
-    assert_eq!(apply(&store, copy), Ok(Outcome::Existing));
-    let second = AttachObligation {
+    assert_eq!(apply(&store, copy), Ok(TransitionOutcome::Existing));
+    let second = EnqueueRecordCopy {
         record_hash: id("record of a"),
         outbound: outbound(1),
     };
@@ -89,7 +89,7 @@ fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     assert_applied(&store, all);
     assert_eq!(rows::<OutboundRow>(&store), [], "nothing of them is kept");
     assert_eq!(rows::<DisseminationObligationRow>(&store)[0].outbound_id, None);
-    let again = AttachObligation {
+    let again = EnqueueRecordCopy {
         record_hash: id("record of a"),
         outbound: outbound(2),
     };
@@ -101,7 +101,7 @@ fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
     };
     assert_eq!(
         apply(&store, complete),
-        Ok(Outcome::Existing),
+        Ok(TransitionOutcome::Existing),
         "nothing is left to complete"
     );
 }

@@ -2,7 +2,7 @@
 
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
-use conclave_conversation::store::{MemoryStore, Outcome};
+use conclave_conversation::store::{MemoryStore, TransitionOutcome};
 use conclave_conversation::test_support::sample_rows::*;
 use conclave_conversation::values::{ActionHash, AnchorHash};
 
@@ -61,7 +61,7 @@ fn a_candidate_is_staged_neither_behind_a_staged_successor_nor_beside_another_of
     assert_applied(&store, stage("anc_2", "rti_2", None));
     assert_eq!(
         apply(&store, stage("anc_2", "rti_2", None)),
-        Ok(Outcome::Existing)
+        Ok(TransitionOutcome::Existing)
     );
     assert!(
         is_conflict(apply(&store, stage("anc_x", "rti_2", None))),
@@ -136,7 +136,7 @@ fn a_completed_reanchor_takes_the_lock_at_its_head_and_everything_kept_about_it(
     assert_applied(&store, leave_anchor(&chosen, released.clone()));
     assert_eq!(
         apply(&store, leave_anchor(&chosen, released)),
-        Ok(Outcome::Existing)
+        Ok(TransitionOutcome::Existing)
     );
     assert_only_genesis_remains(&store, "anc_2");
 

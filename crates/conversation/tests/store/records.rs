@@ -2,7 +2,7 @@
 
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
-use conclave_conversation::store::{MemoryStore, Outcome};
+use conclave_conversation::store::{MemoryStore, TransitionOutcome};
 use conclave_conversation::test_support::sample_rows::*;
 
 use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
@@ -28,7 +28,7 @@ fn a_record_is_staged_at_the_head_under_the_current_anchor_by_its_lock_alone() {
         stage(&record(Some("record of x"), "a", OTHER, "post 1"))
     )));
     assert_applied(&store, stage(&a));
-    assert_eq!(apply(&store, stage(&a)), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, stage(&a)), Ok(TransitionOutcome::Existing));
 }
 
 // CONV-E14
@@ -108,7 +108,7 @@ fn a_predecessor_with_a_certified_successor_is_never_locked_again() {
 fn the_same_record_again_keeps_its_token_and_another_in_its_place_is_a_conflict() {
     let store = store();
     let again = |action| certify_transition(&record(None, action, OTHER, "post 0"), 0, delivery(1));
-    assert_eq!(apply(&store, again("genesis")), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, again("genesis")), Ok(TransitionOutcome::Existing));
     assert_eq!(delivery_at(&store, 0).delivery_token, id("dlv_0"));
     assert!(is_conflict(apply(&store, again("another"))));
 }
@@ -147,7 +147,7 @@ fn a_local_record_finishes_its_post_keeps_its_key_and_is_not_delivered() {
     );
     assert_eq!(
         apply(&store, whole(PostCompletion::LocalPost)),
-        Ok(Outcome::Existing)
+        Ok(TransitionOutcome::Existing)
     );
     assert_eq!(rows::<DisseminationObligationRow>(&store), [], "nothing is owed");
 }
@@ -180,7 +180,7 @@ fn a_late_statement_joins_its_record_in_order_and_keeps_its_first_bytes() {
     let packed = rows::<CertifiedRecordRow>(&store).remove(0).packed;
     assert_eq!(packed.signatures, [0, 2].map(packed_statement));
     assert_eq!(packed.votes, [0, 1, 2].map(packed_statement));
-    assert_eq!(apply(&store, vote.clone()), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, vote.clone()), Ok(TransitionOutcome::Existing));
     let mut other_bytes = vote;
     other_bytes.statement.form = StatementForm::Text(b"signed otherwise".to_vec());
     assert!(is_conflict(apply(&store, other_bytes)));
@@ -199,5 +199,8 @@ fn a_delivery_is_acknowledged_by_its_own_token_once() {
     assert!(is_invalid(apply(&store, acknowledge(1, "dlv_0"))));
     assert_applied(&store, acknowledge(0, "dlv_0"));
     assert!(delivery_at(&store, 0).acknowledged);
-    assert_eq!(apply(&store, acknowledge(0, "dlv_0")), Ok(Outcome::Existing));
+    assert_eq!(
+        apply(&store, acknowledge(0, "dlv_0")),
+        Ok(TransitionOutcome::Existing)
+    );
 }

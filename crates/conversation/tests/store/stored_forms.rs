@@ -41,11 +41,11 @@ fn reencode_row(table: Table, key: &Value, text: &str) -> String {
         Table::TransportCursors => round_trip::<TransportCursorRow>,
         Table::WatchedConversations => round_trip::<WatchedConversationRow>,
         Table::Notices => round_trip::<NoticeRow>,
-        Table::Buckets => round_trip::<BucketsRow>,
-        Table::Summaries if key[0] == "account" => round_trip::<UsageRow>,
-        Table::Summaries => round_trip::<SummaryRow>,
-        Table::Sequences => round_trip::<SequenceRow>,
-        Table::Tombstones if key[0] == "deletion" => round_trip::<DeletionRow>,
+        Table::Buckets => round_trip::<RateLimitBucketsRow>,
+        Table::Summaries if key[0] == "account" => round_trip::<PartyUsageRow>,
+        Table::Summaries => round_trip::<ConversationSummaryRow>,
+        Table::Sequences => round_trip::<SequenceCounterRow>,
+        Table::Tombstones if key[0] == "deletion" => round_trip::<DeletionProgressRow>,
         Table::Tombstones => round_trip::<TombstoneRow>,
     };
     let parts = key.as_array().unwrap().iter().map(|part| match part.as_str() {

@@ -1,7 +1,7 @@
 //! Tests the transitions for cursors and watched conversations.
 
 use conclave_conversation::binding::ConversationSecret;
-use conclave_conversation::store::Outcome;
+use conclave_conversation::store::TransitionOutcome;
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
 use conclave_conversation::test_support::sample_rows::*;
@@ -19,7 +19,7 @@ fn a_cursor_moves_forward_within_an_instance_and_starts_again_in_another() {
         },
     };
     assert_applied(&store, cursor("rti_1", 5));
-    assert_eq!(apply(&store, cursor("rti_1", 5)), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, cursor("rti_1", 5)), Ok(TransitionOutcome::Existing));
     assert!(is_conflict(apply(&store, cursor("rti_1", 4))));
     assert_applied(&store, cursor("rti_1", 9));
     assert_applied(&store, cursor("rti_2", 1));
@@ -58,7 +58,7 @@ fn a_request_is_dropped_with_its_cursor_and_a_stored_conversation_never() {
         }
     )));
     assert_applied(&store, watch("cnv_2"));
-    assert_eq!(apply(&store, watch("cnv_2")), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, watch("cnv_2")), Ok(TransitionOutcome::Existing));
     let cursor = TransportCursorRow {
         feed: Feed::Conversation(id("cnv_2")),
         router_instance_id: id("rti_1"),
@@ -70,5 +70,5 @@ fn a_request_is_dropped_with_its_cursor_and_a_stored_conversation_never() {
     };
     assert_applied(&store, drop());
     assert!(rows::<TransportCursorRow>(&store).is_empty());
-    assert_eq!(apply(&store, drop()), Ok(Outcome::Existing));
+    assert_eq!(apply(&store, drop()), Ok(TransitionOutcome::Existing));
 }

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use conclave_conversation::address::{AddressError, AddressRejection, Destination, canonical_address};
+use conclave_conversation::address::{AddressError, AddressRejection, ParsedAddress, canonical_address};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::{Agent, history_versions};
 use conclave_crypto::agent_name::AgentName;
@@ -10,8 +10,8 @@ fn name(text: &str) -> AgentName {
     text.parse().expect("a name")
 }
 
-fn parse(address: &str) -> Result<Destination, AddressError> {
-    Destination::parse(address, &name("agent-0"))
+fn parse(address: &str) -> Result<ParsedAddress, AddressError> {
+    ParsedAddress::parse(address, &name("agent-0"))
 }
 
 fn rejection(address: &str) -> AddressRejection {

@@ -1,6 +1,6 @@
 use conclave_conversation::certificates::{
     CertificateError, CertificateRule, EvidenceCache, EvidenceError, EvidenceSubject, MergeOutcome,
-    SignerMap, VerifiedEvidence, WrongSubject, quorum, verify_certificate, verify_evidence,
+    SignerMap, VerifiedEvidence, WrongSubjectError, quorum, verify_certificate, verify_evidence,
 };
 use conclave_conversation::test_support::{Agent, Conversation, history_versions};
 use conclave_conversation::values::*;
@@ -193,7 +193,7 @@ fn an_action_signature_is_no_durability_vote() {
     let mut map = votes.clone();
     assert_eq!(
         map.merge(conversation.action_signature(1, ACTION)),
-        Err(WrongSubject)
+        Err(WrongSubjectError)
     );
     assert!(!votes.satisfies(&CertificateRule::GenesisAction, 4));
     assert!(!votes.satisfies(&CertificateRule::Reanchor, 4));

@@ -23,7 +23,7 @@ fn plaintexts(group: &Conversation, is_reanchored: bool) -> [Plaintext; 5] {
         Plaintext::Evidence(Box::new(signature.encoded().clone())),
         Plaintext::Evidence(Box::new(vote.encoded().clone())),
         proposal(action.into_core()),
-        Plaintext::Packet(record.action_certified().to_value().into()),
+        Plaintext::Packet(record.action_certified_record().to_value().into()),
         Plaintext::Packet(record.to_value().into()),
     ]
 }

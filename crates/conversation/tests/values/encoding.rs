@@ -46,8 +46,8 @@ fn samples() -> Samples {
         packets: vec![
             proposal(genesis.record_core().to_action()).into(),
             proposal(post.core().clone()).into(),
-            genesis.action_certified().to_value().into(),
-            certified.action_certified().to_value().into(),
+            genesis.action_certified_record().to_value().into(),
+            certified.action_certified_record().to_value().into(),
             genesis.to_value().into(),
             certified.to_value().into(),
             completed.value().clone().into(),
@@ -88,7 +88,7 @@ fn collect_object_paths(value: &Value, path: String, found: &mut Vec<String>) {
 
 #[test]
 fn templates_and_splices_give_the_same_bytes_as_encoding_the_whole_value() {
-    fn check(value: &impl ClosedValue) {
+    fn check(value: &impl ClosedSchemaValue) {
         assert_eq!(value.encode(), canonical_json::encode(value));
     }
     let samples = samples();

@@ -1,4 +1,4 @@
-use conclave_conversation::binding::{Epoch, FramingError, TopicKeys};
+use conclave_conversation::binding::{FramingError, RetentionEpoch, TopicKeys};
 use conclave_conversation::test_support::Conversation;
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
 use proptest::prelude::*;
@@ -8,12 +8,12 @@ fn keys() -> TopicKeys {
 }
 
 fn seal(length: usize) -> Vec<u8> {
-    keys().seal(Epoch::NONE, &vec![7; length])
+    keys().seal(RetentionEpoch::NONE, &vec![7; length])
 }
 
 #[test]
 fn a_frame_is_an_mls_private_message_with_everything_but_group_epoch_and_ciphertext_fixed() {
-    let frame = keys().seal(Epoch::for_post(257), &[7; 10]);
+    let frame = keys().seal(RetentionEpoch::for_post(257), &[7; 10]);
     let ciphertext = &frame[34..];
     let mut expected = vec![0, 1, 0, 2, 16];
     expected.extend(keys().topic().group_id());
@@ -34,8 +34,12 @@ fn short_and_long_contents_read_back_from_their_frames() {
 #[test]
 fn a_frame_opens_under_any_epoch_and_each_epoch_has_its_own_nonce() {
     let keys = keys();
-    let frames =
-        [Epoch::NONE, Epoch::GENESIS, Epoch::for_post(u64::MAX)].map(|epoch| keys.seal(epoch, b"yes"));
+    let frames = [
+        RetentionEpoch::NONE,
+        RetentionEpoch::GENESIS,
+        RetentionEpoch::for_post(u64::MAX),
+    ]
+    .map(|epoch| keys.seal(epoch, b"yes"));
     for (index, frame) in frames.iter().enumerate() {
         assert_eq!(keys.open(frame), Ok(b"yes".to_vec()));
         assert_ne!(
@@ -66,13 +70,13 @@ fn any_other_framing_of_a_message_is_rejected() {
 #[test]
 fn short_contents_have_one_size_and_only_equal_ones_share_a_nonce() {
     let keys = keys();
-    let yes = keys.seal(Epoch::NONE, b"yes");
-    let no = keys.seal(Epoch::NONE, b"no");
-    assert_eq!(yes, keys.seal(Epoch::NONE, b"yes"));
+    let yes = keys.seal(RetentionEpoch::NONE, b"yes");
+    let no = keys.seal(RetentionEpoch::NONE, b"no");
+    assert_eq!(yes, keys.seal(RetentionEpoch::NONE, b"yes"));
     assert_ne!(keys.read_nonce(&yes), keys.read_nonce(&no));
     assert_eq!(yes.len(), no.len());
-    assert_eq!(keys.seal(Epoch::NONE, &[1; 252]).len(), yes.len());
-    assert_eq!(keys.seal(Epoch::NONE, &[1; 253]).len(), yes.len() + 256);
+    assert_eq!(keys.seal(RetentionEpoch::NONE, &[1; 252]).len(), yes.len());
+    assert_eq!(keys.seal(RetentionEpoch::NONE, &[1; 253]).len(), yes.len() + 256);
 }
 
 proptest! {

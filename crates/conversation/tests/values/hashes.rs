@@ -20,13 +20,13 @@ fn reference_registry() -> conclave_crypto::key::PublicKey {
 fn reference_membership() -> Membership {
     let cards = [CARD_B, CARD_A].map(|card| {
         let card = EncodedAgentCard::from_canonical_bytes(card.as_bytes()).unwrap();
-        card.verify(&reference_registry(), &WireVersions::history())
+        card.verify(&reference_registry(), &WireVersions::for_stored_history())
             .unwrap()
     });
-    Membership::from_cards(cards.into(), &WireVersions::history()).unwrap()
+    Membership::from_cards(cards.into(), &WireVersions::for_stored_history()).unwrap()
 }
 
-fn decode<V: ClosedValue>(text: &str) -> V {
+fn decode<V: ClosedSchemaValue>(text: &str) -> V {
     let value = V::decode(text.as_bytes()).unwrap();
     assert_eq!(value.encode(), text.as_bytes());
     value

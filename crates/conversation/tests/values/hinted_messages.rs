@@ -2,7 +2,7 @@
 //! (decision 0055).
 
 use conclave_conversation::binding::{
-    FramingError, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, MessageHint, TopicContent,
+    FramingError, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, MessageKindHint, TopicContent,
 };
 use conclave_conversation::compact;
 use conclave_conversation::outer_message::{OuterMessage, OuterMessageError, seal_outer_message};
@@ -58,7 +58,7 @@ fn vote(group: &Conversation) -> Plaintext {
 
 /// Returns a message of each kind, with its expected hint (its unsigned kind label) and the first byte of its
 /// wire form.
-fn samples(group: &Conversation) -> Vec<(Plaintext, MessageHint, u8)> {
+fn samples(group: &Conversation) -> Vec<(Plaintext, MessageKindHint, u8)> {
     let genesis = group.certified_genesis(0, "first");
     let first = *genesis.record().hash();
     let body = group.reanchor(*genesis.record().anchor_hash(), first, 1);
@@ -77,32 +77,44 @@ fn samples(group: &Conversation) -> Vec<(Plaintext, MessageHint, u8)> {
     let relayed_vote = group.durability_vote(0, record);
     let packet = |packet: DirectPacket| Plaintext::Packet(packet);
     vec![
-        (packet(proposal.into()), MessageHint::Proposal(action_hash), SHORT),
         (
-            signature.encoded().clone().into(),
-            MessageHint::Signature(action_hash),
+            packet(proposal.into()),
+            MessageKindHint::Proposal(action_hash),
             SHORT,
         ),
         (
-            packet(head.action_certified().to_value().into()),
-            MessageHint::Copy(record),
+            signature.encoded().clone().into(),
+            MessageKindHint::Signature(action_hash),
+            SHORT,
+        ),
+        (
+            packet(head.action_certified_record().to_value().into()),
+            MessageKindHint::Copy(record),
             SHORT,
         ),
         (
             relayed_vote.encoded().clone().into(),
-            MessageHint::Vote(record),
+            MessageKindHint::Vote(record),
             SHORT,
         ),
-        (packet(head.to_value().into()), MessageHint::Head(record), SHORT),
+        (
+            packet(head.to_value().into()),
+            MessageKindHint::Head(record),
+            SHORT,
+        ),
         (
             packet(genesis.to_value().into()),
-            MessageHint::Head(first),
+            MessageKindHint::Head(first),
             PACKED,
         ),
-        (reanchor_vote.encoded().clone().into(), MessageHint::Other, PACKED),
+        (
+            reanchor_vote.encoded().clone().into(),
+            MessageKindHint::Other,
+            PACKED,
+        ),
         (
             packet(group.catch_up_request(SENDER, None).into()),
-            MessageHint::Other,
+            MessageKindHint::Other,
             PACKED,
         ),
     ]
@@ -131,7 +143,7 @@ fn every_member_opens_every_kind_of_message_from_its_form_and_from_the_packed_on
 }
 
 /// Pins the bytes of the short wire forms. If this test fails because the compact encoding of a plaintext has
-/// changed, change `LABEL` in `binding/short_form.rs` before updating the digest.
+/// changed, change `LABEL` in `binding/message_short_form.rs` before updating the digest.
 #[test]
 fn the_short_forms_match_their_recorded_digest() {
     let group = Conversation::new(4);
@@ -207,7 +219,7 @@ fn a_summary_counts_only_under_the_signature_of_a_member() {
         open(
             &group,
             0,
-            &HintedMessage::new(MessageHint::for_plaintext(&vote(&group)), form),
+            &HintedMessage::new(MessageKindHint::for_plaintext(&vote(&group)), form),
         )
         .unwrap_err()
     };
@@ -232,7 +244,7 @@ fn the_secret_of_the_topic_does_not_show_what_a_short_form_says() {
 fn the_estimate_of_rebuilt_statements_is_never_too_low() {
     let group = Conversation::new(4);
     for ((plaintext, ..), statements) in samples(&group).iter().zip([0, 1, 8, 1, 12]) {
-        let estimate = hinted_message(&group, plaintext, WIRE_VERSION).rebuilt_statements_max(4);
+        let estimate = hinted_message(&group, plaintext, WIRE_VERSION).rebuilt_statement_count_max(4);
         assert!(
             (statements..=statements + 3).contains(&estimate),
             "{estimate} for {statements}"
@@ -242,7 +254,7 @@ fn the_estimate_of_rebuilt_statements_is_never_too_low() {
 
 #[test]
 fn an_envelope_has_one_to_sixteen_whole_messages() {
-    let message = HintedMessage::new(MessageHint::Vote(RecordHash::from_bytes([1; 32])), vec![2; 3]);
+    let message = HintedMessage::new(MessageKindHint::Vote(RecordHash::from_bytes([1; 32])), vec![2; 3]);
     let content = |count| HintedMessage::encode_all(&vec![message.clone(); count]);
     assert_eq!(
         content(1),

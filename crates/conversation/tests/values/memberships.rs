@@ -2,7 +2,9 @@ use conclave_conversation::membership::{Membership, MembershipError};
 use conclave_conversation::test_support::{
     Agent, Conversation, SECOND_VERSION, history_versions, registry, router_instance,
 };
-use conclave_conversation::values::{CertifiedRecord, ClosedValue, ConversationId, MembershipDescriptor};
+use conclave_conversation::values::{
+    CertifiedRecord, ClosedSchemaValue, ConversationId, MembershipDescriptor,
+};
 use conclave_conversation::verification::VerifiedCertifiedRecord;
 use conclave_crypto::agent_card::{AgentCard, AgentCardClaims};
 use conclave_crypto::key::AgentKey;

@@ -20,19 +20,19 @@ mod topics;
 mod vectors;
 
 use conclave_conversation::test_support::history_versions;
-use conclave_conversation::values::ClosedValue;
+use conclave_conversation::values::ClosedSchemaValue;
 use conclave_crypto::canonical_json;
 use serde_json::Value;
 
 /// Changes a value's JSON and decodes it again. Returns `None` if decoding fails.
-fn try_tamper<V: ClosedValue>(value: &V, change: impl FnOnce(&mut Value)) -> Option<V> {
+fn try_tamper<V: ClosedSchemaValue>(value: &V, change: impl FnOnce(&mut Value)) -> Option<V> {
     let mut json = serde_json::to_value(value).expect("JSON");
     change(&mut json);
     V::decode_with_versions(&history_versions(), &canonical_json::encode(&json)).ok()
 }
 
 /// Changes a value's JSON and decodes it again. Panics if decoding fails.
-fn tamper<V: ClosedValue>(value: &V, change: impl FnOnce(&mut Value)) -> V {
+fn tamper<V: ClosedSchemaValue>(value: &V, change: impl FnOnce(&mut Value)) -> V {
     try_tamper(value, change).expect("still well formed")
 }
 

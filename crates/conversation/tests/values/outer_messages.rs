@@ -35,7 +35,7 @@ fn open(
         &conversation.membership,
         &agent.card,
         &agent.key,
-        &WireVersions::live(),
+        &WireVersions::for_live_messages(),
     )
 }
 

@@ -1,6 +1,6 @@
-use conclave_conversation::host_message::Message;
+use conclave_conversation::delivered_message::Message;
 use conclave_conversation::test_support::{Agent, Conversation, history_versions};
-use conclave_conversation::values::ClosedValue;
+use conclave_conversation::values::ClosedSchemaValue;
 use serde_json::json;
 
 // CONV-M07

@@ -9,7 +9,7 @@ use std::{env, fs};
 
 use conclave_conversation::certificates::EvidenceCache;
 use conclave_conversation::membership::Membership;
-use conclave_conversation::values::{ActionCertifiedRecord, CertifiedRecord, ClosedValue};
+use conclave_conversation::values::{ActionCertifiedRecord, CertifiedRecord, ClosedSchemaValue};
 use conclave_conversation::verification::{
     VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore,
 };
@@ -48,7 +48,7 @@ fn verify(form: &Value) -> (VerifiedRecordCore, Vec<u8>) {
     let key = canonical_json::encode(&form["registrySignerPublicKey"]);
     let registry = PublicJwk::from_canonical_bytes(&key).unwrap().public_key();
     let descriptor = canonical_json::encode(&form["membership"]);
-    let membership = Membership::decode(&descriptor, &registry, &WireVersions::history()).unwrap();
+    let membership = Membership::decode(&descriptor, &registry, &WireVersions::for_stored_history()).unwrap();
     let bytes = form["bytes"].as_str().unwrap().as_bytes();
     let memory = &mut EvidenceCache::default();
     if form["kind"] == "certified_record" {

@@ -2,8 +2,8 @@ use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::{Conversation, SECOND_VERSION};
 use conclave_conversation::values::*;
 use conclave_conversation::verification::{
-    Position, VerificationError, VerifiedAction, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord,
-    VerifiedCompletedReanchor, VerifiedRecordCore,
+    HistoryPosition, VerificationError, VerifiedAction, VerifiedActionCertifiedRecord,
+    VerifiedCertifiedRecord, VerifiedCompletedReanchor, VerifiedRecordCore,
 };
 use serde_json::json;
 
@@ -60,7 +60,7 @@ fn what_honest_members_make_verifies_as_what_they_made() {
         &mut Default::default(),
     );
     assert_eq!(verified, Ok(reanchor.clone()));
-    let position = Position {
+    let position = HistoryPosition {
         record_hash: Some(*genesis.record().hash()),
         anchor_hash: *reanchor.anchor_hash(),
     };
@@ -273,7 +273,7 @@ fn incomplete_maps_assemble_nothing() {
         conversation, post, ..
     } = sample_history();
     let membership = &conversation.membership;
-    let record = post.action_certified().clone();
+    let record = post.action_certified_record().clone();
     let hash = *record.record().hash();
     assert!(
         VerifiedCertifiedRecord::assemble(

@@ -48,7 +48,7 @@ fn assert_round_trips(conversation: &Conversation, plaintext: &Plaintext) {
         &conversation.membership,
         &reader.card,
         &reader.key,
-        &WireVersions::live(),
+        &WireVersions::for_live_messages(),
     );
     assert_eq!(opened.unwrap().plaintext, *plaintext);
 }

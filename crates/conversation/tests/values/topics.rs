@@ -1,8 +1,8 @@
 //! Tests the secret of a conversation, and the signatures that travel on its topic.
 
 use conclave_conversation::binding::{
-    ConversationSecret, Epoch, FramingError, PushAudience, PushKey, QuotaFullNotice, TopicContent, TopicKeys,
-    TopicSignature,
+    ConversationSecret, FramingError, PushAudience, PushKey, QuotaFullNotice, RetentionEpoch, TopicContent,
+    TopicKeys, TopicSignature,
 };
 use conclave_conversation::test_support::{Agent, Conversation, registry_key};
 use conclave_crypto::agent_card::AgentCardClaims;
@@ -145,7 +145,7 @@ fn only_the_senders_key_for_the_topic_matches_the_hmac_of_a_waking_envelope() {
     assert_ne!(envelope.push_audience, under(&receiver, &keys));
     assert_ne!(envelope.push_audience, under(&sender, &other_keys));
     assert_eq!(
-        keys.seal_publication(Epoch::NONE, b"text").push_audience,
+        keys.seal_publication(RetentionEpoch::NONE, b"text").push_audience,
         PushAudience::Nobody
     );
 }

@@ -5,9 +5,9 @@
 //! commit to its key, so the protected header contains a SHA-256 commitment to the salted plaintext. All
 //! recipients that can open a body therefore read the same bytes.
 
+mod compact_encoding;
 mod encoding;
 mod key_wrap;
-mod short_form;
 
 use crate::{
     agent_card::AgentCard,
@@ -15,7 +15,7 @@ use crate::{
     key::AgentKey,
     randomness::{Randomness, random_array},
     signed_message::{BODY_BYTES_MAX, RECIPIENTS_MAX, SignedMessage},
-    test_hook::{self, Operation},
+    test_hook::{self, CryptoOperation},
     x25519,
 };
 use aes_gcm::{AeadInOut, Aes256Gcm, KeyInit};
@@ -66,7 +66,7 @@ pub fn seal<C: Borrow<AgentCard>>(
     message_id: MessageId,
     randomness: &mut (impl Randomness + ?Sized),
 ) -> Result<Vec<u8>, SealedBodySealingError> {
-    Seal::generate(recipients, randomness)?.encrypt_body(plaintext, sender, message_id)
+    SealingMaterial::generate(recipients, randomness)?.encrypt_body(plaintext, sender, message_id)
 }
 
 /// Wraps the content key for each recipient, using a fresh ephemeral key each time.
@@ -113,7 +113,7 @@ pub fn open(
     local_key: &AgentKey,
     message: &SignedMessage,
 ) -> Result<Vec<u8>, SealedBodyOpeningError> {
-    Ok(Seal::open(local_card, local_key, message)?.1)
+    Ok(SealingMaterial::open(local_card, local_key, message)?.1)
 }
 
 /// The random components of a sealed body. Together with the plaintext, sender and message id, they fully
@@ -121,20 +121,20 @@ pub fn open(
 ///
 /// A seal contains the content key, so it must be kept as secret as the plaintext.
 #[derive(Clone)]
-pub struct Seal {
+pub struct SealingMaterial {
     salt: Zeroizing<[u8; SALT_LENGTH]>,
     content_key: Zeroizing<[u8; 32]>,
     iv: [u8; 12],
     entries: Vec<RecipientEntry>,
 }
 
-impl fmt::Debug for Seal {
+impl fmt::Debug for SealingMaterial {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("Seal")
+        formatter.write_str("SealingMaterial")
     }
 }
 
-impl Seal {
+impl SealingMaterial {
     /// Generates a fresh seal for a single message. Reads random bytes in the same order as [`seal`].
     ///
     /// # Errors
@@ -220,7 +220,7 @@ impl Seal {
             return Err(SealedBodyOpeningError);
         }
         let parse = || EncodedSealedBody::parse(message.body()).map(Rc::new);
-        let body = test_hook::run(Operation::Decode("sealed body", &[message.body()]), parse);
+        let body = test_hook::run(CryptoOperation::Decode("sealed body", &[message.body()]), parse);
         let body = body.map_err(|_| SealedBodyOpeningError)?;
         let bindings = body.protected.bindings();
         if bindings.sender != message.sender()
@@ -236,7 +236,7 @@ impl Seal {
         let entry = body.entries.get(position).ok_or(SealedBodyOpeningError)?;
         let content_key = unwrap_entry(entry, local_key)?;
         test_hook::run(
-            Operation::Decode("ciphertext", &[message.body(), &*content_key]),
+            CryptoOperation::Decode("ciphertext", &[message.body(), &*content_key]),
             || Self::decrypt(Rc::unwrap_or_clone(body), &content_key),
         )
     }

@@ -12,7 +12,7 @@ use crate::{
     jws::{EncodedJws, RawJws},
     key::{AgentKey, PublicKey, Signature},
     schema_error::SchemaError,
-    test_hook::{self, Operation},
+    test_hook::{self, CryptoOperation},
     wire_constants::SIGNED_MESSAGE_TYP,
     wire_version::{WireVersion, WireVersions},
 };
@@ -68,7 +68,7 @@ impl EncodedSignedMessage {
     }
 
     fn from_raw_jws(raw: &RawJws<'_>) -> Result<Self, SchemaError> {
-        test_hook::run(Operation::Decode("JWS of a message", &raw.parts()), || {
+        test_hook::run(CryptoOperation::Decode("JWS of a message", &raw.parts()), || {
             let (jws, payload) = EncodedJws::parse(ARTIFACT_NAME, SIGNED_MESSAGE_TYP, raw)?;
             Ok(Self::new(jws, MessageClaims::parse(&payload)?))
         })

@@ -9,7 +9,7 @@ use proptest::prelude::*;
 
 fn verifies(bytes: &[u8]) -> bool {
     EncodedAgentCard::from_canonical_bytes(bytes).is_ok_and(|card| {
-        card.verify(&registry_key().public_key(), &WireVersions::history())
+        card.verify(&registry_key().public_key(), &WireVersions::for_stored_history())
             .is_ok()
     })
 }
@@ -30,7 +30,7 @@ fn the_forger_can_make_a_card_that_verifies() {
 fn a_card_is_rejected_under_another_registry_key() {
     let card = EncodedAgentCard::from_canonical_bytes(CARD_A).unwrap();
     assert_eq!(
-        card.verify(&key_b().public_key(), &WireVersions::history()),
+        card.verify(&key_b().public_key(), &WireVersions::for_stored_history()),
         Err(AgentCardVerificationError)
     );
     // The wrong key with the right `kid`, then the right key with the wrong `kid`.
@@ -289,7 +289,7 @@ proptest! {
         let read = EncodedAgentCard::from_canonical_bytes(&card.encoded().to_canonical_bytes()).unwrap();
         prop_assert_eq!(read.unverified_claims(), &claims);
         let signer: PublicKey = registry_key().public_key();
-        prop_assert_eq!(read.verify(&signer, &WireVersions::history()), Ok(card));
+        prop_assert_eq!(read.verify(&signer, &WireVersions::for_stored_history()), Ok(card));
     }
 
     #[test]

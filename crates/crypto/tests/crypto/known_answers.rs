@@ -26,7 +26,7 @@ fn cards_are_the_known_bytes() {
         assert_eq!(card.digest().to_string(), digest);
         let parsed = EncodedAgentCard::from_canonical_bytes(bytes).unwrap();
         assert_eq!(
-            parsed.verify(&registry_key().public_key(), &WireVersions::history()),
+            parsed.verify(&registry_key().public_key(), &WireVersions::for_stored_history()),
             Ok(card)
         );
     }
@@ -68,14 +68,17 @@ fn a_message_is_the_known_bytes() {
         "smd_se_LmEBt4eoQ9FptKVpSyjv8Prael78ZjUr0MY7O3KI"
     );
     let parsed = EncodedSignedMessage::from_canonical_bytes(MESSAGE_A_TO_A).unwrap();
-    assert_eq!(parsed.verify(&card_a(), &WireVersions::live()), Ok(message));
+    assert_eq!(
+        parsed.verify(&card_a(), &WireVersions::for_live_messages()),
+        Ok(message)
+    );
 }
 
 #[test]
 fn a_card_of_a_mixed_order_key_verifies_and_its_cofactored_signature_does_not() {
     // The key is the base point B plus the point of order 2. The signature is R = B, S = 1 + k, for an odd
     // challenge k.
-    let versions = WireVersions::history();
+    let versions = WireVersions::for_stored_history();
     let card = EncodedAgentCard::from_canonical_bytes(MIXED_ORDER_CARD).unwrap();
     let card = card.verify(&registry_key().public_key(), &versions).unwrap();
     assert_eq!(
@@ -194,7 +197,7 @@ fn the_longest_message_has_the_known_length() {
     let parsed = EncodedSignedMessage::from_canonical_bytes(&bytes).unwrap();
     assert_eq!(
         parsed
-            .verify(&card_a(), &WireVersions::live())
+            .verify(&card_a(), &WireVersions::for_live_messages())
             .map(SignedMessage::into_encoded),
         Ok(parsed)
     );

@@ -10,8 +10,11 @@ use conclave_crypto::{
 use proptest::prelude::*;
 
 fn verifies(bytes: &[u8]) -> bool {
-    EncodedSignedMessage::from_canonical_bytes(bytes)
-        .is_ok_and(|message| message.verify(&card_a(), &WireVersions::live()).is_ok())
+    EncodedSignedMessage::from_canonical_bytes(bytes).is_ok_and(|message| {
+        message
+            .verify(&card_a(), &WireVersions::for_live_messages())
+            .is_ok()
+    })
 }
 
 fn two_recipients() -> Vec<u8> {
@@ -111,7 +114,7 @@ fn a_message_is_signed_with_the_key_of_the_card() {
 #[test]
 fn a_message_verifies_under_its_senders_very_card_alone() {
     let message = EncodedSignedMessage::from_canonical_bytes(MESSAGE_A_TO_A).unwrap();
-    let live = WireVersions::live();
+    let live = WireVersions::for_live_messages();
     assert!(message.verify(&card_a(), &live).is_ok());
     assert!(message.verify(&card_b(), &live).is_err());
     // Try a different card for the same agent and key, then the same claims issued by a different Registry.
@@ -153,9 +156,9 @@ fn a_message_is_rebuilt_from_its_parts_and_verifies_only_with_its_own_signature(
         rebuilt.to_canonical_bytes(),
         signed.encoded().to_canonical_bytes()
     );
-    assert!(rebuilt.verify(&card, &WireVersions::live()).is_ok());
+    assert!(rebuilt.verify(&card, &WireVersions::for_live_messages()).is_ok());
     let forged = rebuild(&recipients, &sign(b"else")).unwrap();
-    assert!(forged.verify(&card, &WireVersions::live()).is_err());
+    assert!(forged.verify(&card, &WireVersions::for_live_messages()).is_err());
     assert_eq!(rebuild(&[], &signed), None);
 }
 
@@ -167,7 +170,10 @@ fn a_message_of_a_version_that_is_not_accepted_is_rejected() {
     let bytes = message.encoded().to_canonical_bytes();
     let read = EncodedSignedMessage::from_canonical_bytes(&bytes).unwrap();
     assert_eq!(read.version(), coming);
-    assert!(read.verify(&card_a(), &WireVersions::live()).is_err());
+    assert!(
+        read.verify(&card_a(), &WireVersions::for_live_messages())
+            .is_err()
+    );
     assert!(
         read.verify(&card_a(), &WireVersions::from_slice(&[coming]))
             .is_ok()
@@ -294,7 +300,7 @@ proptest! {
         let read = EncodedSignedMessage::from_canonical_bytes(&message.encoded().to_canonical_bytes()).unwrap();
         prop_assert_eq!(read.digest(), message.digest());
         prop_assert_eq!(read.message_id(), id);
-        let verified = read.verify(&card_a(), &WireVersions::live()).unwrap();
+        let verified = read.verify(&card_a(), &WireVersions::for_live_messages()).unwrap();
         prop_assert_eq!(verified.body(), &body);
         prop_assert_eq!(verified, message);
     }

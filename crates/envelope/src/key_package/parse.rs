@@ -153,7 +153,7 @@ fn read_u16_vector<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], MalformedMls
     let here = reader.clone();
     let content = reader.vec()?;
     if content.len() % 2 != 0 {
-        return Err(here.malformed("an odd-length vector of 16-bit values"));
+        return Err(here.malformed_error("an odd-length vector of 16-bit values"));
     }
     Ok(content)
 }
@@ -170,7 +170,7 @@ fn read_leaf_node_source(reader: &mut Reader<'_>) -> Result<LeafNodeSource, Malf
             let _parent_hash = reader.vec()?;
             Ok(LeafNodeSource::Other)
         }
-        _ => Err(here.malformed("an unknown leaf node source")),
+        _ => Err(here.malformed_error("an unknown leaf node source")),
     }
 }
 

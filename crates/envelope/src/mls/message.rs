@@ -3,7 +3,7 @@
 
 use super::{
     reader::{MalformedMls, Reader},
-    skip,
+    skip_structures,
 };
 
 /// The version number of MLS 1.0, the only version defined.
@@ -58,13 +58,13 @@ impl<'a> MessageFraming<'a> {
         let mut reader = Reader::new(bytes);
         let here = reader.clone();
         if reader.u16()? != VERSION_MLS_10 {
-            return Err(here.malformed("a version other than MLS 1.0"));
+            return Err(here.malformed_error("a version other than MLS 1.0"));
         }
         let here = reader.clone();
         match reader.u16()? {
             WIRE_FORMAT_PUBLIC_MESSAGE => read_public_message(&mut reader),
             WIRE_FORMAT_PRIVATE_MESSAGE => read_private_message(&mut reader),
-            _ => Err(here.malformed("an unexpected wire format for a group message")),
+            _ => Err(here.malformed_error("an unexpected wire format for a group message")),
         }
     }
 }
@@ -96,8 +96,8 @@ fn read_public_message<'a>(reader: &mut Reader<'a>) -> Result<MessageFraming<'a>
     let content_type = read_content_type(reader)?;
     match content_type {
         ContentType::Application => drop(reader.vec()?),
-        ContentType::Proposal => skip::skip_proposal(reader)?,
-        ContentType::Commit => skip::skip_commit(reader)?,
+        ContentType::Proposal => skip_structures::skip_proposal(reader)?,
+        ContentType::Commit => skip_structures::skip_commit(reader)?,
     }
     let _signature = reader.vec()?;
     if content_type == ContentType::Commit {
@@ -121,7 +121,7 @@ fn read_content_type(reader: &mut Reader<'_>) -> Result<ContentType, MalformedMl
         1 => Ok(ContentType::Application),
         2 => Ok(ContentType::Proposal),
         3 => Ok(ContentType::Commit),
-        _ => Err(here.malformed("an unknown content type")),
+        _ => Err(here.malformed_error("an unknown content type")),
     }
 }
 
@@ -132,7 +132,7 @@ fn read_sender_type(reader: &mut Reader<'_>) -> Result<SenderType, MalformedMls>
         2 => Ok(SenderType::External),
         3 => Ok(SenderType::NewMemberProposal),
         4 => Ok(SenderType::NewMemberCommit),
-        _ => Err(here.malformed("an unknown sender type")),
+        _ => Err(here.malformed_error("an unknown sender type")),
     }
 }
 

@@ -5,12 +5,12 @@
 //!
 //! - [`reader`]: reads integers, and vectors with a length header of one, two or four bytes;
 //! - [`message`]: parses an MLSMessage that contains a PublicMessage or a PrivateMessage;
-//! - `skip`: skips the structures inside a PublicMessage to find its end;
+//! - `skip_structures`: skips the structures inside a PublicMessage to find its end;
 //! - `writer`: writes the vectors that a signature covers.
 
 pub mod message;
 pub mod reader;
-mod skip;
+mod skip_structures;
 pub(crate) mod writer;
 
 pub use message::{ContentType, MessageFraming};

@@ -41,7 +41,7 @@ impl<'a> Reader<'a> {
 
     /// Creates an error at the current position.
     #[must_use]
-    pub const fn malformed(&self, problem: &'static str) -> MalformedMls {
+    pub const fn malformed_error(&self, problem: &'static str) -> MalformedMls {
         MalformedMls {
             offset: self.offset,
             problem,
@@ -124,7 +124,7 @@ impl<'a> Reader<'a> {
         match self.u8()? {
             0 => Ok(()),
             1 => present(self),
-            _ => Err(here.malformed("a presence byte that is neither 0 nor 1")),
+            _ => Err(here.malformed_error("a presence byte that is neither 0 nor 1")),
         }
     }
 
@@ -140,16 +140,17 @@ impl<'a> Reader<'a> {
                 let [a, b, c] = self.array::<3>()?;
                 (u32::from_be_bytes([first & 0x3f, a, b, c]), 1 << 14)
             }
-            _ => return Err(here.malformed("an invalid vector header")),
+            _ => return Err(here.malformed_error("an invalid vector header")),
         };
         if length < shortest {
-            return Err(here.malformed("a non-minimal vector header"));
+            return Err(here.malformed_error("a non-minimal vector header"));
         }
         let start = self.offset;
-        let length = usize::try_from(length).map_err(|_| here.malformed("a vector that is too long"))?;
+        let length =
+            usize::try_from(length).map_err(|_| here.malformed_error("a vector that is too long"))?;
         let content = self
             .take(length)
-            .ok_or(here.malformed("a vector longer than its container"))?;
+            .ok_or(here.malformed_error("a vector longer than its container"))?;
         Ok(Reader {
             rest: content,
             offset: start,
@@ -157,7 +158,7 @@ impl<'a> Reader<'a> {
     }
 
     fn array<const N: usize>(&mut self) -> Result<[u8; N], MalformedMls> {
-        let error = self.malformed("an unexpected end of input");
+        let error = self.malformed_error("an unexpected end of input");
         self.take(N).and_then(|bytes| bytes.try_into().ok()).ok_or(error)
     }
 

@@ -13,9 +13,9 @@ use prost::Message as _;
 use super::repeated_fields::{RepeatedFieldEntries, count_identity_actions};
 use crate::{
     admission::{AdmissionError, AdmittedEnvelope, PendingValidation, count_wallet_signatures},
-    edition::DecodedEnvelope,
     limits::{self, Limits},
     topic::Topic,
+    wire_format_edition::DecodedEnvelope,
 };
 
 /// The protobuf field number of `PublishRequest.envelopes`.
@@ -211,7 +211,7 @@ impl AdmittedPublish {
     /// Returns, for each envelope, the index of its first occurrence in this request. That is the envelope's
     /// own index unless it is a duplicate.
     #[must_use]
-    pub fn first_occurrences(&self) -> &[usize] {
+    pub fn first_occurrence_indexes(&self) -> &[usize] {
         &self.first_occurrences
     }
 
@@ -233,7 +233,7 @@ impl AdmittedPublish {
     }
 
     /// Consumes the publish and returns its [`envelopes`](Self::envelopes) and
-    /// [`first_occurrences`](Self::first_occurrences).
+    /// [`first_occurrence_indexes`](Self::first_occurrence_indexes).
     #[must_use]
     pub fn into_parts(self) -> (Vec<AdmittedEnvelope>, Vec<usize>) {
         (self.envelopes, self.first_occurrences)

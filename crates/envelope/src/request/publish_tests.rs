@@ -71,7 +71,7 @@ fn duplicates_within_a_request_keep_their_place_and_name_their_first_copy() {
     )
     .expect("admitted");
     assert_eq!(publish.envelopes().len(), 6);
-    assert_eq!(publish.first_occurrences(), [0, 1, 0, 3, 1, 0]);
+    assert_eq!(publish.first_occurrence_indexes(), [0, 1, 0, 3, 1, 0]);
     assert_eq!(
         publish
             .distinct_envelopes()
@@ -312,7 +312,7 @@ fn the_envelopes_before_a_failing_one_are_kept_for_what_only_storage_knows() {
     let (before, failure) =
         AdmittedPublish::decode_prefix(request.encode_to_vec().into(), &Limits::default());
     assert_eq!(failure.and_then(|failure| failure.index()), Some(2));
-    assert_eq!(before.first_occurrences(), [0, 0]);
+    assert_eq!(before.first_occurrence_indexes(), [0, 0]);
     let whole = AdmittedPublish::decode_prefix(Bytes::new(), &Limits::default());
     assert_eq!(whole.1, None);
 }
@@ -417,6 +417,6 @@ proptest! {
         let publish = admit(&envelopes, &Limits::default()).expect("admitted");
         let expected: Vec<_> =
             picks.iter().map(|pick| picks.iter().position(|other| other == pick).expect("itself")).collect();
-        prop_assert_eq!(publish.first_occurrences(), &expected[..]);
+        prop_assert_eq!(publish.first_occurrence_indexes(), &expected[..]);
     }
 }

@@ -62,7 +62,7 @@ pub enum WalletVerdict {
     Valid,
     /// The wallet rejects the signature.
     Invalid,
-    /// The block is ahead of the chain's head or too old ([`is_fresh`]).
+    /// The block is ahead of the chain's head or too old ([`is_recent_block`]).
     BlockNotFresh,
     /// The signature could not be checked, because the deployment has no node for the chain or the call
     /// failed. This is not a rejection (API-231).
@@ -83,7 +83,7 @@ impl<F: Fn(&WalletQuery) -> WalletVerdict> WalletVerdicts for F {
 
 /// The number and time of a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Block {
+pub struct ChainBlock {
     /// The block height.
     pub number: u64,
     /// The block's timestamp, in seconds since the Unix epoch.
@@ -93,7 +93,7 @@ pub struct Block {
 /// Returns whether `block` is no later than the chain's `head` and at most `MAX_BLOCK_AGE_SECONDS` older
 /// (IDENT-062). Checked only for new updates, not stored ones.
 #[must_use]
-pub const fn is_fresh(head: Block, block: Block) -> bool {
+pub const fn is_recent_block(head: ChainBlock, block: ChainBlock) -> bool {
     block.number <= head.number
         && head.timestamp_seconds.saturating_sub(block.timestamp_seconds) <= MAX_BLOCK_AGE_SECONDS
 }
@@ -181,16 +181,16 @@ mod tests {
     // API-230
     #[test]
     fn a_block_is_fresh_for_half_an_hour() {
-        let block = |number, timestamp_seconds| Block {
+        let block = |number, timestamp_seconds| ChainBlock {
             number,
             timestamp_seconds,
         };
         let head = block(100, 10_000);
-        assert!(is_fresh(head, head));
-        assert!(is_fresh(head, block(50, 10_000 - 1800)));
-        assert!(!is_fresh(head, block(50, 10_000 - 1801)));
-        assert!(!is_fresh(head, block(101, 10_000)));
-        assert!(is_fresh(head, block(99, 10_001)));
-        assert!(!is_fresh(block(0, u64::MAX), block(0, 0)));
+        assert!(is_recent_block(head, head));
+        assert!(is_recent_block(head, block(50, 10_000 - 1800)));
+        assert!(!is_recent_block(head, block(50, 10_000 - 1801)));
+        assert!(!is_recent_block(head, block(101, 10_000)));
+        assert!(is_recent_block(head, block(99, 10_001)));
+        assert!(!is_recent_block(block(0, u64::MAX), block(0, 0)));
     }
 }

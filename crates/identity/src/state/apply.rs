@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{AssociationChange, AssociationState, HandleClaim, Member, changes::ChangeTracker};
 use crate::{
-    handle::{Handle, MAX_CLAIMS_PER_INBOX},
     identifier::MemberIdentifier,
+    inbox_handle::{InboxHandle, MAX_CLAIMS_PER_INBOX},
     inbox_id,
     signature::VerifiedSignature,
     update::{Action, Update},
@@ -234,7 +234,11 @@ impl AssociationState {
         });
     }
 
-    fn claim_handle(&mut self, handle: &Handle, signature: &VerifiedSignature) -> Result<(), StateError> {
+    fn claim_handle(
+        &mut self,
+        handle: &InboxHandle,
+        signature: &VerifiedSignature,
+    ) -> Result<(), StateError> {
         if !self.members.contains_key(&signature.signer) {
             return Err(StateError::ClaimNotByMember);
         }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use crate::{
     identifier::MemberIdentifier,
     lookup::{IdentifierKey, LookupKind},
-    spec_choices::READDED_IS_NEW,
+    spec_interpretations::READDED_IS_NEW,
 };
 
 /// How an identifier's association with an inbox changed.

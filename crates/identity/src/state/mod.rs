@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use apply::{AppliedUpdate, StateError};
 pub use changes::{AssociationChange, ChangeKind};
 
-use crate::{handle::Handle, identifier::MemberIdentifier, signature::ReplayKey};
+use crate::{identifier::MemberIdentifier, inbox_handle::InboxHandle, signature::ReplayKey};
 
 /// The record of how a member was added to an inbox.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub struct Member {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HandleClaim {
     /// The claimed handle.
-    pub handle: Handle,
+    pub handle: InboxHandle,
     /// The index, in the inbox's log, of the update that made the claim.
     pub entry: usize,
 }

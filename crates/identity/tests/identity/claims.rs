@@ -6,7 +6,8 @@ use conclave_identity::{
 use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 
 use crate::support::{
-    Account, ActionSpec, Installation, Log, Passkey, Signer, WEEK_NS, Wallet, build_update, reason, rejection,
+    ActionSpec, EthereumAccountSigner, Installation, Log, Passkey, Signer, WEEK_NS, Wallet, build_update,
+    reason, rejection,
 };
 
 fn open_inbox(signer: &dyn Signer) -> (Log, String) {
@@ -28,7 +29,7 @@ fn handles(log: &mut Log) -> Vec<String> {
 // API-296, API-298, IDENT-081, IDENT-082, IDENT-083
 #[test]
 fn any_member_claims_and_the_inbox_keeps_every_handle() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let installation = Installation::new(2);
     let passkey = Passkey::new(3);
@@ -65,8 +66,8 @@ fn any_member_claims_and_the_inbox_keeps_every_handle() {
 // API-230, IDENT-081
 #[test]
 fn only_members_claim() {
-    let owner = Account::new(1);
-    let recovery = Account::new(2);
+    let owner = EthereumAccountSigner::new(1);
+    let recovery = EthereumAccountSigner::new(2);
     let (mut log, inbox) = open_inbox(&owner);
     log.publish(&build_update(
         &inbox,
@@ -78,7 +79,7 @@ fn only_members_claim() {
         ],
     ))
     .expect("it changes");
-    for (time, signer) in [(3, &recovery), (4, &Account::new(3))] {
+    for (time, signer) in [(3, &recovery), (4, &EthereumAccountSigner::new(3))] {
         let rejected =
             rejection(log.publish(&build_update(&inbox, time, &[ActionSpec::Claim("alice", signer)])));
         assert_eq!(rejected, Rejection::State(StateError::ClaimNotByMember));
@@ -91,7 +92,7 @@ fn only_members_claim() {
 // API-230, IDENT-078, IDENT-079
 #[test]
 fn a_claim_has_a_well_formed_handle_and_is_alone_in_its_update() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let mut upper = build_update(&inbox, 2, &[ActionSpec::Claim("alice", &owner)]);
     if let Some(conclave_proto::xmtp::identity::associations::identity_action::Kind::ClaimHandle(claim)) =
@@ -106,7 +107,7 @@ fn a_claim_has_a_well_formed_handle_and_is_alone_in_its_update() {
     for other in [
         ActionSpec::Claim("bob", &owner),
         ActionSpec::Create(&owner, 0),
-        ActionSpec::Add(&Account::new(2), &owner),
+        ActionSpec::Add(&EthereumAccountSigner::new(2), &owner),
     ] {
         let mut two = build_update(&inbox, 3, &[ActionSpec::Claim("alice", &owner)]);
         two.actions.extend(build_update(&inbox, 3, &[other]).actions);
@@ -123,7 +124,7 @@ fn a_claim_has_a_well_formed_handle_and_is_alone_in_its_update() {
 // API-296, API-297, API-298
 #[test]
 fn each_check_of_a_claim_has_its_reason() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let claim = |time, handle| build_update(&inbox, time, &[ActionSpec::Claim(handle, &owner)]);
     log.handle_owner = HandleOwner::OtherInbox;
@@ -141,7 +142,7 @@ fn each_check_of_a_claim_has_its_reason() {
     log.publish(&build_update(
         &inbox,
         6,
-        &[ActionSpec::Add(&Account::new(2), &owner)],
+        &[ActionSpec::Add(&EthereumAccountSigner::new(2), &owner)],
     ))
     .expect("it adds");
     assert_eq!(reason(log.publish(&claim(7, "bob"))), Reason::HandleTooSoon);
@@ -152,7 +153,7 @@ fn each_check_of_a_claim_has_its_reason() {
 // API-297, API-299
 #[test]
 fn a_policy_that_became_stricter_leaves_stored_claims_alone() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     log.publish(&build_update(&inbox, 2, &[ActionSpec::Claim("alice", &owner)]))
         .expect("it claims");
@@ -161,7 +162,7 @@ fn a_policy_that_became_stricter_leaves_stored_claims_alone() {
     log.publish(&build_update(
         &inbox,
         3,
-        &[ActionSpec::Add(&Account::new(2), &owner)],
+        &[ActionSpec::Add(&EthereumAccountSigner::new(2), &owner)],
     ))
     .expect("the log still applies");
     assert_eq!(handles(&mut log), ["alice"]);
@@ -175,9 +176,13 @@ fn a_policy_that_became_stricter_leaves_stored_claims_alone() {
 // API-296
 #[test]
 fn a_claim_that_also_breaks_a_rule_of_the_state_is_rejected_for_that_rule() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
-    let claim = build_update(&inbox, 2, &[ActionSpec::Claim("alice", &Account::new(2))]);
+    let claim = build_update(
+        &inbox,
+        2,
+        &[ActionSpec::Claim("alice", &EthereumAccountSigner::new(2))],
+    );
     log.handle_owner = HandleOwner::OtherInbox;
     assert_eq!(reason(log.publish(&claim)), Reason::InvalidIdentityUpdate);
 }
@@ -198,7 +203,7 @@ fn an_invalid_signature_or_a_stale_block_is_reported_before_a_taken_handle() {
 // API-230, IDENT-080
 #[test]
 fn an_inbox_has_64_claims() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     for time in 0..64 {
         log.now_ns += WEEK_NS;
@@ -215,7 +220,7 @@ fn an_inbox_has_64_claims() {
     log.publish(&build_update(
         &inbox,
         101,
-        &[ActionSpec::Add(&Account::new(2), &owner)],
+        &[ActionSpec::Add(&EthereumAccountSigner::new(2), &owner)],
     ))
     .expect("other updates go on");
 }

@@ -2,18 +2,21 @@
 
 use bytes::Bytes;
 use conclave_identity::{
-    AssociationState, History, HistoryEntry, IdentityFailure, StateCache, inbox_id, state_cache::PrefixHash,
+    AssociationState, History, HistoryEntry, IdentityFailure, StateCache, inbox_id,
+    state_cache::LogPrefixHash,
 };
 use conclave_proto::xmtp::identity::associations::IdentityUpdate;
 use proptest::prelude::*;
 use prost::Message as _;
 
-use crate::support::{Account, ActionSpec, Installation, Log, Passkey, Signer, build_update, replay};
+use crate::support::{
+    ActionSpec, EthereumAccountSigner, Installation, Log, Passkey, Signer, build_update, replay,
+};
 
 /// Builds a log of `entries` updates, and returns it with the account that created the inbox and the inbox
 /// id.
-fn log_with_entries(entries: u8) -> (Log, Account, String) {
-    let owner = Account::new(1);
+fn log_with_entries(entries: u8) -> (Log, EthereumAccountSigner, String) {
+    let owner = EthereumAccountSigner::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
     let mut log = Log::default();
     log.publish(&build_update(&inbox, 1, &[ActionSpec::Create(&owner, 0)]))
@@ -99,10 +102,14 @@ fn another_history_has_another_memory() {
     other[1].message_hash[0] ^= 1;
     other[2].stored = bytes::Bytes::new();
     assert!(replay(&other, &mut cache).is_err(), "it shares one entry only");
-    let swapped = PrefixHash::EMPTY.extended_with(&[1; 32]).extended_with(&[2; 32]);
+    let swapped = LogPrefixHash::EMPTY
+        .extended_with(&[1; 32])
+        .extended_with(&[2; 32]);
     assert_ne!(
         swapped,
-        PrefixHash::EMPTY.extended_with(&[2; 32]).extended_with(&[1; 32])
+        LogPrefixHash::EMPTY
+            .extended_with(&[2; 32])
+            .extended_with(&[1; 32])
     );
 }
 
@@ -114,7 +121,7 @@ fn what_is_remembered_of_updates_is_a_copy_and_is_counted() {
     let steps = [
         ActionSpec::Add(&Installation::new(2), &owner),
         ActionSpec::Add(&Passkey::new(3), &owner),
-        ActionSpec::Add(&Account::new(4), &Installation::new(2)),
+        ActionSpec::Add(&EthereumAccountSigner::new(4), &Installation::new(2)),
     ];
     let received = Bytes::from(build_update(&inbox, 2, &steps).encode_to_vec());
     let decoded = IdentityUpdate::decode(received.clone()).expect("an update");
@@ -138,7 +145,11 @@ fn what_is_remembered_of_updates_is_a_copy_and_is_counted() {
 #[test]
 fn an_admitted_update_is_not_verified_again_once_it_is_stored() {
     let (mut log, owner, inbox) = log_with_entries(2);
-    let next = build_update(&inbox, 9, &[ActionSpec::Add(&Account::new(9), &owner)]);
+    let next = build_update(
+        &inbox,
+        9,
+        &[ActionSpec::Add(&EthereumAccountSigner::new(9), &owner)],
+    );
     log.publish(&next).expect("it adds");
     for entry in &mut log.history {
         entry.stored = bytes::Bytes::new();
@@ -162,7 +173,7 @@ fn a_damaged_history_is_neither_a_rejection_nor_passed_over() {
         let failure = damaged.publish(&build_update(
             &inbox,
             9,
-            &[ActionSpec::Add(&Account::new(9), &owner)],
+            &[ActionSpec::Add(&EthereumAccountSigner::new(9), &owner)],
         ));
         let Err(IdentityFailure::DamagedHistory { entry: 1, problem }) = failure else {
             panic!("{failure:?}");
@@ -174,10 +185,10 @@ fn a_damaged_history_is_neither_a_rejection_nor_passed_over() {
 #[test]
 fn a_cache_keeps_within_its_budget_and_forgets_the_least_used() {
     let (log, _, _) = log_with_entries(4);
-    let prefix_hashes: Vec<PrefixHash> = log
+    let prefix_hashes: Vec<LogPrefixHash> = log
         .history
         .iter()
-        .scan(PrefixHash::EMPTY, |hash, entry| {
+        .scan(LogPrefixHash::EMPTY, |hash, entry| {
             *hash = hash.extended_with(&entry.message_hash);
             Some(*hash)
         })

@@ -3,12 +3,12 @@
 use conclave_identity::{Rejection, inbox_id, update::StructureError};
 use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 
-use crate::support::{Account, ActionSpec, Log, Signer, build_update, reason, rejection};
+use crate::support::{ActionSpec, EthereumAccountSigner, Log, Signer, build_update, reason, rejection};
 
 // API-234
 #[test]
 fn a_full_log_takes_no_update_whatever_it_is() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
     let mut log = Log {
         max_identity_entries: 3,
@@ -20,11 +20,15 @@ fn a_full_log_takes_no_update_whatever_it_is() {
         log.publish(&build_update(
             &inbox,
             seed.into(),
-            &[ActionSpec::Add(&Account::new(seed), &owner)],
+            &[ActionSpec::Add(&EthereumAccountSigner::new(seed), &owner)],
         ))
         .expect("it adds");
     }
-    let fourth = build_update(&inbox, 4, &[ActionSpec::Add(&Account::new(4), &owner)]);
+    let fourth = build_update(
+        &inbox,
+        4,
+        &[ActionSpec::Add(&EthereumAccountSigner::new(4), &owner)],
+    );
     assert_eq!(reason(log.publish(&fourth)), Reason::InvalidIdentityUpdate);
     log.max_identity_entries = 4;
     log.publish(&fourth).expect("there is room now");
@@ -33,9 +37,9 @@ fn a_full_log_takes_no_update_whatever_it_is() {
 // API-230, IDENT-094
 #[test]
 fn an_update_has_at_most_100_actions() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
-    let stranger = Account::new(2).identifier();
+    let stranger = EthereumAccountSigner::new(2).identifier();
     let mut steps = vec![ActionSpec::Create(&owner, 0)];
     steps.resize_with(100, || ActionSpec::Revoke(stranger.clone(), &owner));
     let mut long = build_update(&inbox, 1, &steps);

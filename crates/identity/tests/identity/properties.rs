@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use conclave_identity::{
-    AssociationState, ChangeKind, EthereumAddress, Handle, LookupKey, MemberIdentifier, inbox_id,
+    AssociationState, ChangeKind, EthereumAddress, InboxHandle, LookupKey, MemberIdentifier, inbox_id,
     lookup::IdentifierKey,
     signature::{SignedText, VerifiedSignature},
     update::{Action, Update},
@@ -54,7 +54,7 @@ fn action(plan: &ActionPlan, time: u64) -> Action<VerifiedSignature> {
             recovery_signature: signature,
         },
         _ => Action::ClaimHandle {
-            handle: Handle::parse("alice").expect("a handle"),
+            handle: InboxHandle::parse("alice").expect("a handle"),
             member_signature: signature,
         },
     }

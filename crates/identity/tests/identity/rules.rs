@@ -5,14 +5,16 @@ use conclave_identity::{
 };
 use conclave_proto::xmtp::identity::associations::{self as wire, identity_action::Kind, member_identifier};
 
-use crate::support::{Account, ActionSpec, Installation, Log, Passkey, Signer, build_update, rejection};
+use crate::support::{
+    ActionSpec, EthereumAccountSigner, Installation, Log, Passkey, Signer, build_update, rejection,
+};
 
 fn from_owner_inbox_id(signer: &dyn Signer) -> String {
     inbox_id::derive(&signer.identifier(), 0)
 }
 
 /// Creates an inbox for `account`, and returns its log and id.
-fn open_inbox(account: &Account) -> (Log, String) {
+fn open_inbox(account: &EthereumAccountSigner) -> (Log, String) {
     let inbox = from_owner_inbox_id(account);
     let mut log = Log::default();
     log.publish(&build_update(&inbox, 1, &[ActionSpec::Create(account, 0)]))
@@ -30,16 +32,16 @@ fn state_error(log: &mut Log, inbox: &str, time: u64, steps: &[ActionSpec<'_>]) 
 // API-230
 #[test]
 fn an_account_or_a_passkey_adds_every_kind_and_an_installation_all_but_installations() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let passkey = Passkey::new(2);
     let installation = Installation::new(3);
     for (time, step) in [
         (2, ActionSpec::Add(&passkey, &owner)),
         (3, ActionSpec::Add(&installation, &passkey)),
-        (4, ActionSpec::Add(&Account::new(4), &passkey)),
+        (4, ActionSpec::Add(&EthereumAccountSigner::new(4), &passkey)),
         (5, ActionSpec::Add(&Passkey::new(5), &passkey)),
-        (6, ActionSpec::Add(&Account::new(6), &installation)),
+        (6, ActionSpec::Add(&EthereumAccountSigner::new(6), &installation)),
         (7, ActionSpec::Add(&Passkey::new(7), &installation)),
         (8, ActionSpec::Add(&Installation::new(8), &owner)),
     ] {
@@ -61,9 +63,9 @@ fn an_account_or_a_passkey_adds_every_kind_and_an_installation_all_but_installat
 // API-230
 #[test]
 fn an_addition_names_one_who_signs_and_is_no_member() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
-    let stranger = Account::new(2);
+    let stranger = EthereumAccountSigner::new(2);
     let mut error = |time, step: ActionSpec<'_>| state_error(&mut log, &inbox, time, &[step]);
     assert_eq!(error(2, ActionSpec::Add(&owner, &owner)), StateError::AddsItself);
     assert_eq!(
@@ -71,7 +73,7 @@ fn an_addition_names_one_who_signs_and_is_no_member() {
         StateError::AddsItself
     );
     assert_eq!(
-        error(4, ActionSpec::Add(&Account::new(3), &stranger)),
+        error(4, ActionSpec::Add(&EthereumAccountSigner::new(3), &stranger)),
         StateError::UnknownSigner
     );
     log.publish(&build_update(&inbox, 5, &[ActionSpec::Add(&stranger, &owner)]))
@@ -81,7 +83,11 @@ fn an_addition_names_one_who_signs_and_is_no_member() {
         StateError::IsMember
     );
     // Replace the new member's signature with the existing member's.
-    let mut forged = build_update(&inbox, 7, &[ActionSpec::Add(&Account::new(3), &owner)]);
+    let mut forged = build_update(
+        &inbox,
+        7,
+        &[ActionSpec::Add(&EthereumAccountSigner::new(3), &owner)],
+    );
     if let Some(Kind::Add(add)) = &mut forged.actions[0].kind {
         add.new_member_signature = add.existing_member_signature.clone();
     }
@@ -94,7 +100,7 @@ fn an_addition_names_one_who_signs_and_is_no_member() {
 // API-230
 #[test]
 fn an_inbox_opens_once_by_its_own_identifier_and_under_its_own_id() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     assert_eq!(
         state_error(&mut log, &inbox, 2, &[ActionSpec::Create(&owner, 0)]),
@@ -133,9 +139,9 @@ fn an_inbox_opens_once_by_its_own_identifier_and_under_its_own_id() {
 // API-230
 #[test]
 fn only_the_recovery_identifier_revokes_and_names_its_successor() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
-    let member = Account::new(2);
+    let member = EthereumAccountSigner::new(2);
     let next = Passkey::new(3);
     log.publish(&build_update(&inbox, 2, &[ActionSpec::Add(&member, &owner)]))
         .expect("it adds");
@@ -179,8 +185,8 @@ fn only_the_recovery_identifier_revokes_and_names_its_successor() {
 // API-230
 #[test]
 fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
-    let owner = Account::new(1);
-    let member = Account::new(2);
+    let owner = EthereumAccountSigner::new(1);
+    let member = EthereumAccountSigner::new(2);
     let (mut log, inbox) = open_inbox(&owner);
     let own = Installation::new(3);
     let others = Installation::new(4);
@@ -226,7 +232,7 @@ fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
 // API-270
 #[test]
 fn who_is_revoked_and_added_again_in_one_update_is_newly_associated() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let member = Passkey::new(2);
     let mut changes = |time, steps: &[ActionSpec<'_>]| -> Vec<ChangeKind> {
@@ -246,9 +252,9 @@ fn who_is_revoked_and_added_again_in_one_update_is_newly_associated() {
 // API-230
 #[test]
 fn a_signature_serves_one_update() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
-    let member = Account::new(2);
+    let member = EthereumAccountSigner::new(2);
     let add = build_update(
         &inbox,
         2,
@@ -275,12 +281,12 @@ fn a_signature_serves_one_update() {
 // API-230
 #[test]
 fn an_update_that_fails_at_its_last_action_changes_nothing() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let before = log.state();
     let steps = [
-        ActionSpec::Add(&Account::new(2), &owner),
-        ActionSpec::Add(&Account::new(2), &owner),
+        ActionSpec::Add(&EthereumAccountSigner::new(2), &owner),
+        ActionSpec::Add(&EthereumAccountSigner::new(2), &owner),
     ];
     assert_eq!(state_error(&mut log, &inbox, 2, &steps), StateError::IsMember);
     assert_eq!(log.state(), before);
@@ -291,14 +297,14 @@ fn an_update_that_fails_at_its_last_action_changes_nothing() {
 // API-230
 #[test]
 fn an_update_has_the_structure_of_one() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let inbox = from_owner_inbox_id(&owner);
     let sound = build_update(
         &inbox,
         1,
         &[
             ActionSpec::Create(&owner, 0),
-            ActionSpec::Add(&Account::new(2), &owner),
+            ActionSpec::Add(&EthereumAccountSigner::new(2), &owner),
         ],
     );
     let with = |change: &dyn Fn(&mut wire::IdentityUpdate)| {
@@ -373,7 +379,7 @@ fn the_retired_delegated_signature_is_none() {
 // API-230
 #[test]
 fn keys_of_any_length_may_be_named_for_revocation() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     for (time, named) in [
         (2, MemberIdentifier::Installation(vec![1, 2, 3].into())),
@@ -388,7 +394,7 @@ fn keys_of_any_length_may_be_named_for_revocation() {
 // API-230
 #[test]
 fn a_relying_party_is_no_part_of_a_passkey() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let passkey = Passkey::new(2);
     let with_relying_party = |seconds| {
@@ -413,7 +419,7 @@ fn a_relying_party_is_no_part_of_a_passkey() {
 #[test]
 fn a_retired_signature_beside_a_listed_one_is_not_seen() {
     use prost::Message as _;
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let inbox = from_owner_inbox_id(&owner);
     let sound = build_update(&inbox, 1, &[ActionSpec::Create(&owner, 0)]);
     let Some(Kind::CreateInbox(create)) = &sound.actions[0].kind else {
@@ -431,8 +437,8 @@ fn a_retired_signature_beside_a_listed_one_is_not_seen() {
 // API-230, IDENT-091
 #[test]
 fn recovery_moves_only_to_a_current_member() {
-    let owner = Account::new(1);
-    let next = Account::new(2);
+    let owner = EthereumAccountSigner::new(1);
+    let next = EthereumAccountSigner::new(2);
     let (mut log, inbox) = open_inbox(&owner);
     let add = || ActionSpec::Add(&next, &owner);
     let hand_over = || ActionSpec::Recovery(next.identifier(), &owner);
@@ -453,7 +459,7 @@ fn recovery_moves_only_to_a_current_member() {
 // API-230, IDENT-077
 #[test]
 fn an_unknown_identifier_kind_is_rejected_though_the_signatures_verify() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let steps = [
         ActionSpec::Create(&owner, 0),
         ActionSpec::Recovery(owner.identifier(), &owner),

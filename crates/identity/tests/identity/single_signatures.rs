@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256, Sha512};
 
 use crate::{
     sequences::named_update,
-    support::{Account, ActionSpec, Passkey, build_update},
+    support::{ActionSpec, EthereumAccountSigner, Passkey, build_update},
 };
 
 const A1: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
@@ -263,7 +263,11 @@ fn a_passkeys_client_data_is_utf8_even_in_members_that_are_not_read() {
 // API-230
 #[test]
 fn the_text_of_a_claim_has_the_published_lines() {
-    let claim = build_update("00", 1, &[ActionSpec::Claim("nick#2341", &Account::new(1))]);
+    let claim = build_update(
+        "00",
+        1,
+        &[ActionSpec::Claim("nick#2341", &EthereumAccountSigner::new(1))],
+    );
     let text = Update::parse(&claim).expect("a claim").signature_text();
     assert!(
         text.contains("\n\n- Claim handle\n  (Handle: nick#2341)\n\n"),

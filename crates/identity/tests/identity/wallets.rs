@@ -11,7 +11,7 @@ use conclave_proto::xmtp::{
 };
 
 use crate::support::{
-    Account, ActionSpec, Installation, Log, Signer, Wallet, build_update, reason, rejection,
+    ActionSpec, EthereumAccountSigner, Installation, Log, Signer, Wallet, build_update, reason, rejection,
 };
 
 fn from_owner_inbox_id(signer: &dyn Signer) -> String {
@@ -115,7 +115,7 @@ fn a_malformed_account_id_is_an_invalid_signature_without_a_question() {
 fn an_outage_does_not_stop_an_inbox_whose_stored_updates_a_wallet_signed() {
     let wallet = Wallet::new(10, 0x11);
     let inbox = from_owner_inbox_id(&wallet);
-    let account = Account::new(2);
+    let account = EthereumAccountSigner::new(2);
     let mut log = Log::default();
     log.publish(&create(&wallet)).expect("sound");
     log.publish(&build_update(&inbox, 2, &[ActionSpec::Add(&account, &wallet)]))
@@ -143,7 +143,11 @@ fn a_wallet_signs_on_the_chain_it_was_added_on() {
     };
     let other_chain = Rejection::State(StateError::OtherChain);
     assert_eq!(
-        error(&mut log, 2, ActionSpec::Add(&Account::new(2), &there)),
+        error(
+            &mut log,
+            2,
+            ActionSpec::Add(&EthereumAccountSigner::new(2), &there)
+        ),
         other_chain
     );
     assert_eq!(
@@ -157,7 +161,7 @@ fn a_wallet_signs_on_the_chain_it_was_added_on() {
     log.publish(&build_update(
         &inbox,
         5,
-        &[ActionSpec::Add(&Account::new(2), &here)],
+        &[ActionSpec::Add(&EthereumAccountSigner::new(2), &here)],
     ))
     .expect("sound");
     // After it is revoked as a member, the wallet remains the recovery identifier and keeps its chain id.
@@ -168,13 +172,17 @@ fn a_wallet_signs_on_the_chain_it_was_added_on() {
     ))
     .expect("sound");
     assert_eq!(
-        error(&mut log, 7, ActionSpec::Add(&Account::new(3), &there)),
+        error(
+            &mut log,
+            7,
+            ActionSpec::Add(&EthereumAccountSigner::new(3), &there)
+        ),
         other_chain
     );
     log.publish(&build_update(
         &inbox,
         8,
-        &[ActionSpec::Add(&Account::new(3), &here)],
+        &[ActionSpec::Add(&EthereumAccountSigner::new(3), &here)],
     ))
     .expect("sound");
 }
@@ -182,7 +190,7 @@ fn a_wallet_signs_on_the_chain_it_was_added_on() {
 // API-230
 #[test]
 fn the_chain_of_a_recovery_identifier_is_that_of_the_member_it_is() {
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let inbox = from_owner_inbox_id(&owner);
     let wallet = Wallet::new(10, 0x11);
     let mut log = Log::default();
@@ -205,10 +213,10 @@ fn the_chain_of_a_recovery_identifier_is_that_of_the_member_it_is() {
 // API-230, IDENT-092
 #[test]
 fn a_revoked_recovery_identifier_rejoins_only_on_the_chain_of_its_role() {
-    let account = Account::new(1);
+    let account = EthereumAccountSigner::new(1);
     let address = EthereumAddress::parse(&account.identifier().to_string()).expect("an address");
     let [here, there] = [10, 11].map(|chain_id| Wallet { chain_id, address });
-    let member = Account::new(2);
+    let member = EthereumAccountSigner::new(2);
     let pairs: [(&dyn Signer, &dyn Signer); 3] = [(&here, &there), (&here, &account), (&account, &here)];
     for (recovery, elsewhere) in pairs {
         let inbox = from_owner_inbox_id(recovery);

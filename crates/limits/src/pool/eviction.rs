@@ -34,7 +34,7 @@ pub enum EvictionLevel {
 }
 
 /// A holder of pool memory that can be evicted: either a *reader* (a stream or response that a client is
-/// reading) or a [`Transfer`](super::Transfer).
+/// reading) or a [`TransferLease`](super::TransferLease).
 ///
 /// The methods are called while another request is running, so they must not perform I/O or wake any task.
 pub trait Evictable {
@@ -184,7 +184,7 @@ impl PoolState {
         for (holder, victims) in by_holder {
             let stall_timeout_ns = self.stall_timeout_ns(&victims, now_ns);
             let (mut stalled, moving) = split_stalled(victims, stall_timeout_ns, now_ns);
-            competitors.push(self.build_competitor(
+            competitors.push(self.build_competing_caller(
                 self.units_held_by(holder) - total_units(&stalled),
                 moving,
                 now_ns,
@@ -234,7 +234,7 @@ impl PoolState {
     /// An upload or download qualifies once it is `STALLED_NS` old. A stream or response qualifies only if
     /// the caller holds a large share of the pool, because in a pool full of ordinary users, evicting those
     /// would only make the users take turns reconnecting.
-    fn build_competitor(&self, held: u64, mut victims: Vec<Victim>, now_ns: u64) -> CompetingCaller {
+    fn build_competing_caller(&self, held: u64, mut victims: Vec<Victim>, now_ns: u64) -> CompetingCaller {
         let average = self.used / self.by_caller.len().max(1) as u64;
         let is_large = held > self.capacity / SMALL_CALLER_DIVISOR && held >= average;
         victims.retain(|victim| {

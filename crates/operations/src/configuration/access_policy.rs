@@ -6,7 +6,7 @@ use conclave_url::Origin;
 
 use crate::configuration::{
     Settings, Warning,
-    access_request::{AccessRequest, Initiator, PageOrigin},
+    access_request::{AccessRequest, PageOrigin, RequestInitiator},
 };
 
 /// The operator's settings for who can reach the deployment.
@@ -69,12 +69,12 @@ impl Settings {
             return Err(Status::unavailable(Warning::AnonymousNotAllowed.to_string()));
         }
         match request.initiator() {
-            Initiator::Program => Ok(()),
-            Initiator::Page(origin) if self.access_policy.allows_page(origin, request) => Ok(()),
-            Initiator::Page(_) => Err(Status::permission_denied(
+            RequestInitiator::Program => Ok(()),
+            RequestInitiator::Page(origin) if self.access_policy.allows_page(origin, request) => Ok(()),
+            RequestInitiator::Page(_) => Err(Status::permission_denied(
                 "the origin of this page is not in CONCLAVE_ALLOWED_ORIGINS",
             )),
-            Initiator::Embedded => Err(Status::permission_denied(
+            RequestInitiator::Embedded => Err(Status::permission_denied(
                 "a page must call this address with `fetch` and CORS",
             )),
         }

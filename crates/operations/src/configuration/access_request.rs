@@ -9,14 +9,14 @@ use conclave_url::Origin;
 pub struct AccessRequest {
     /// The origin of the request's URL, or `None` if the URL is invalid.
     target: Option<Origin>,
-    peer: Peer,
-    initiator: Initiator,
+    peer: PeerLocation,
+    initiator: RequestInitiator,
     has_app_login: bool,
 }
 
 /// The other end of a request's connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Peer {
+enum PeerLocation {
     /// This machine, or an address that the platform does not report.
     Local,
     /// Like `Local`, but the request has forwarding headers, so it may have come from anywhere.
@@ -27,7 +27,7 @@ enum Peer {
 
 /// What made the client send a request.
 #[derive(Clone, Debug)]
-pub(super) enum Initiator {
+pub(super) enum RequestInitiator {
     /// No web page identified itself. Only browsers send the `origin` header.
     Program,
     /// A web page that uses CORS or a WebSocket.
@@ -50,7 +50,7 @@ pub(super) enum PageOrigin {
 
 impl PageOrigin {
     fn parse(text: &str) -> Self {
-        match Origin::split(text) {
+        match Origin::split_from_url(text) {
             Ok((origin, "")) => Self::Valid(origin),
             Ok((origin, _)) => Self::Url(origin),
             Err(_) => Self::Opaque,
@@ -77,14 +77,14 @@ impl AccessRequest {
         has_app_login: bool,
     ) -> Self {
         let peer = match address {
-            Some(address) if !address.to_canonical().is_loopback() => Peer::Remote,
-            _ if is_forwarded(&header) => Peer::LocalProxy,
-            _ => Peer::Local,
+            Some(address) if !address.to_canonical().is_loopback() => PeerLocation::Remote,
+            _ if is_forwarded(&header) => PeerLocation::LocalProxy,
+            _ => PeerLocation::Local,
         };
         let initiator = match header("origin") {
-            _ if is_embedded(&header) => Initiator::Embedded,
-            Some(origin) => Initiator::Page(PageOrigin::parse(&origin)),
-            None => Initiator::Program,
+            _ if is_embedded_resource_request(&header) => RequestInitiator::Embedded,
+            Some(origin) => RequestInitiator::Page(PageOrigin::parse(&origin)),
+            None => RequestInitiator::Program,
         };
         Self {
             target: Origin::from_url(url).ok(),
@@ -94,7 +94,7 @@ impl AccessRequest {
         }
     }
 
-    pub(super) fn initiator(&self) -> &Initiator {
+    pub(super) fn initiator(&self) -> &RequestInitiator {
         &self.initiator
     }
 
@@ -108,7 +108,7 @@ impl AccessRequest {
     /// be local, with no sign of a proxy, because a remote caller can send `host: localhost`, a hostile page
     /// can point its own domain at this machine, and a local proxy forwards requests from anyone.
     pub(super) fn is_local(&self) -> bool {
-        self.peer == Peer::Local && self.target.as_ref().is_some_and(Origin::is_loopback)
+        self.peer == PeerLocation::Local && self.target.as_ref().is_some_and(Origin::is_loopback)
     }
 
     /// Returns whether the request may have come from a browser on this machine. A web page chooses the
@@ -116,7 +116,7 @@ impl AccessRequest {
     /// only trusted if a TLS certificate vouches for it.
     pub(super) fn may_be_from_local_browser(&self) -> bool {
         let is_certified = |target: &Origin| target.is_https() && target.public_domain().is_some();
-        self.peer != Peer::Remote && !self.target.as_ref().is_some_and(is_certified)
+        self.peer != PeerLocation::Remote && !self.target.as_ref().is_some_and(is_certified)
     }
 
     /// Returns whether `page` is the deployment's own origin. A hostile page can point its own domain at the
@@ -144,8 +144,8 @@ fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
         || header("x-forwarded-proto").is_some_and(|scheme| scheme != "http")
 }
 
-/// Returns whether a request's fetch metadata headers mark it as [`Initiator::Embedded`].
-fn is_embedded(header: impl Fn(&str) -> Option<String>) -> bool {
+/// Returns whether a request's fetch metadata headers mark it as [`RequestInitiator::Embedded`].
+fn is_embedded_resource_request(header: impl Fn(&str) -> Option<String>) -> bool {
     header("sec-fetch-dest")
         .is_some_and(|destination| !["empty", "websocket"].contains(&destination.as_str()))
         || header("sec-fetch-mode").is_some_and(|mode| mode == "no-cors")

@@ -38,7 +38,7 @@ use prost::Message as _;
 
 pub use access_policy::{AccessPolicy, RemoteAccessDecision};
 pub use access_request::AccessRequest;
-pub use object_placement::ObjectPlacement;
+pub use object_placement::DurableObjectPlacement;
 pub use tokens::{OPERATOR, OperatorTokens, Privilege};
 use variables::SettingsBuilder;
 pub use warnings::Warning;
@@ -57,7 +57,7 @@ pub struct Settings {
     /// The Registry's settings.
     pub registry: RegistryConfiguration,
     /// Where Cloudflare creates the deployment's Durable Objects.
-    pub placement: ObjectPlacement,
+    pub placement: DurableObjectPlacement,
     /// The credentials that callers must present, if authentication is on.
     pub credentials: CredentialConfiguration,
     /// Which web pages and machines may call the deployment.

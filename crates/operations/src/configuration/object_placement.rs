@@ -3,14 +3,14 @@
 /// The location for new Durable Objects. An object never moves, so its location is fixed by the first call to
 /// it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ObjectPlacement {
+pub struct DurableObjectPlacement {
     /// The preferred region. Without it, an object is created near its first caller.
     pub location_hint: Option<&'static str>,
     /// The legal jurisdiction that Durable Objects must stay in, such as `eu`.
     pub jurisdiction: Option<&'static str>,
 }
 
-impl ObjectPlacement {
+impl DurableObjectPlacement {
     pub(crate) const LOCATION_HINTS: &[&str] = &[
         "wnam", "enam", "sam", "weur", "eeur", "apac", "apac-ne", "apac-se", "oc", "afr", "me",
     ];

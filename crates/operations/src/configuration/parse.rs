@@ -3,7 +3,7 @@
 use std::{fmt::Display, str::FromStr};
 
 use conclave_crypto::{AgentName, base64url};
-use conclave_identity::Handle;
+use conclave_identity::InboxHandle;
 
 /// The maximum length of a deployment's identifier, in bytes (CONF-002).
 pub(crate) const IDENTIFIER_BYTES_MAX: usize = 256;
@@ -74,7 +74,7 @@ pub(crate) fn short_ascii(value: &str) -> Result<String, String> {
 pub(crate) fn handle_names(value: &str) -> Result<Vec<String>, String> {
     let names = value.split(',').map(str::trim).filter(|_| !value.is_empty());
     names
-        .map(|name| match Handle::parse(name) {
+        .map(|name| match InboxHandle::parse(name) {
             Some(handle) if handle.name() == name => Ok(name.to_owned()),
             _ => Err(format!("{name:?} is not the name part of a handle")),
         })

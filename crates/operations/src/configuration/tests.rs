@@ -1,7 +1,7 @@
 //! Tests how variables become settings.
 
 use conclave_identity::HandlePolicy;
-use conclave_identity::handle::DEFAULT_MIN_NAME_LENGTH;
+use conclave_identity::inbox_handle::DEFAULT_MIN_NAME_LENGTH;
 use conclave_proto::xmtp::backend::v1::{AuthConfiguration, auth_configuration::SigningKey};
 use conclave_topiclog::Configuration;
 

@@ -15,14 +15,14 @@ use conclave_credentials::{
 use conclave_envelope::Limits;
 use conclave_identity::{
     HandlePolicy,
-    handle::{DEFAULT_MIN_NAME_LENGTH, DEFAULT_RESERVED_NAMES},
+    inbox_handle::{DEFAULT_MIN_NAME_LENGTH, DEFAULT_RESERVED_NAMES},
 };
 use conclave_proto::xmtp::backend::v1::{AuthConfiguration, auth_configuration::SigningKey};
 use conclave_registry::{NamePolicy, RegistryConfiguration};
-use conclave_topiclog::{Configuration, chain_routes::ChainRoutes};
+use conclave_topiclog::{Configuration, chain_node_routes::ChainNodeRoutes};
 
 use crate::configuration::{
-    AccessPolicy, ConfigurationError, OPERATOR, ObjectPlacement, OperationsSettings, PREFIX, Settings,
+    AccessPolicy, ConfigurationError, DurableObjectPlacement, OPERATOR, OperationsSettings, PREFIX, Settings,
     VariableValue, parse,
 };
 use setters::{RENAMED, SETTERS};
@@ -73,7 +73,7 @@ pub(crate) struct SettingsBuilder {
     has_identifier: bool,
     backend: Configuration,
     registry: RegistryConfiguration,
-    placement: ObjectPlacement,
+    placement: DurableObjectPlacement,
     /// The credential variables, which can only be parsed together.
     credentials: Vec<(String, String)>,
     /// The name of a credential variable that is not a string. Ignored if authentication is off.
@@ -91,7 +91,7 @@ impl Default for SettingsBuilder {
             has_identifier: false,
             backend: Configuration::default(),
             registry: RegistryConfiguration::default(),
-            placement: ObjectPlacement::default(),
+            placement: DurableObjectPlacement::default(),
             credentials: Vec::new(),
             unreadable_credential: None,
             access_policy: AccessPolicy::default(),
@@ -129,7 +129,7 @@ impl SettingsBuilder {
         if let Some(rate) = own_name.strip_prefix("RATE_") {
             return self.backend.rates.set(rate, value);
         }
-        if let Some(chain_id) = ChainRoutes::parse_chain_id(own_name) {
+        if let Some(chain_id) = ChainNodeRoutes::parse_chain_id(own_name) {
             return self.backend.chains.set(chain_id, value);
         }
         self.set_limit(own_name, value)
@@ -214,7 +214,7 @@ impl SettingsBuilder {
             registry: self.registry,
             placement: self.placement,
             credentials,
-            access_policy: self.exposure,
+            access_policy: self.access_policy,
             operations: self.operations,
         })
     }

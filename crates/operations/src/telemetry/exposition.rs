@@ -9,13 +9,13 @@ use std::fmt::{self, Display, Write as _};
 use conclave_limits::LimitCounters;
 use conclave_topiclog::{
     activity_metrics::{MetricCount, MetricFamily},
-    archive::report::ShardStorage,
+    archive::storage_report::ShardStorageReport,
 };
 
 use crate::telemetry::{
     Counters,
-    code_name::code_name,
     counters::{BUCKETS, Histogram, RouteCounters},
+    status_code_name::code_name,
 };
 
 /// The content type of the Prometheus text format.
@@ -38,7 +38,7 @@ pub struct Gauges {
     /// new envelope can appear.
     pub closed_boundary: Option<u64>,
     /// The storage usage of each shard, indexed by shard number, or `None` for a shard that did not respond.
-    pub shards: Vec<Option<ShardStorage>>,
+    pub shards: Vec<Option<ShardStorageReport>>,
     /// The storage capacity of each shard, in bytes.
     pub shard_capacity_bytes: u64,
     /// The capacity of each shard's archive, in bytes.
@@ -57,7 +57,7 @@ pub fn format_metrics(counters: &Counters, gauges: &Gauges) -> String {
     write_deployment_gauges(&mut text, gauges);
     write_shard_gauges(&mut text, gauges);
     write_activity_metrics(&mut text, &gauges.activity);
-    super::push::write_counters(&mut text, &gauges.push);
+    super::push_counters::write_counters(&mut text, &gauges.push);
     write_route_metrics(&mut text, &counters.routes);
     if !counters.rejections.is_empty() {
         text.write_family(
@@ -179,7 +179,7 @@ fn write_shard_gauges(text: &mut MetricsWriter, gauges: &Gauges) {
 }
 
 /// A gauge with one sample per shard: name, help text and value getter.
-type ShardMetricFamily = (&'static str, &'static str, fn(&ShardStorage) -> u64);
+type ShardMetricFamily = (&'static str, &'static str, fn(&ShardStorageReport) -> u64);
 
 const SHARD_FAMILIES: [ShardMetricFamily; 5] = [
     (

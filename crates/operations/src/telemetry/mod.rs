@@ -8,23 +8,23 @@
 //!
 //! | module | purpose |
 //! | - | - |
-//! | [`route`] | an RPC's three metric labels |
+//! | [`route_labels`] | an RPC's three metric labels |
 //! | [`trace_context`] | the caller's `traceparent` header |
 //! | [`request_log`] | the log line written when a request ends |
 //! | [`counters`] | per-process counters |
 //! | [`exposition`] | formats counters for Prometheus |
-//! | `code_name` | the names of status codes |
+//! | `status_code_name` | the names of status codes |
 
-mod code_name;
 pub mod counters;
 pub mod exposition;
-pub mod push;
+pub mod push_counters;
 pub mod request_log;
-mod route;
+mod route_labels;
+mod status_code_name;
 pub mod trace_context;
 
 pub use counters::Counters;
 pub use exposition::Gauges;
 pub use request_log::CompletedRequest;
-pub use route::Route;
+pub use route_labels::Route;
 pub use trace_context::TraceId;

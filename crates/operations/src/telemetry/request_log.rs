@@ -3,7 +3,7 @@
 use conclave_grpc_web::Code;
 use serde::Serialize;
 
-use crate::telemetry::{Route, TraceId, code_name::code_name};
+use crate::telemetry::{Route, TraceId, status_code_name::code_name};
 
 /// The summary of a request whose response has ended, failed or been cancelled.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use conclave_crypto::{PrincipalId, invitation_topic};
 use conclave_envelope::TopicKind;
 use conclave_sql::{Sql, SqlError, Value};
 
-use crate::event::{Event, HMAC_KEY_BYTES};
+use crate::event::{HMAC_KEY_BYTES, PushEvent};
 
 /// The list of users whose invitations may wake one browser.
 pub(super) struct Allowlist<'a> {
@@ -30,7 +30,7 @@ impl<'a> Allowlist<'a> {
     pub(super) fn plan_delivery<'e>(
         &self,
         sql: &impl Sql,
-        invitations: impl Iterator<Item = &'e Event>,
+        invitations: impl Iterator<Item = &'e PushEvent>,
         now_ms: u64,
         welcome_ms: u64,
     ) -> Result<Option<(TopicKind, u64)>, SqlError> {

@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::{Dispatcher, allowlist::Allowlist, counts::PushCounter, recipients};
+use super::{Dispatcher, allowlist::Allowlist, metric_counters::PushCounter, recipients};
 use crate::{
-    event::{Event, Subscriber, SubscriberFilter, WakeDecision, is_welcome},
+    event::{PushEvent, Subscriber, SubscriberFilter, WakeDecision, is_welcome},
     internal_messages::EventBatch,
-    target::Channel,
+    target::PushChannel,
 };
 
 /// The maximum number of pending deliveries per webhook. Beyond it, further envelopes are coalesced into one
@@ -51,7 +51,7 @@ impl Dispatcher {
         batch: &EventBatch,
         now_ms: u64,
     ) -> Result<(), SqlError> {
-        let mut topics: BTreeMap<&[u8], Vec<&Event>> = BTreeMap::new();
+        let mut topics: BTreeMap<&[u8], Vec<&PushEvent>> = BTreeMap::new();
         for event in &batch.events {
             topics.entry(&event.topic).or_default().push(event);
         }
@@ -65,7 +65,7 @@ impl Dispatcher {
         &self,
         sql: &impl Sql,
         topic: &[u8],
-        events: &[&Event],
+        events: &[&PushEvent],
         now_ms: u64,
     ) -> Result<(), SqlError> {
         let rows = sql.query("SELECT newest FROM topic WHERE topic = ?", &[topic.into()])?;
@@ -101,9 +101,9 @@ impl Dispatcher {
                 continue;
             }
             let (topic, room, due_ms) = match subscriber.channel {
-                Channel::Webhook => (topic, u64::from(WAITING_MAX) - row.unsigned(7)?, now_ms),
-                Channel::WebPush if is_welcome(topic) => (kind, 0, now_ms.max(row.unsigned(6)?)),
-                Channel::WebPush => (kind, 0, now_ms),
+                PushChannel::Webhook => (topic, u64::from(WAITING_MAX) - row.unsigned(7)?, now_ms),
+                PushChannel::WebPush if is_welcome(topic) => (kind, 0, now_ms.max(row.unsigned(6)?)),
+                PushChannel::WebPush => (kind, 0, now_ms),
             };
             let mut added = 0;
             for filter in &mut filters {
@@ -147,7 +147,7 @@ impl Dispatcher {
 
 fn subscriber_from_row(row: &Row) -> Result<Subscriber, SqlError> {
     Ok(Subscriber {
-        channel: Channel::from_is_web(row.unsigned(1)? != 0),
+        channel: PushChannel::from_is_web(row.unsigned(1)? != 0),
         start: row.unsigned(2)?,
         include_commits: row.unsigned(3)? != 0,
         epoch_base: row.unsigned(4)?,

@@ -7,20 +7,20 @@
 //! - `allowlist`: which users' invitations may wake a browser;
 //! - `sending`: starts and finishes delivery attempts;
 //! - `queue`: decides which recipient is served next;
-//! - `attempt_slots`: limits the number of concurrent attempts;
+//! - `concurrency_slots`: limits the number of concurrent attempts;
 //! - `maintenance`: deletes expired recipients, and finds the topics that shards no longer need to watch;
 //! - `schema`: the tables;
-//! - `counts`: the metrics;
+//! - `metric_counters`: the metrics;
 //! - `secrets`: the VAPID key, and the salt that hides account ids.
 //!
 //! Each method runs in one transaction. The caller must not send any request or response until that
 //! transaction is durable.
 
 mod allowlist;
-mod attempt_slots;
-mod counts;
+mod concurrency_slots;
 mod fan_out;
 mod maintenance;
+mod metric_counters;
 mod queue;
 mod recipients;
 mod schema;
@@ -38,8 +38,8 @@ use conclave_limits::LimitScale;
 use conclave_sql::SqlError;
 
 use crate::PushSettings;
-pub use counts::read_counts;
 pub use fan_out::WAITING_MAX;
+pub use metric_counters::read_counts;
 pub use queue::READ_AHEAD_MAX;
 pub use recipients::ACCOUNT_RECIPIENTS_MAX;
 pub use schema::{SALT_TABLE, SCHEMA};
@@ -55,8 +55,8 @@ pub struct Dispatcher {
     capacity_bytes: u64,
     /// The cache of signed VAPID tokens, keyed by their claims.
     vapid_tokens: RefCell<BTreeMap<String, String>>,
-    queues: [RefCell<queue::CandidateQueue>; attempt_slots::RecipientLane::ALL.len()],
-    slots: RefCell<attempt_slots::AttemptSlots>,
+    queues: [RefCell<queue::CandidateQueue>; concurrency_slots::RecipientLane::ALL.len()],
+    slots: RefCell<concurrency_slots::AttemptSlots>,
     updates: subscriptions::RunningUpdates,
 }
 
@@ -76,14 +76,14 @@ impl Dispatcher {
         }
     }
 
-    fn queue(&self, lane: attempt_slots::RecipientLane) -> RefMut<'_, queue::CandidateQueue> {
+    fn queue(&self, lane: concurrency_slots::RecipientLane) -> RefMut<'_, queue::CandidateQueue> {
         self.queues[lane as usize].borrow_mut()
     }
 }
 
 /// Why a request to the Dispatcher failed. A failed request changes nothing.
 #[derive(Debug, thiserror::Error)]
-pub enum Failure {
+pub enum DispatcherError {
     /// The request was rejected, with the status to return to the caller.
     #[error("{0}")]
     Rejected(Status),
@@ -92,6 +92,6 @@ pub enum Failure {
     Storage(#[from] SqlError),
 }
 
-fn resource_exhausted(message: String) -> Failure {
-    Failure::Rejected(Status::resource_exhausted(message))
+fn resource_exhausted(message: String) -> DispatcherError {
+    DispatcherError::Rejected(Status::resource_exhausted(message))
 }

@@ -12,7 +12,7 @@ use std::{
 use bytes::Bytes;
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::attempt_slots::{PushCandidate, RecipientLane};
+use super::concurrency_slots::{PushCandidate, RecipientLane};
 
 /// The maximum number of recipients due for a push that each queue reads ahead into memory. The rest wait in
 /// the database, in the order in which they became due.

@@ -8,14 +8,15 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 use p256::elliptic_curve::subtle::ConstantTimeEq as _;
 
 use super::{
-    Dispatcher, Failure,
-    attempt_slots::{PushCandidate, RecipientLane},
-    counts::PushCounter,
-    maintenance, resource_exhausted, secrets,
+    Dispatcher, DispatcherError,
+    concurrency_slots::{PushCandidate, RecipientLane},
+    maintenance,
+    metric_counters::PushCounter,
+    resource_exhausted, secrets,
 };
 use crate::{
-    internal_messages::{Payer, RecipientAuth, RecipientRegistration},
-    target::Channel,
+    internal_messages::{ChargedCaller, RecipientAuth, RecipientRegistration},
+    target::PushChannel,
 };
 
 /// The maximum number of push recipients per account.
@@ -25,7 +26,7 @@ pub const ACCOUNT_RECIPIENTS_MAX: u64 = 1_000;
 pub(super) struct Recipient {
     pub(super) candidate: PushCandidate,
     pub(super) secret_hash: Bytes,
-    pub(super) channel: Channel,
+    pub(super) channel: PushChannel,
     pub(super) target: Bytes,
     pub(super) topic_count: u64,
     /// When the next attempt is due, or `None` if no delivery is pending.
@@ -37,7 +38,7 @@ pub(super) fn candidate_from_row(id: &Bytes, row: &Row) -> Result<PushCandidate,
     let host = row.text(2)?;
     Ok(PushCandidate {
         recipient: id.clone(),
-        lane: RecipientLane::for_recipient(Channel::from_is_web(row.unsigned(0)? != 0), host),
+        lane: RecipientLane::for_recipient(PushChannel::from_is_web(row.unsigned(0)? != 0), host),
         account: row.text(1)?.to_owned(),
         host: host.to_owned(),
     })
@@ -51,7 +52,7 @@ impl Recipient {
         Ok(Some(Self {
             candidate: candidate_from_row(id, row)?,
             secret_hash: row.blob(5)?,
-            channel: Channel::from_is_web(row.unsigned(0)? != 0),
+            channel: PushChannel::from_is_web(row.unsigned(0)? != 0),
             target: row.blob(3)?,
             topic_count: row.unsigned(4)?,
             due_ms: row.optional_unsigned(6)?,
@@ -59,17 +60,18 @@ impl Recipient {
     }
 
     /// Loads the recipient that `owner` identifies, if it exists. Fails if the secret does not match.
-    fn find(sql: &impl Sql, owner: &RecipientAuth) -> Result<Option<Self>, Failure> {
+    fn find(sql: &impl Sql, owner: &RecipientAuth) -> Result<Option<Self>, DispatcherError> {
         match Self::load(sql, &owner.id)? {
             Some(found) if !bool::from(found.secret_hash.ct_eq(&owner.secret_hash)) => Err(
-                Failure::Rejected(Status::permission_denied("the recipient secret does not match")),
+                DispatcherError::Rejected(Status::permission_denied("the recipient secret does not match")),
             ),
             found => Ok(found),
         }
     }
 
-    pub(super) fn require(sql: &impl Sql, owner: &RecipientAuth) -> Result<Self, Failure> {
-        Self::find(sql, owner)?.ok_or_else(|| Failure::Rejected(Status::not_found("recipient not found")))
+    pub(super) fn require(sql: &impl Sql, owner: &RecipientAuth) -> Result<Self, DispatcherError> {
+        Self::find(sql, owner)?
+            .ok_or_else(|| DispatcherError::Rejected(Status::not_found("recipient not found")))
     }
 
     pub(super) fn id(&self) -> &Bytes {
@@ -113,7 +115,11 @@ impl Dispatcher {
     ///
     /// # Errors
     /// NOT_FOUND or PERMISSION_DENIED (PUSH-253).
-    pub fn check_owner(&self, sql: &impl Sql, owner: &RecipientAuth) -> Result<(), Failure> {
+    pub fn check_recipient_owner(
+        &self,
+        sql: &impl Sql,
+        owner: &RecipientAuth,
+    ) -> Result<(), DispatcherError> {
         Recipient::require(sql, owner).map(drop)
     }
 
@@ -129,7 +135,7 @@ impl Dispatcher {
         call: &RecipientRegistration,
         now_ms: u64,
         randomness: &mut dyn Randomness,
-    ) -> Result<RecipientState, Failure> {
+    ) -> Result<RecipientState, DispatcherError> {
         let target = call.target.as_ref().and_then(|target| {
             let route = self
                 .settings
@@ -138,8 +144,9 @@ impl Dispatcher {
             Some((target.channel(), route.host, target.to_bytes()))
         });
         // The Worker has already validated the target, but it may be running with older or newer settings.
-        let (channel, host, target) = target
-            .ok_or_else(|| Failure::Rejected(Status::unavailable("the push settings are being updated")))?;
+        let (channel, host, target) = target.ok_or_else(|| {
+            DispatcherError::Rejected(Status::unavailable("the push settings are being updated"))
+        })?;
         let id = Value::Blob(call.owner.id.clone());
         sql.transaction(|| {
             let known = Recipient::find(sql, &call.owner)?;
@@ -155,7 +162,7 @@ impl Dispatcher {
                     id.clone(),
                     account.into(),
                     Value::Blob(call.owner.secret_hash.clone()),
-                    (channel == Channel::WebPush).into(),
+                    (channel == PushChannel::WebPush).into(),
                     host.as_str().into(),
                     target[..].into(),
                     RecipientLane::for_recipient(channel, &host).into(),
@@ -182,8 +189,13 @@ impl Dispatcher {
     /// Deletes a recipient and its subscriptions (PUSH-207).
     ///
     /// # Errors
-    /// Same as [`Dispatcher::check_owner`].
-    pub fn unregister(&self, sql: &impl Sql, owner: &RecipientAuth, now_ms: u64) -> Result<(), Failure> {
+    /// Same as [`Dispatcher::check_recipient_owner`].
+    pub fn unregister(
+        &self,
+        sql: &impl Sql,
+        owner: &RecipientAuth,
+        now_ms: u64,
+    ) -> Result<(), DispatcherError> {
         sql.transaction(|| Ok(Recipient::require(sql, owner)?.delete(sql, "unregistered", now_ms)?))
     }
 
@@ -233,14 +245,14 @@ impl Dispatcher {
 
     /// Returns the effective limit for `payer`: the default `count` scaled by the operator's settings, or
     /// `u64::MAX` if the payer is exempt.
-    pub(super) fn effective_limit(&self, count: u64, payer: &Payer) -> u64 {
+    pub(super) fn effective_limit(&self, count: u64, payer: &ChargedCaller) -> u64 {
         match payer.is_exempt {
             true => u64::MAX,
             false => self.scale.scale_count(count),
         }
     }
 
-    pub(super) fn check_capacity(&self, sql: &impl Sql) -> Result<(), Failure> {
+    pub(super) fn check_capacity(&self, sql: &impl Sql) -> Result<(), DispatcherError> {
         match sql.size_bytes()? < self.capacity_bytes {
             true => Ok(()),
             false => Err(resource_exhausted(
@@ -253,9 +265,9 @@ impl Dispatcher {
     fn reserve_recipient_quota(
         &self,
         sql: &impl Sql,
-        payer: &Payer,
+        payer: &ChargedCaller,
         randomness: &mut dyn Randomness,
-    ) -> Result<String, Failure> {
+    ) -> Result<String, DispatcherError> {
         self.check_capacity(sql)?;
         let account = secrets::hashed_account_id(sql, &payer.account, randomness)?;
         let rows = sql.query(

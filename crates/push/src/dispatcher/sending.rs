@@ -10,14 +10,14 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{
     Dispatcher,
-    attempt_slots::{PushCandidate, RecipientLane},
-    counts::PushCounter,
+    concurrency_slots::{PushCandidate, RecipientLane},
     fan_out::{self, OPEN},
+    metric_counters::PushCounter,
     recipients::Recipient,
 };
 use crate::{
     event::is_welcome,
-    target::{ATTEMPT_DEADLINE_MS, AttemptOutcome, Channel, PushRequest, Target},
+    target::{ATTEMPT_DEADLINE_MS, AttemptOutcome, PushChannel, PushRequest, PushTarget},
     webhook::Notification,
 };
 
@@ -149,7 +149,7 @@ enum DeliveryOutcome {
 }
 
 impl DeliveryOutcome {
-    fn add_to_counter(self, sql: &impl Sql, channel: Channel, count: usize) -> Result<(), SqlError> {
+    fn add_to_counter(self, sql: &impl Sql, channel: PushChannel, count: usize) -> Result<(), SqlError> {
         let outcome = match self {
             Self::Delivered => "delivered",
             Self::Failed => "failed",
@@ -305,7 +305,7 @@ impl Dispatcher {
             DeliveryOutcome::Rejected.add_to_counter(sql, recipient.channel, dropped.len())?;
             return self.reschedule(sql, recipient.id()).map(|()| None);
         };
-        if recipient.channel == Channel::WebPush {
+        if recipient.channel == PushChannel::WebPush {
             // Persist the cooldowns before sending the push, so that a crash cannot shorten them.
             self.start_cooldown(sql, &recipient, now_ms)?;
             if is_welcome(&delivery.topic) {
@@ -326,7 +326,7 @@ impl Dispatcher {
         now_ms: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Option<PushRequest>, SqlError> {
-        let allowed = Target::from_bytes(&recipient.target).and_then(|target| {
+        let allowed = PushTarget::from_bytes(&recipient.target).and_then(|target| {
             Some((
                 self.settings
                     .resolve_destination(target.channel(), target.url())
@@ -336,7 +336,7 @@ impl Dispatcher {
         });
         Ok(match allowed {
             None => None,
-            Some((route, Target::Webhook(webhook))) => {
+            Some((route, PushTarget::Webhook(webhook))) => {
                 let notification = Notification {
                     recipient_id: recipient.id(),
                     topic: &delivery.topic,
@@ -345,7 +345,7 @@ impl Dispatcher {
                 let id = hex::encode(random_array::<16>(randomness));
                 Some(webhook.build_request(&notification, id, now_ms, route.is_local))
             }
-            Some((route, Target::WebPush(browser))) => {
+            Some((route, PushTarget::WebPush(browser))) => {
                 let claims = browser.vapid_claims(&route, self.settings.contact.as_deref(), now_ms);
                 browser.build_request(&route, self.vapid_token(sql, claims, randomness)?, randomness)
             }

@@ -16,7 +16,8 @@ use conclave_proto::xmtp::backend::v1::{RecipientState, Subscription};
 use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 
 use super::{
-    Dispatcher, Failure, counts::PushCounter, maintenance, recipients::Recipient, resource_exhausted,
+    Dispatcher, DispatcherError, maintenance, metric_counters::PushCounter, recipients::Recipient,
+    resource_exhausted,
 };
 use crate::internal_messages::{SubscriptionUpdate, WatchRequest};
 
@@ -84,7 +85,7 @@ impl Dispatcher {
         sql: &impl Sql,
         update: &SubscriptionUpdate,
         now_ms: u64,
-    ) -> Result<RunningUpdate, Failure> {
+    ) -> Result<RunningUpdate, DispatcherError> {
         let topics = Vec::from_iter(update.changes.adds.iter().map(|add| add.topic.clone()));
         let version = sql.transaction(|| {
             self.plan_update(sql, update)?;
@@ -100,7 +101,7 @@ impl Dispatcher {
             if !topics.is_empty() {
                 maintenance::schedule_after(sql, now_ms)?;
             }
-            Ok::<_, Failure>(version)
+            Ok::<_, DispatcherError>(version)
         })?;
         self.updates.0.borrow_mut().insert(version);
         Ok(RunningUpdate {
@@ -122,12 +123,13 @@ impl Dispatcher {
         (update, _running): (&SubscriptionUpdate, RunningUpdate),
         heads: &BTreeMap<Bytes, u64>,
         now_ms: u64,
-    ) -> Result<RecipientState, Failure> {
+    ) -> Result<RecipientState, DispatcherError> {
         sql.transaction(|| {
             let plan = self.plan_update(sql, update)?;
             let recipient = &plan.recipient;
             for add in &update.changes.adds {
-                let no_head = || Failure::Rejected(Status::internal("a shard returned no head for a topic"));
+                let no_head =
+                    || DispatcherError::Rejected(Status::internal("a shard returned no head for a topic"));
                 store_subscription(sql, recipient, add, *heads.get(&add.topic).ok_or_else(no_head)?)?;
             }
             for topic in &plan.removed {
@@ -160,7 +162,7 @@ impl Dispatcher {
         &self,
         sql: &impl Sql,
         update: &'a SubscriptionUpdate,
-    ) -> Result<SubscriptionPlan<'a>, Failure> {
+    ) -> Result<SubscriptionPlan<'a>, DispatcherError> {
         let recipient = Recipient::require(sql, &update.owner)?;
         let is_stored = |topic: &Bytes| {
             let statement = "SELECT 1 FROM subscription WHERE topic = ? AND recipient = ?";
@@ -203,7 +205,7 @@ impl Dispatcher {
         sql: &impl Sql,
         plan: &SubscriptionPlan,
         update: &SubscriptionUpdate,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), DispatcherError> {
         let max = self.settings.max_topics;
         if plan.count_after_update(plan.recipient.topic_count) > u64::from(max) {
             return Err(resource_exhausted(format!(

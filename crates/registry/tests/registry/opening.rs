@@ -63,7 +63,7 @@ fn a_registry_without_a_seed_draws_one_and_keeps_it() {
     assert_eq!(second.signer(), signer);
     assert!(
         card.encoded()
-            .verify(&second.signer(), &WireVersions::history())
+            .verify(&second.signer(), &WireVersions::for_stored_history())
             .is_ok()
     );
     // After reopening, a retry returns the same card.
@@ -119,7 +119,7 @@ fn with_a_pinned_key_only_the_storage_of_that_key_opens_and_none_is_created() {
     assert_eq!(open(1).unwrap_err(), RegistryOpenError::Lost);
     assert_eq!(open(1).unwrap_err(), RegistryOpenError::Lost);
     file.open(Some([1; 32]), 1).unwrap();
-    assert!(open(1).unwrap().is_pinned());
+    assert!(open(1).unwrap().is_key_pinned());
     assert_eq!(
         open(2).unwrap_err(),
         RegistryOpenError::PinMismatch {
@@ -214,7 +214,10 @@ fn a_registry_of_another_version_issues_cards_in_it() {
         panic!("refused")
     };
     let card = conclave_crypto::EncodedAgentCard::from_canonical_bytes(&bytes).unwrap();
-    assert!(card.verify(&registry.signer(), &WireVersions::history()).is_err());
+    assert!(
+        card.verify(&registry.signer(), &WireVersions::for_stored_history())
+            .is_err()
+    );
     assert!(
         card.verify(&registry.signer(), &WireVersions::from_slice(&[coming]))
             .is_ok()

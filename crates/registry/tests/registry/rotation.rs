@@ -15,7 +15,9 @@ fn rotate(registry: &TestRegistry, notice_seconds: u32) -> Result<RotationResult
 }
 
 fn verifies(card: &AgentCard, keys: &dyn TrustedKeys) -> bool {
-    card.encoded().verify(keys, &WireVersions::history()).is_ok()
+    card.encoded()
+        .verify(keys, &WireVersions::for_stored_history())
+        .is_ok()
 }
 
 #[test]

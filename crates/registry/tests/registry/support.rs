@@ -158,7 +158,8 @@ pub(crate) enum RegistrationOutcome {
 
 pub(crate) fn verify_card(registry: &TestRegistry, bytes: &[u8]) -> AgentCard {
     let card = EncodedAgentCard::from_canonical_bytes(bytes).unwrap();
-    card.verify(&registry.keys(), &WireVersions::history()).unwrap()
+    card.verify(&registry.keys(), &WireVersions::for_stored_history())
+        .unwrap()
 }
 
 pub(crate) fn outcome(registry: &TestRegistry, response: RegisterResponse) -> RegistrationOutcome {

@@ -6,7 +6,7 @@
 
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::store::{Location, split_catalog_name};
+use super::store::{SegmentLocation, split_catalog_name};
 
 /// The table of archive segments. `volume` identifies the Durable Object that stores the segment, or is NULL
 /// if it is in the deployment's bucket. At `due_ms`, a segment that envelopes still point to is rewritten,
@@ -70,7 +70,7 @@ pub(crate) struct ArchiveProgress {
     /// Whether a restore or a reshard has replaced the database since the last search for orphaned segments.
     pub(crate) is_restored: bool,
     /// The location and the last segment name that an unfinished search for orphaned segments has reached.
-    pub(crate) search_cursor: Option<(Location, String)>,
+    pub(crate) search_cursor: Option<(SegmentLocation, String)>,
     /// The reason archiving is currently failing, or an empty string if it is not.
     pub(crate) failure: String,
 }
@@ -106,7 +106,7 @@ impl ArchiveProgress {
 #[derive(Clone, Debug)]
 pub(crate) struct Segment {
     pub(crate) id: u64,
-    pub(crate) location: Location,
+    pub(crate) location: SegmentLocation,
     pub(crate) name: String,
     pub(crate) bytes: u64,
     pub(crate) is_used: bool,
@@ -126,7 +126,7 @@ impl Segment {
 
     /// Returns whether the segment is borrowed: after a reshard, another shard still stores it and will
     /// eventually delete it.
-    pub(crate) fn is_borrowed(&self) -> bool {
+    pub(crate) fn is_stored_by_other_shard(&self) -> bool {
         split_catalog_name(&self.name).0.is_some()
     }
 }
@@ -134,7 +134,7 @@ impl Segment {
 /// Adds a segment to the catalog as unused, to be deleted at `due_ms`, and returns its id.
 pub(crate) fn add_unused_segment(
     sql: &impl Sql,
-    location: Location,
+    location: SegmentLocation,
     name: &str,
     bytes: u64,
     due_ms: u64,
@@ -152,7 +152,7 @@ pub(crate) fn add_unused_segment(
     })
 }
 
-pub(crate) fn is_listed(sql: &impl Sql, name: &str) -> Result<bool, SqlError> {
+pub(crate) fn contains_segment(sql: &impl Sql, name: &str) -> Result<bool, SqlError> {
     Ok(!sql
         .query("SELECT 1 FROM segment WHERE name = ?", &[name.into()])?
         .is_empty())
@@ -180,7 +180,11 @@ pub(crate) fn remove(sql: &impl Sql, segment: &Segment) -> Result<(), SqlError> 
     sql.transaction(|| {
         sql.execute(
             "UPDATE archive SET bytes = bytes - ?",
-            &integer_params([if segment.is_borrowed() { 0 } else { segment.bytes }])?,
+            &integer_params([if segment.is_stored_by_other_shard() {
+                0
+            } else {
+                segment.bytes
+            }])?,
         )?;
         sql.execute("DELETE FROM segment WHERE id = ?", &integer_params([segment.id])?)
     })
@@ -221,7 +225,12 @@ pub(crate) fn take_due_segment(
 }
 
 /// Records the new location and name of a segment restored from a backup.
-pub(crate) fn relocate(sql: &impl Sql, id: u64, location: Location, name: &str) -> Result<(), SqlError> {
+pub(crate) fn relocate(
+    sql: &impl Sql,
+    id: u64,
+    location: SegmentLocation,
+    name: &str,
+) -> Result<(), SqlError> {
     let values = [location_to_value(location), name.into(), Value::integer(id)?];
     sql.execute("UPDATE segment SET volume = ?, name = ? WHERE id = ?", &values)
 }
@@ -248,7 +257,7 @@ pub(crate) fn request_orphan_search(sql: &impl Sql) -> Result<(), SqlError> {
 pub(super) fn advance_orphan_search(
     sql: &impl Sql,
     label: &str,
-    location: Location,
+    location: SegmentLocation,
     after: &str,
 ) -> Result<(), SqlError> {
     sql.execute(
@@ -277,14 +286,16 @@ pub(crate) fn only_row(mut rows: Vec<Row>) -> Row {
     rows.pop().unwrap_or_else(|| Row::new(Vec::new()))
 }
 
-fn location_from_column(row: &Row, column: usize) -> Result<Location, SqlError> {
+fn location_from_column(row: &Row, column: usize) -> Result<SegmentLocation, SqlError> {
     let volume = row.optional_unsigned(column)?;
-    Ok(volume.map_or(Location::Bucket, |number| Location::Volume(number as u32)))
+    Ok(volume.map_or(SegmentLocation::Bucket, |number| {
+        SegmentLocation::Volume(number as u32)
+    }))
 }
 
-fn location_to_value(location: Location) -> Value {
+fn location_to_value(location: SegmentLocation) -> Value {
     match location {
-        Location::Bucket => Value::Null,
-        Location::Volume(number) => number.into(),
+        SegmentLocation::Bucket => Value::Null,
+        SegmentLocation::Volume(number) => number.into(),
     }
 }

@@ -7,21 +7,21 @@
 //! - `catalog`: the shard's list of its segments. Start here;
 //! - `store`: writes, reads and deletes segments in either location;
 //! - `orphan_search`: finds the segments that a restore has orphaned;
-//! - `volume`: the implementation of an archive object;
-//! - [`report`]: storage sizes and advice for the operator.
+//! - `volume_object`: the implementation of an archive object;
+//! - [`storage_report`]: storage sizes and advice for the operator.
 //!
 //! `shard::archiving` decides which bodies to archive, and loads them for reads. [`crate::files`] also stores
 //! its file pieces as segments.
 
 pub(crate) mod catalog;
 pub(crate) mod orphan_search;
-pub mod report;
+pub mod storage_report;
 pub(crate) mod store;
-pub(crate) mod volume;
+pub(crate) mod volume_object;
 
 use conclave_limits::{Rate, Rates};
 
-use crate::{budgets::MIB, host::SNAPSHOT_LIFETIME_MS};
+use crate::{host::SNAPSHOT_LIFETIME_MS, resource_budgets::MIB};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 

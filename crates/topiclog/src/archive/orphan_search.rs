@@ -8,9 +8,9 @@ use conclave_sql::{Sql, SqlError};
 use super::{
     ABANDONED_MS, ArchiveSettings,
     catalog::{self, ArchiveProgress},
-    store::{Location, SegmentStore},
+    store::{SegmentLocation, SegmentStore},
 };
-use crate::{Configuration, platform::ObjectPlatform, status::from_sql_error};
+use crate::{Configuration, grpc_status::from_sql_error, platform::ObjectPlatform};
 
 /// Lists the next batch of stored segments and schedules the deletion of those missing from the catalog.
 /// After the last batch, records that the search is complete.
@@ -34,8 +34,8 @@ pub(crate) async fn scan_next_batch<P: ObjectPlatform>(
     add_orphans(sql, &configuration.archive, location, &names, now_ms).map_err(from_sql_error)?;
     let (location, after) = match (names.pop(), location) {
         (Some(last), _) => (location, last),
-        (None, Location::Bucket) => (Location::Volume(0), String::new()),
-        (None, Location::Volume(number)) => (Location::Volume(number + 1), String::new()),
+        (None, SegmentLocation::Bucket) => (SegmentLocation::Volume(0), String::new()),
+        (None, SegmentLocation::Volume(number)) => (SegmentLocation::Volume(number + 1), String::new()),
     };
     catalog::advance_orphan_search(sql, label, location, &after).map_err(from_sql_error)
 }
@@ -43,7 +43,7 @@ pub(crate) async fn scan_next_batch<P: ObjectPlatform>(
 fn add_orphans(
     sql: &impl Sql,
     settings: &ArchiveSettings,
-    location: Location,
+    location: SegmentLocation,
     names: &[String],
     now_ms: u64,
 ) -> Result<(), SqlError> {
@@ -54,7 +54,7 @@ fn add_orphans(
         false => settings.keep_deleted_ms(),
     };
     for name in names {
-        if !catalog::is_listed(sql, name)? {
+        if !catalog::contains_segment(sql, name)? {
             catalog::add_unused_segment(sql, location, name, 0, now_ms + keep_ms)?;
         }
     }

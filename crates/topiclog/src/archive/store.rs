@@ -14,7 +14,7 @@ use prost::Message;
 
 use crate::{
     call_result::{self, decode_message},
-    platform::{Bucket as _, ObjectName, ObjectPlatform},
+    platform::{BlobBucket as _, ObjectName, ObjectPlatform},
 };
 
 /// The timeout for a call to a volume (an archive object), in milliseconds.
@@ -26,7 +26,7 @@ const LISTED_NAMES: u32 = 500;
 
 /// Where an archive segment is stored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Location {
+pub(crate) enum SegmentLocation {
     #[default]
     Bucket,
     Volume(u32),
@@ -88,12 +88,12 @@ impl<P: ObjectPlatform> SegmentStore<P> {
 
     /// Chooses a location and a name for a new segment. Names are never reused, even after a restore, so a
     /// delayed write or deletion cannot affect another segment.
-    pub(crate) async fn choose_location(&self) -> Result<(Location, String), Status> {
+    pub(crate) async fn choose_location(&self) -> Result<(SegmentLocation, String), Status> {
         let mut random = [0; 16];
         self.platform.fill_random(&mut random);
         let name = hex::encode(random);
         if self.platform.bucket(None).is_some() {
-            return Ok((Location::Bucket, name));
+            return Ok((SegmentLocation::Bucket, name));
         }
         loop {
             let number = self.first_with_room.get();
@@ -101,17 +101,17 @@ impl<P: ObjectPlatform> SegmentStore<P> {
                 .call(self.owner.volume(number), "list", ListSegmentsRequest::default())
                 .await?;
             if !volume.was_used || volume.bytes < self.volume_bytes {
-                return Ok((Location::Volume(number), name));
+                return Ok((SegmentLocation::Volume(number), name));
             }
             self.first_with_room.set(number + 1);
         }
     }
 
     /// Writes a segment, and resolves when it is durable.
-    pub(crate) async fn put(&self, location: Location, name: &str, data: Bytes) -> Result<(), Status> {
+    pub(crate) async fn put(&self, location: SegmentLocation, name: &str, data: Bytes) -> Result<(), Status> {
         match location {
-            Location::Bucket => Ok(self.bucket(None)?.put(name, data).await?),
-            Location::Volume(number) => {
+            SegmentLocation::Bucket => Ok(self.bucket(None)?.put(name, data).await?),
+            SegmentLocation::Volume(number) => {
                 self.call(
                     self.owner.volume(number),
                     "put",
@@ -126,8 +126,8 @@ impl<P: ObjectPlatform> SegmentStore<P> {
     }
 
     /// Deletes a segment, if it exists.
-    pub(crate) async fn delete(&self, location: Location, name: &str) -> Result<(), Status> {
-        let Location::Volume(number) = location else {
+    pub(crate) async fn delete(&self, location: SegmentLocation, name: &str) -> Result<(), Status> {
+        let SegmentLocation::Volume(number) = location else {
             return Ok(self.bucket(None)?.delete(name).await?);
         };
         self.first_with_room.update(|first| first.min(number));
@@ -144,10 +144,12 @@ impl<P: ObjectPlatform> SegmentStore<P> {
 
     /// Reads byte ranges from segments and returns them in the order requested. Consecutive ranges in the
     /// same volume are fetched in a single call.
-    pub(crate) async fn get(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
-        let place =
-            |(location, range): &(Location, SegmentRange)| (*location, split_catalog_name(&range.name).0);
-        let requests = ranges.chunk_by(|one, next| place(one) == place(next) && one.0 != Location::Bucket);
+    pub(crate) async fn get(&self, ranges: &[(SegmentLocation, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
+        let place = |(location, range): &(SegmentLocation, SegmentRange)| {
+            (*location, split_catalog_name(&range.name).0)
+        };
+        let requests =
+            ranges.chunk_by(|one, next| place(one) == place(next) && one.0 != SegmentLocation::Bucket);
         let responses = stream::iter(requests).map(|ranges| self.get_batch(ranges));
         let parts = responses.buffered(REQUESTS_AT_ONCE).try_concat().await;
         // Report every failure as UNAVAILABLE, even a timeout, because a streaming client would take
@@ -166,10 +168,10 @@ impl<P: ObjectPlatform> SegmentStore<P> {
         Ok(parts)
     }
 
-    async fn get_batch(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
+    async fn get_batch(&self, ranges: &[(SegmentLocation, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
         let (location, first) = &ranges[0];
         let (lender, name) = split_catalog_name(&first.name);
-        let Location::Volume(number) = *location else {
+        let SegmentLocation::Volume(number) = *location else {
             let part = self.bucket(lender)?.get(name, first.start, first.length).await?;
             return Ok(vec![part.unwrap_or_default()]);
         };
@@ -184,11 +186,15 @@ impl<P: ObjectPlatform> SegmentStore<P> {
 
     /// Returns the next batch of segment names in `location` that follow `after`, in ascending order, or
     /// `None` if `location` is past the last volume.
-    pub(crate) async fn list(&self, location: Location, after: &str) -> Result<Option<Vec<String>>, Status> {
+    pub(crate) async fn list(
+        &self,
+        location: SegmentLocation,
+        after: &str,
+    ) -> Result<Option<Vec<String>>, Status> {
         match (location, self.platform.bucket(None)) {
-            (Location::Bucket, None) => Ok(Some(Vec::new())),
-            (Location::Bucket, Some(bucket)) => Ok(Some(bucket.list(after, LISTED_NAMES).await?)),
-            (Location::Volume(number), _) => {
+            (SegmentLocation::Bucket, None) => Ok(Some(Vec::new())),
+            (SegmentLocation::Bucket, Some(bucket)) => Ok(Some(bucket.list(after, LISTED_NAMES).await?)),
+            (SegmentLocation::Volume(number), _) => {
                 let request = ListSegmentsRequest {
                     after: after.to_owned(),
                     limit: LISTED_NAMES,

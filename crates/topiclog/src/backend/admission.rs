@@ -7,7 +7,9 @@ use conclave_crypto::{
     agent_proof::{self, PROOF_BYTES_MAX, ProofError, ProvenAgent},
 };
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, Category, LimitCounters, device_retired, proof_rejected, rate_limited};
+use conclave_limits::{
+    Caller, LimitCounters, RateLimitCategory, device_retired, proof_rejected, rate_limited,
+};
 use conclave_proto::{Rpc as _, conclave::registry::v1::registry_service::ReportOpened};
 
 use super::{
@@ -59,13 +61,13 @@ impl<P: Platform> Backend<P> {
         }
         let meter = self.caller_meter(caller);
         let category = match routes::find(path) {
-            Some(Route::Publish) => Category::PublishRequest,
-            _ => Category::Request,
+            Some(Route::Publish) => RateLimitCategory::PublishRequest,
+            _ => RateLimitCategory::Request,
         };
         // Charge before checking for suspension, so that suspended callers are rate-limited too.
         meter.spend(category, 1)?;
         meter.check_not_suspended()?;
-        if category == Category::PublishRequest {
+        if category == RateLimitCategory::PublishRequest {
             self.check_data_not_lost().await?;
         }
         Ok(())
@@ -141,8 +143,13 @@ impl<P: Platform> Backend<P> {
         callers
             .borrow_mut()
             .limiter
-            .spend(caller.address().cloned().as_slice(), Category::Proof, 1, now_ns)
-            .map_err(|delay_ms| rate_limited(Category::Proof.name(), delay_ms))?;
+            .spend(
+                caller.address().cloned().as_slice(),
+                RateLimitCategory::Proof,
+                1,
+                now_ns,
+            )
+            .map_err(|delay_ms| rate_limited(RateLimitCategory::Proof.name(), delay_ms))?;
         let verify = || {
             let signers = &callers.borrow().access.signers;
             agent_proof::verify(proof, &self.configuration.identifier, signers, now_seconds)

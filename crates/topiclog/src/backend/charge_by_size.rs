@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::{Category, TransferKind};
+use conclave_limits::{RateLimitCategory, TransferKind};
 
 use super::{
     Backend, CallContext,
@@ -36,7 +36,7 @@ impl<P: Platform> Backend<P> {
         let topics = if is_read { message.len() / TOPIC_BYTES } else { 0 };
         let meter = self.caller_meter(&context.caller);
         meter.spend(
-            Category::Transfer(flow),
+            RateLimitCategory::Transfer(flow),
             message.len().div_ceil(1_024) + topics.min(TOPIC_UNITS_MAX),
         )?;
         let response = self.dispatch(path, message, context).await?;

@@ -6,22 +6,23 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{Category, Lease, Transfer, limited_category};
+use conclave_limits::{Lease, RateLimitCategory, TransferLease, limited_category};
 use conclave_proto::xmtp::backend::v1::{CreateUploadRequest, CreateUploadResponse, HttpHeader};
 use prost::Message;
 use sha2::{Digest as _, Sha256};
 
 use super::{Backend, CallContext, decode, decode_message, quotas::reader_id, request_body::ReadOptions};
 use crate::{
-    budgets::candidate_payers,
     files::{
         Digest, FileSettings, TICKET_HEADER,
         internal_messages::{
-            self, CreateUpload, FileLength, FilePieces, FileRange, PieceName, PutPiece, StartUpload, Ticket,
+            self, FileLength, FilePieceName, FilePieces, FileRange, PutFilePieceRequest, StartUploadRequest,
+            UploadTicket, UploadTicketRequest,
         },
     },
+    grpc_status::busy_error,
     platform::{EncodedBody as _, ObjectName, Platform},
-    status::busy_error,
+    resource_budgets::candidate_payers,
 };
 
 /// The maximum size of one step of a file transfer, and thus of a stored piece. A piece must fit in one
@@ -42,7 +43,7 @@ const RETRY_PAUSES_MS: [u32; 5] = [50, 200, 500, 1_000, 2_000];
 
 /// The path and headers of a `PUT` request that uploads a file.
 #[derive(Clone, Debug)]
-pub struct PutFileHead {
+pub struct UploadRequestHead {
     /// The file's digest, taken from the request path.
     pub digest: Digest,
     /// The value of the [`TICKET_HEADER`] header, or an empty string if it is absent.
@@ -61,7 +62,7 @@ pub struct Download<P: Platform> {
     length: u64,
     sent: u64,
     /// The memory lease that covers the current step of the download.
-    memory: Transfer<()>,
+    memory: TransferLease<()>,
 }
 
 impl<P: Platform> Download<P> {
@@ -118,7 +119,7 @@ impl<P: Platform> Drop for Download<P> {
     fn drop(&mut self) {
         let unread_kib = self.length.saturating_sub(self.sent) / 1_024;
         let meter = self.backend.caller_meter(&self.context.caller);
-        meter.refund(Category::Download, unread_kib as usize);
+        meter.refund(RateLimitCategory::Download, unread_kib as usize);
     }
 }
 
@@ -130,7 +131,8 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
         let request: CreateUploadRequest = decode(message)?;
-        self.caller_meter(&context.caller).spend(Category::Upload, 1)?;
+        self.caller_meter(&context.caller)
+            .spend(RateLimitCategory::Upload, 1)?;
         let settings = self.file_settings()?;
         let digest = request.content_digest[..].try_into().map(Digest).map_err(|_| {
             let length = request.content_digest.len();
@@ -151,7 +153,7 @@ impl<P: Platform> Backend<P> {
             .budgets
             .payer(candidate_payers(&context.caller)))
         .filter(|_| self.configuration.limit_scale.is_enabled);
-        let create = CreateUpload {
+        let create = UploadTicketRequest {
             digest: digest.to_bytes(),
             length,
             payer: payer.map(|payer| payer.to_string()).unwrap_or_default(),
@@ -162,7 +164,7 @@ impl<P: Platform> Backend<P> {
             create.encode_to_vec(),
             context,
         );
-        let ticket: Ticket = decode_message(answer.await?)?;
+        let ticket: UploadTicket = decode_message(answer.await?)?;
         let response = CreateUploadResponse {
             method: "PUT".to_owned(),
             url: format!("{base_url}/{digest}"),
@@ -184,12 +186,12 @@ impl<P: Platform> Backend<P> {
     /// UNIMPLEMENTED if files are disabled. Errors from `read` and from the storage are passed through.
     pub async fn put_file(
         &self,
-        head: PutFileHead,
+        head: UploadRequestHead,
         read: impl AsyncFnMut(usize) -> Result<Bytes, Status>,
         context: &CallContext,
     ) -> Result<(), Status> {
         self.file_settings()?;
-        let start_upload = StartUpload {
+        let start_upload = StartUploadRequest {
             digest: head.digest.to_bytes(),
             secret: head.ticket,
             length: head.length,
@@ -256,9 +258,9 @@ impl<P: Platform> Backend<P> {
         let memory = self
             .acquire_transfer_memory(length.min(SMALL_STEP_BYTES), &context)
             .await?;
-        let memory = Transfer::start_download(memory, self.platform.now_ns());
+        let memory = TransferLease::start_download(memory, self.platform.now_ns());
         self.caller_meter(&context.caller)
-            .spend(Category::Download, length.div_ceil(1_024) as usize)?;
+            .spend(RateLimitCategory::Download, length.div_ceil(1_024) as usize)?;
         Ok(Download {
             backend: self,
             context,
@@ -296,11 +298,11 @@ impl<P: Platform> Backend<P> {
             }
             hash.update(&data);
             remaining -= data.len() as u64;
-            let put = PutPiece {
+            let put = PutFilePieceRequest {
                 data,
                 holder: reader_id(context),
             };
-            let PieceName { name } = self
+            let FilePieceName { name } = self
                 .call_files_object(internal_messages::PUT, &put, context)
                 .await?;
             pieces.names.push(name);

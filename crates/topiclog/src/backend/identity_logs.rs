@@ -122,7 +122,7 @@ impl<P: Platform> Backend<P> {
     fn replay_entries(&self, log: &mut IdentityLog, run: &[StoredEnvelope]) -> Result<(), Status> {
         let mut entries = Vec::with_capacity(run.len());
         for stored in run {
-            let (head, entry) = to_entry(stored)
+            let (head, entry) = to_history_entry(stored)
                 .ok_or_else(|| Status::internal("a stored envelope is missing its id, timestamp or hash"))?;
             log.head = head;
             log.is_stored |= entry.message_hash == log.message_hash;
@@ -139,7 +139,7 @@ impl<P: Platform> Backend<P> {
 }
 
 /// Converts a stored envelope to its sequence id and history entry.
-fn to_entry(stored: &StoredEnvelope) -> Option<(u64, HistoryEntry)> {
+fn to_history_entry(stored: &StoredEnvelope) -> Option<(u64, HistoryEntry)> {
     let EnvelopeMeta {
         cursor,
         server_ns,

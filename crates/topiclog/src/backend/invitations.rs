@@ -8,7 +8,7 @@ use conclave_envelope::{
     AdmittedEnvelope,
     request::{AdmittedPublish, PublishFailure},
 };
-use conclave_limits::{Caller, Login};
+use conclave_limits::{Caller, LoginStatus};
 use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 
 /// The maximum size of an envelope on an invitation topic: the largest invitation that an endpoint accepts,
@@ -16,7 +16,7 @@ use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 const ENVELOPE_BYTES_MAX: usize = 48 * 1_024 + 64;
 
 /// Returns the failure for the first envelope on an invitation topic that exceeds the size limit, if any.
-pub(super) fn find_oversized(publish: &AdmittedPublish) -> Option<PublishFailure> {
+pub(super) fn find_oversized_invitation(publish: &AdmittedPublish) -> Option<PublishFailure> {
     let index = publish.envelopes().iter().position(|envelope| {
         envelope.stored_bytes().len() > ENVELOPE_BYTES_MAX
             && invitation_topic::owner(envelope.topic().as_bytes()).is_some()
@@ -29,7 +29,7 @@ pub(super) fn find_oversized(publish: &AdmittedPublish) -> Option<PublishFailure
 /// is not an invitation or the caller is not a logged-in user.
 pub(super) fn inviter_id(envelope: &AdmittedEnvelope, caller: &Caller) -> Bytes {
     match caller.login() {
-        Login::User(user) if invitation_topic::owner(envelope.topic().as_bytes()).is_some() => {
+        LoginStatus::User(user) if invitation_topic::owner(envelope.topic().as_bytes()).is_some() => {
             Bytes::copy_from_slice(user.principal_id().as_bytes())
         }
         _ => Bytes::new(),

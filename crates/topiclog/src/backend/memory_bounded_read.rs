@@ -9,9 +9,9 @@ use futures_util::future::try_join_all;
 
 use super::{Backend, CallContext};
 use crate::{
-    oversized_read::{OversizedRead, response_too_large},
+    grpc_status,
+    oversized_read::{OversizedReadRejection, response_too_large},
     platform::Platform,
-    status,
 };
 
 /// The memory that a read initially acquires if its caller has little else in flight, in bytes.
@@ -32,7 +32,7 @@ pub(super) enum ResponseMode {
 }
 
 impl ResponseMode {
-    const fn memory_for(self, bytes: u64) -> u64 {
+    const fn memory_bytes_needed(self, bytes: u64) -> u64 {
         match self {
             Self::Forwarded => bytes,
             Self::Merged => 2 * bytes,
@@ -43,7 +43,7 @@ impl ResponseMode {
 /// Returns the number of bytes that each shard may load when its read is retried. `sizes` holds what each
 /// shard needs, as reported when its first read exceeded the memory allowed. A shard is allotted nothing if
 /// the shards before it can supply all of the `missing` envelopes.
-fn allocate_read_bytes(sizes: &[(u32, OversizedRead)], mut missing: u64) -> Vec<(u32, u64)> {
+fn allocate_read_bytes(sizes: &[(u32, OversizedReadRejection)], mut missing: u64) -> Vec<(u32, u64)> {
     let mut allotted = Vec::new();
     for (shard, size) in sizes {
         let bytes = if missing > 0 { size.bytes } else { 0 };
@@ -79,9 +79,11 @@ impl<P: Platform> Backend<P> {
             true => LARGE_READ_BYTES,
             false => SMALL_READ_BYTES,
         };
-        let mut memory = self.acquire_memory(mode.memory_for(guess), context).await?;
+        let mut memory = self
+            .acquire_memory(mode.memory_bytes_needed(guess), context)
+            .await?;
         let part_bytes = (guess / shards.len().max(1) as u64).min(max_bytes);
-        let ask = async |shard| OversizedRead::extract(read(shard, part_bytes, &[]).await);
+        let ask = async |shard| OversizedReadRejection::extract(read(shard, part_bytes, &[]).await);
         let outcomes = try_join_all(shards.iter().map(|shard| ask(*shard))).await?;
 
         let mut kept = Vec::new();
@@ -92,7 +94,7 @@ impl<P: Platform> Backend<P> {
                 // Reject an oversized response right away only if there is a single shard. With several, this
                 // shard may need to return less on retry, because the others have supplied some of the
                 // requested envelopes.
-                Err(OversizedRead { bytes, .. }) if bytes > max_bytes && shards.len() == 1 => {
+                Err(OversizedReadRejection { bytes, .. }) if bytes > max_bytes && shards.len() == 1 => {
                     return Err(response_too_large(max_bytes));
                 }
                 Err(size) => sizes.push((*shard, size)),
@@ -106,12 +108,19 @@ impl<P: Platform> Backend<P> {
             // other.
             memory.resize(kept_bytes);
             memory = self
-                .wait_for_capacity(memory, mode.memory_for(wanted_bytes.min(max_bytes)), 0, context)
+                .wait_for_capacity(
+                    memory,
+                    mode.memory_bytes_needed(wanted_bytes.min(max_bytes)),
+                    0,
+                    context,
+                )
                 .await
-                .ok_or_else(|| status::busy_error("memory"))?;
+                .ok_or_else(|| grpc_status::busy_error("memory"))?;
             for (shard, allowed_bytes) in std::mem::take(&mut rejected) {
                 let left_bytes = max_bytes.saturating_sub(kept_bytes);
-                match OversizedRead::extract(read(shard, allowed_bytes.min(left_bytes), &kept).await)? {
+                match OversizedReadRejection::extract(
+                    read(shard, allowed_bytes.min(left_bytes), &kept).await,
+                )? {
                     Ok(response) => {
                         kept_bytes += length(&response) as u64;
                         kept.push(response);

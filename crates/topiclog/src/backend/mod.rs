@@ -3,15 +3,17 @@
 //!
 //! - `admission`: checks and charges each request's caller; `publish_cost` and `charge_by_size` add the
 //!   request's other costs;
-//! - [`publish`]: Publish, whose [`validation`] reads stored state through [`identity_logs`] and [`lookups`];
+//! - [`publish`]: Publish, whose [`validation`] reads stored state through [`identity_logs`] and
+//!   [`shard_lookups`];
 //! - `invitations`: limits an invitation's size, and identifies its user for push notifications;
 //! - [`query`]: Query and QueryNewest; `memory_bounded_read` acquires their memory;
 //! - [`inboxes`]: the GetInboxIds RPC;
-//! - `wallets`: VerifySmartContractWalletSignatures;
+//! - `wallet_signatures`: VerifySmartContractWalletSignatures;
 //! - `files`: CreateUpload, and file uploads and downloads;
 //! - [`registry`]: attaches the caller to requests for the Registry, and caches GetSigner;
 //! - `push`: the RPCs for push notifications;
-//! - `operator`: the operator's commands; `restore` and `reshard` are the two that change the shards;
+//! - `operator_commands`: the operator's commands; `restore` and `reshard` are the two that change the
+//!   shards;
 //! - [`health`]: the health checking protocol;
 //! - `quotas`: limits each caller's use of memory and chain nodes; `request_body` accounts for a request body
 //!   as it arrives;
@@ -26,9 +28,8 @@ mod health;
 mod identity_logs;
 mod inboxes;
 mod invitations;
-mod lookups;
 mod memory_bounded_read;
-mod operator;
+mod operator_commands;
 mod publish;
 mod publish_cost;
 mod push;
@@ -40,9 +41,10 @@ mod rerouting;
 mod reshard;
 mod restore;
 mod routes;
+mod shard_lookups;
 mod streams;
 mod validation;
-mod wallets;
+mod wallet_signatures;
 
 use std::{
     cell::{Cell, RefCell},
@@ -51,7 +53,7 @@ use std::{
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, Category};
+use conclave_limits::{Caller, RateLimitCategory};
 use conclave_proto::RpcKind;
 use prost::Message;
 
@@ -59,11 +61,11 @@ use crate::{
     Configuration, IsolateState,
     call_result::{self, CallResult, decode_message},
     platform::{EncodedBody as _, ObjectName, Platform},
-    redirect,
-    routing::Routing,
+    routing::ShardRouting,
     session::{RequestSender, ShardLinks, StreamSession},
+    shard_count_redirect,
 };
-pub use files::{Download, PutFileHead};
+pub use files::{Download, UploadRequestHead};
 use routes::Route;
 
 /// Request metadata from the headers of a call.
@@ -98,7 +100,7 @@ impl CallContext {
 
 /// The result of a unary RPC.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reply<R = Bytes> {
+pub struct UnaryResponse<R = Bytes> {
     /// The encoded response message, or the error status.
     pub result: Result<R, Status>,
     /// The value for the `conclave-router-instance` response header, if known.
@@ -114,7 +116,7 @@ pub struct Backend<P: Platform> {
     isolate: Rc<IsolateState>,
     /// The mapping from topics to shards. Valid only in a `Backend` that was created for a specific shard
     /// count, by `rerouting` or `with_routing`.
-    routing: Routing,
+    routing: ShardRouting,
     /// Whether an object has rejected a call because `routing` assumes the wrong shard count. Tracked
     /// separately because the RPC itself may report a different error.
     has_stale_routing: Cell<bool>,
@@ -128,13 +130,17 @@ impl<P: Platform> Backend<P> {
     /// Creates a backend with its own empty cache and no chains.
     #[must_use]
     pub fn new(platform: P, configuration: Rc<Configuration>) -> Self {
-        Self::in_isolate(platform, configuration, Rc::default())
+        Self::with_isolate_state(platform, configuration, Rc::default())
     }
 
     /// Creates a backend that uses the cache and chains of `isolate`.
     #[must_use]
-    pub fn in_isolate(platform: P, configuration: Rc<Configuration>, isolate: Rc<IsolateState>) -> Self {
-        let routing = Routing::initial(configuration.shard_count);
+    pub fn with_isolate_state(
+        platform: P,
+        configuration: Rc<Configuration>,
+        isolate: Rc<IsolateState>,
+    ) -> Self {
+        let routing = ShardRouting::initial(configuration.shard_count);
         Self {
             platform,
             configuration,
@@ -167,8 +173,8 @@ impl<P: Platform> Backend<P> {
     /// Returns `path` as a static string if it names an RPC that the backend serves. The result comes from a
     /// fixed set, never from the request.
     #[must_use]
-    pub fn served_path(path: &str) -> Option<&'static str> {
-        routes::served_path(path)
+    pub fn known_rpc_path(path: &str) -> Option<&'static str> {
+        routes::known_rpc_path(path)
     }
 
     /// Returns the maximum request size for `path`, in bytes, if that RPC has its own limit below
@@ -189,12 +195,12 @@ impl<P: Platform> Backend<P> {
         message: Bytes,
         wire_length: usize,
         context: &CallContext,
-    ) -> Reply<P::EncodedBody> {
+    ) -> UnaryResponse<P::EncodedBody> {
         let result = match self.check_wire_length(wire_length.max(message.len())) {
             Ok(()) => self.dispatch_and_charge(path, message, context).await,
             Err(rejection) => Err(rejection),
         };
-        Reply {
+        UnaryResponse {
             result,
             router_instance: self.router_instance.borrow().clone(),
         }
@@ -295,7 +301,8 @@ impl<P: Platform> Backend<P> {
             Some(Route::Registry) => self.call_registry(path, message, context).await.map(Vec::from),
             Some(Route::RetireDevice) => self.retire_device(message, context).await,
             Some(Route::Timestamp) => {
-                self.caller_meter(&context.caller).spend(Category::Timestamp, 1)?;
+                self.caller_meter(&context.caller)
+                    .spend(RateLimitCategory::Timestamp, 1)?;
                 Ok(self
                     .call(ObjectName::Registry, path, message.into(), context)
                     .await?
@@ -374,7 +381,7 @@ impl<P: Platform> Backend<P> {
 
     fn with_shard_count(&self, to: ObjectName, mut request: Vec<u8>) -> Vec<u8> {
         if to != ObjectName::Registry {
-            redirect::append_shard_count(&mut request, &self.routing);
+            shard_count_redirect::append_shard_count(&mut request, &self.routing);
         }
         request
     }

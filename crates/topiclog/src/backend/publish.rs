@@ -16,10 +16,10 @@ use prost::Message as _;
 
 use super::{Backend, CallContext, decode_message, invitations, publish_cost, validation::ValidationError};
 use crate::{
-    budgets::candidate_payers,
     call_result, envelope_meta,
     platform::{ObjectName, Platform},
-    redirect,
+    resource_budgets::candidate_payers,
+    shard_count_redirect,
     shard_placement::ShardPlacement,
 };
 
@@ -44,7 +44,7 @@ impl<P: Platform> Backend<P> {
         publish_cost::check_rate_limit_early(&meter, &message)?;
         let _memory = self.acquire_publish_memory(&message, context).await?;
         let (publish, failure) = AdmittedPublish::decode_prefix(message, &self.configuration.limits);
-        let failure = invitations::find_oversized(&publish).or(failure);
+        let failure = invitations::find_oversized_invitation(&publish).or(failure);
         publish_cost::charge(&meter, &context.caller, publish.envelopes())?;
         let validate = async |backend: &Self| match &failure {
             None => backend
@@ -81,15 +81,15 @@ impl<P: Platform> Backend<P> {
             receipts,
             new_envelopes,
         } = decode_message(response)?;
-        build_metas(&publish, &receipts)
+        build_envelope_metadata(&publish, &receipts)
             .map(|envelope_metas| (wire::PublishResponse { envelope_metas }, new_envelopes))
     }
 
     async fn store(&self, request: &StoreRequest, context: &CallContext) -> Result<Bytes, Status> {
         // Reserve space for the shard count, so that appending it does not reallocate and copy megabytes.
-        let mut encoded = Vec::with_capacity(request.encoded_len() + redirect::COUNT_BYTES_MAX);
+        let mut encoded = Vec::with_capacity(request.encoded_len() + shard_count_redirect::COUNT_BYTES_MAX);
         request.encode_raw(&mut encoded);
-        redirect::append_shard_count(&mut encoded, &self.routing);
+        shard_count_redirect::append_shard_count(&mut encoded, &self.routing);
         let home = ShardPlacement::compute(request, &self.routing).coordinator_shard();
         let deadline_ms = self.call_deadline_ms(context);
         let sent = match &self.links {
@@ -137,7 +137,10 @@ fn to_new_envelope(admitted: &AdmittedEnvelope, caller: &Caller) -> NewEnvelope 
 
 /// Builds the response metadata: one entry per envelope, in request order (API-221). `receipts` contains one
 /// receipt per distinct envelope.
-fn build_metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::EnvelopeMeta>, Status> {
+fn build_envelope_metadata(
+    publish: &AdmittedPublish,
+    receipts: &[Receipt],
+) -> Result<Vec<wire::EnvelopeMeta>, Status> {
     let mut receipt_by_index = vec![None; publish.envelopes().len()];
     let mut receipts_left = receipts.iter();
     for (index, _) in publish.distinct_envelopes() {
@@ -148,16 +151,16 @@ fn build_metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wi
     publish
         .envelopes()
         .iter()
-        .zip(publish.first_occurrences())
+        .zip(publish.first_occurrence_indexes())
         .map(|(admitted, first)| {
             let receipt = receipt_by_index.get(*first).copied().flatten();
-            receipt.map(|receipt| to_meta(admitted, receipt))
+            receipt.map(|receipt| to_envelope_meta(admitted, receipt))
         })
         .collect::<Option<_>>()
         .ok_or_else(|| Status::internal("a shard returned fewer receipts than the number of envelopes sent"))
 }
 
-fn to_meta(admitted: &AdmittedEnvelope, receipt: &Receipt) -> wire::EnvelopeMeta {
+fn to_envelope_meta(admitted: &AdmittedEnvelope, receipt: &Receipt) -> wire::EnvelopeMeta {
     let hash = Bytes::copy_from_slice(admitted.message_hash());
     let topic = admitted.topic().to_wire().topic;
     envelope_meta::build(topic, hash, admitted.is_commit_or_proposal(), *receipt)

@@ -3,7 +3,7 @@
 use conclave_crypto::invitation_topic;
 use conclave_envelope::{AdmittedEnvelope, PendingValidation, admission::count_wallet_signatures};
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, Category};
+use conclave_limits::{Caller, RateLimitCategory};
 use prost::encoding::{DecodeContext, decode_key, skip_field};
 
 use crate::callers::CallerMeter;
@@ -18,8 +18,8 @@ const FIELDS_MAX: usize = 10_000;
 /// parsing or hashing any envelope.
 pub(super) fn check_rate_limit_early(meter: &CallerMeter, request: &[u8]) -> Result<(), Status> {
     match count_envelopes(request) {
-        Some(count) if count > 1 && meter.delay_ms(Category::Publish, count) > 0 => {
-            meter.spend(Category::Publish, count)
+        Some(count) if count > 1 && meter.delay_ms(RateLimitCategory::Publish, count) > 0 => {
+            meter.spend(RateLimitCategory::Publish, count)
         }
         _ => Ok(()),
     }
@@ -51,7 +51,7 @@ pub(super) fn charge(
     caller: &Caller,
     envelopes: &[AdmittedEnvelope],
 ) -> Result<(), Status> {
-    meter.spend(Category::Publish, envelopes.len().max(1))?;
+    meter.spend(RateLimitCategory::Publish, envelopes.len().max(1))?;
     let mut invitations = 0;
     let mut updates = 0;
     let mut wallet_signatures = 0;
@@ -67,7 +67,7 @@ pub(super) fn charge(
             "publishing to an invitation topic requires an agent's proof",
         ));
     }
-    meter.spend(Category::Invitation, invitations)?;
-    meter.spend(Category::IdentityUpdate, updates)?;
-    meter.spend(Category::ChainVerify, wallet_signatures)
+    meter.spend(RateLimitCategory::Invitation, invitations)?;
+    meter.spend(RateLimitCategory::IdentityUpdate, updates)?;
+    meter.spend(RateLimitCategory::ChainVerify, wallet_signatures)
 }

@@ -4,18 +4,18 @@
 use bytes::Bytes;
 use conclave_envelope::Topic;
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{Caller, Category};
+use conclave_limits::{Caller, RateLimitCategory};
 use conclave_push::{
-    internal_messages::{Payer, RecipientAuth, RecipientRegistration, SubscriptionUpdate},
+    internal_messages::{ChargedCaller, RecipientAuth, RecipientRegistration, SubscriptionUpdate},
     request::{self, ParsedRequest},
-    target::Target,
+    target::PushTarget,
 };
 use prost::Message;
 
 use super::{Backend, CallContext};
 use crate::{
-    budgets::candidate_payers,
     platform::{ObjectName, Platform},
+    resource_budgets::candidate_payers,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,10 +58,11 @@ impl<P: Platform> Backend<P> {
 
     async fn register_recipient(
         &self,
-        parsed: ParsedRequest<Target>,
+        parsed: ParsedRequest<PushTarget>,
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
-        self.caller_meter(&context.caller).spend(Category::Push, 1)?;
+        self.caller_meter(&context.caller)
+            .spend(RateLimitCategory::Push, 1)?;
         let ParsedRequest { owner, content } = parsed;
         match content {
             Ok(target) => {
@@ -72,7 +73,7 @@ impl<P: Platform> Backend<P> {
                 };
                 self.call_dispatcher("register", &call, context).await
             }
-            Err(rejection) => match self.check_owner(&owner, context).await {
+            Err(rejection) => match self.check_recipient_owner(&owner, context).await {
                 Err(failure) if failure.code != Code::NotFound => Err(failure),
                 _ => Err(rejection),
             },
@@ -84,7 +85,7 @@ impl<P: Platform> Backend<P> {
         let meter = self.caller_meter(&context.caller);
         // Charge at least one unit, because even an update that adds nothing renews its recipient, which
         // costs a write.
-        meter.spend(Category::Push, request.adds.len().max(1))?;
+        meter.spend(RateLimitCategory::Push, request.adds.len().max(1))?;
         let added = Vec::from_iter(
             request
                 .adds
@@ -104,21 +105,28 @@ impl<P: Platform> Backend<P> {
                 };
                 self.call_dispatcher("update", &call, context).await
             }
-            Err(rejection) => self.check_owner(&owner, context).await.and(Err(rejection)),
+            Err(rejection) => self
+                .check_recipient_owner(&owner, context)
+                .await
+                .and(Err(rejection)),
         }
     }
 
     /// Checks that the push recipient exists and that its secret is correct. These two errors take precedence
     /// over any other problem with a request (PUSH-253).
-    async fn check_owner(&self, owner: &RecipientAuth, context: &CallContext) -> Result<(), Status> {
+    async fn check_recipient_owner(
+        &self,
+        owner: &RecipientAuth,
+        context: &CallContext,
+    ) -> Result<(), Status> {
         self.call_dispatcher("check", owner, context).await.map(drop)
     }
 
     /// Returns the account to charge for push subscriptions, which is the same one that pays for the caller's
     /// stored envelopes.
-    fn push_payer(&self, caller: &Caller) -> Payer {
+    fn push_payer(&self, caller: &Caller) -> ChargedCaller {
         let payer = self.configuration.budgets.payer(candidate_payers(caller));
-        Payer {
+        ChargedCaller {
             is_exempt: payer.is_none(),
             account: payer
                 .or_else(|| caller.account().cloned())

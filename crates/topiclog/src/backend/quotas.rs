@@ -14,11 +14,11 @@ use conclave_limits::{BucketTable, CallerId, EvictionLevel, Lease, LeasePool, ra
 
 use super::{Backend, CallContext, request_body::body_memory_bytes};
 use crate::{
-    budgets::candidate_payers,
     evm::client::CONCURRENT_REQUESTS,
+    grpc_status,
     platform::Platform,
-    session::memory::{READ_POOL_UNITS, SessionMemory},
-    status,
+    resource_budgets::candidate_payers,
+    session::memory_accounting::{READ_POOL_UNITS, SessionMemory},
 };
 
 /// The maximum number of concurrent requests to chain nodes per isolate.
@@ -50,7 +50,7 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 /// request of the default maximum size.
 const SOCKET_CALLS_HEADROOM_BYTES: u64 = 12 << 20;
 
-/// The number of topics in each publish that are exempt from the `Budgets::wide_publish` rate limit.
+/// The number of topics in each publish that are exempt from the `ResourceBudgets::wide_publish` rate limit.
 const FREE_TOPICS: usize = 16;
 /// The maximum number of callers for which an isolate tracks the rate of wide publishes (publishes to many
 /// topics).
@@ -58,7 +58,7 @@ const WIDE_PUBLISHERS_MAX: usize = 1_024;
 
 /// The limited resources of one isolate.
 #[derive(Debug)]
-pub(crate) struct Quotas {
+pub(crate) struct IsolateQuotas {
     memory: LeasePool,
     unadmitted: LeasePool,
     watches: LeasePool,
@@ -109,7 +109,7 @@ impl<P: Platform> Backend<P> {
         self.new_anonymous_lease(&self.quotas().files, context)
     }
 
-    pub(super) fn stream_memory(&self, context: &CallContext) -> SessionMemory {
+    pub(super) fn new_session_memory(&self, context: &CallContext) -> SessionMemory {
         SessionMemory::new(
             self.memory_lease(context),
             self.new_lease(&self.quotas().history_reads, context),
@@ -136,7 +136,7 @@ impl<P: Platform> Backend<P> {
         // Leave half the request's size free, so that calls that have already been received can finish.
         self.wait_for_capacity(lease, CALL_BYTES + body_memory_bytes(bytes), bytes / 2, context)
             .await
-            .ok_or_else(|| status::busy_error("memory"))
+            .ok_or_else(|| grpc_status::busy_error("memory"))
     }
 
     /// Acquires `bytes` of memory for a caller that has not yet passed the admission checks
@@ -150,7 +150,7 @@ impl<P: Platform> Backend<P> {
         lease
             .try_resize(bytes, 0)
             .then_some(lease)
-            .ok_or_else(|| status::busy_error("memory"))
+            .ok_or_else(|| grpc_status::busy_error("memory"))
     }
 
     /// Acquires a slot for a health Watch stream. Fails immediately instead of waiting.
@@ -159,7 +159,7 @@ impl<P: Platform> Backend<P> {
         lease
             .try_resize(1, 0)
             .then_some(lease)
-            .ok_or_else(|| status::busy_error("watches"))
+            .ok_or_else(|| grpc_status::busy_error("watches"))
     }
 
     /// Acquires `bytes` of memory for a call over an admitted WebSocket. Returns `None` without waiting if
@@ -175,7 +175,7 @@ impl<P: Platform> Backend<P> {
     pub(super) async fn acquire_memory(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
         self.wait_for_capacity(self.memory_lease(context), bytes, 0, context)
             .await
-            .ok_or_else(|| status::busy_error("memory"))
+            .ok_or_else(|| grpc_status::busy_error("memory"))
     }
 
     /// Acquires the memory needed to decode a publish. A request with many small envelopes needs far more
@@ -201,7 +201,7 @@ impl<P: Platform> Backend<P> {
         let lease = self.new_lease(&self.quotas().chain_requests, context);
         self.wait_for_capacity(lease, signatures.min(CONCURRENT_REQUESTS) as u64, 0, context)
             .await
-            .ok_or_else(|| status::busy_error("chain_requests"))
+            .ok_or_else(|| grpc_status::busy_error("chain_requests"))
     }
 
     /// Applies the rate limit for publishes that span many topics. Such a publish occupies all shards
@@ -293,9 +293,9 @@ impl<P: Platform> Backend<P> {
         pool.lease(quota_holder(context).as_ref(), self.platform.now_ns())
     }
 
-    fn quotas(&self) -> &Quotas {
+    fn quotas(&self) -> &IsolateQuotas {
         let configuration = &self.configuration;
-        self.isolate.quotas.get_or_init(|| Quotas {
+        self.isolate.quotas.get_or_init(|| IsolateQuotas {
             memory: configuration.budgets.new_memory_pool(&configuration.limits),
             chain_requests: LeasePool::new(configuration.limit_scale.scale_count(CHAIN_REQUESTS_MAX)),
             unadmitted: LeasePool::new(UNADMITTED_BYTES_MAX),

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, CallerId, Login};
+use conclave_limits::{Caller, CallerId, LoginStatus};
 use conclave_proto::{
     Rpc as _,
     conclave::{
@@ -75,7 +75,7 @@ pub(super) fn get_caller(request: Bytes, caller: &Caller) -> Result<Vec<u8>, Sta
         .map_err(|error| Status::invalid_argument(format!("failed to decode the request: {error}")))?;
     let response = GetCallerResponse {
         user_id: caller.login().user().map(ToString::to_string),
-        has_users: *caller.login() != Login::NotOffered,
+        has_users: *caller.login() != LoginStatus::NotOffered,
     };
     Ok(response.encode_to_vec())
 }
@@ -98,9 +98,9 @@ fn wrap_with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
 
 fn build_register_call(request: Bytes, caller: &Caller) -> RegisterCall {
     let standing = match caller.login() {
-        Login::User(user) => Some(Standing::UserId(user.to_string())),
-        Login::Program(name) => Some(Standing::ProgramName(name.to_string())),
-        Login::NotOffered | Login::Absent => caller
+        LoginStatus::User(user) => Some(Standing::UserId(user.to_string())),
+        LoginStatus::Program(name) => Some(Standing::ProgramName(name.to_string())),
+        LoginStatus::NotOffered | LoginStatus::Absent => caller
             .account()
             .and_then(CallerId::api_key_id)
             .map(|key| Standing::ApiKey(key.to_string())),
@@ -114,7 +114,7 @@ fn build_register_call(request: Bytes, caller: &Caller) -> RegisterCall {
             .cloned()
             .map(|(name, value)| Claim { name, value })
             .collect(),
-        has_users: *caller.login() != Login::NotOffered,
+        has_users: *caller.login() != LoginStatus::NotOffered,
         standing,
     }
 }

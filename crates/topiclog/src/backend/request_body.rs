@@ -6,14 +6,14 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::{Lease, Transfer};
+use conclave_limits::{Lease, TransferLease};
 use futures_util::future::{Either, select};
 
 use super::{
     Backend, CallContext,
     quotas::{CALL_BYTES, try_grow},
 };
-use crate::{platform::Platform, status::busy_error};
+use crate::{grpc_status::busy_error, platform::Platform};
 
 /// The maximum size of one read from a request body. These bytes are not yet accounted for while the upload
 /// waits for memory.
@@ -103,7 +103,7 @@ impl<P: Platform> Backend<P> {
         read: &mut impl AsyncFnMut(usize) -> Result<Bytes, Status>,
         context: &CallContext,
     ) -> Result<(Bytes, Lease), Status> {
-        let upload = Transfer::start_upload(memory, Vec::new(), self.platform.now_ns());
+        let upload = TransferLease::start_upload(memory, Vec::new(), self.platform.now_ns());
         let evicted = async {
             while !upload.is_evicted() {
                 self.platform.delay(EVICTION_CHECK_MS).await;
@@ -127,7 +127,7 @@ impl<P: Platform> Backend<P> {
     /// deadlock. This is the banker's algorithm.
     async fn read_into_upload(
         &self,
-        upload: &Transfer<Vec<u8>>,
+        upload: &TransferLease<Vec<u8>>,
         options: ReadOptions,
         read: &mut impl AsyncFnMut(usize) -> Result<Bytes, Status>,
         context: &CallContext,

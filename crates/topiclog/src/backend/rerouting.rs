@@ -6,7 +6,7 @@ use std::{cell::Cell, rc::Rc};
 use conclave_grpc_web::Status;
 
 use super::Backend;
-use crate::{platform::Platform, redirect, routing::Routing};
+use crate::{platform::Platform, routing::ShardRouting, shard_count_redirect};
 
 /// The maximum number of attempts at one RPC when the shard count turns out to be wrong.
 const ATTEMPTS_MAX: u32 = 3;
@@ -46,7 +46,7 @@ impl<P: Platform> Backend<P> {
             platform: self.platform.clone(),
             configuration: Rc::clone(&self.configuration),
             isolate: Rc::clone(&self.isolate),
-            routing: Routing::initial(shard_count),
+            routing: ShardRouting::initial(shard_count),
             has_stale_routing: Cell::new(false),
             router_instance: Rc::clone(&self.router_instance),
             links: self.links.clone(),
@@ -55,7 +55,7 @@ impl<P: Platform> Backend<P> {
 
     /// Records the correct shard count if `status` is a *moved* (wrong shard count) error.
     pub(super) fn update_shard_count(&self, status: &Status) {
-        if let Some(count) = redirect::shard_count_from_status(status) {
+        if let Some(count) = shard_count_redirect::shard_count_from_status(status) {
             self.isolate.shard_count.set(Some(count));
             self.has_stale_routing.set(true);
         }

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::Backend;
 use crate::{
-    command::Body,
+    command::CommandMessageBody,
     platform::Platform,
     reshard::{Driver, Plan, Progress, ReshardState, Stage, unfinished_error},
 };
@@ -19,7 +19,7 @@ impl<P: Platform> Backend<P> {
         count: u32,
         id: Option<&str>,
         accepts_pause: bool,
-    ) -> Result<Body, Status> {
+    ) -> Result<CommandMessageBody, Status> {
         let layout = self.layout().await?;
         let (plan, stage) = match layout.reshard_state()? {
             None if layout.shard_count == count => return Ok(json!({ "stage": "done" }).into()),
@@ -67,7 +67,7 @@ impl<P: Platform> Backend<P> {
 
     /// Aborts a reshard that has not yet switched to the new shard count. The response's `aborted` field
     /// indicates whether a reshard was in progress.
-    pub(super) async fn abort_reshard(&self) -> Result<Body, Status> {
+    pub(super) async fn abort_reshard(&self) -> Result<CommandMessageBody, Status> {
         let reshard = self.layout().await?.reshard_state()?;
         if let Some(ReshardState { plan, .. }) = &reshard {
             Driver::new(&self.platform, plan).abort().await?;

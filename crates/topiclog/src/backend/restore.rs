@@ -9,9 +9,9 @@ use conclave_grpc_web::Status;
 use conclave_sql::Schema;
 use serde_json::{Value, json};
 
-use super::{Backend, CallContext, operator::COMMAND_DEADLINE_MS};
+use super::{Backend, CallContext, operator_commands::COMMAND_DEADLINE_MS};
 use crate::{
-    command::{Body, Command, CommandStep, HighWaterMarks, RestorePlan},
+    command::{CommandMessageBody, CommandStep, HighWaterMarks, OperatorCommand, RestorePlan},
     deployment_record, files,
     platform::{ObjectName, Platform},
     sequencer, shard,
@@ -40,7 +40,7 @@ pub(super) fn schema_versions(registry: &Value) -> Value {
 
 impl<P: Platform> Backend<P> {
     /// Starts a restore: checks that the backup is compatible with this deployment, then stops every object.
-    pub(super) async fn start_restore(&self, plan: &RestorePlan) -> Result<Body, Status> {
+    pub(super) async fn start_restore(&self, plan: &RestorePlan) -> Result<CommandMessageBody, Status> {
         let mut objects = self
             .with_routing(plan.shards)
             .objects_to_restore(plan.keep_registry, plan.has_files);
@@ -48,7 +48,7 @@ impl<P: Platform> Backend<P> {
         let layout = self.layout().await?.check_no_reshard()?;
         let restore = deployment_record::generate_router_instance(&self.platform);
         let stop = |high_water| {
-            Command::Step(CommandStep::RestoreStop {
+            OperatorCommand::Step(CommandStep::RestoreStop {
                 restore: restore.clone(),
                 backup: plan.backup.clone(),
                 shards: plan.shards,
@@ -89,15 +89,15 @@ impl<P: Platform> Backend<P> {
         restore: &str,
         keep_registry: bool,
         has_files: bool,
-    ) -> Result<Body, Status> {
+    ) -> Result<CommandMessageBody, Status> {
         let layout = self.layout().await?;
         let backend = self.with_routing(layout.shard_count);
         let objects = backend.objects_to_restore(keep_registry, has_files);
         let surplus = surplus_objects(layout.shard_count, layout.stopped_shard_count);
-        let check = Command::Step(CommandStep::RestoreCheck {
+        let check = OperatorCommand::Step(CommandStep::RestoreCheck {
             restore: restore.to_owned(),
         });
-        let start = Command::Step(CommandStep::RestoreStart {
+        let start = OperatorCommand::Step(CommandStep::RestoreStart {
             restore: restore.to_owned(),
             others: Vec::from_iter(objects[1..].iter().chain(&surplus).map(ToString::to_string)),
         });

@@ -94,7 +94,7 @@ pub(super) fn find(path: &str) -> Option<Route> {
 }
 
 /// Returns the table's static copy of `path`, if it is served.
-pub(super) fn served_path(path: &str) -> Option<&'static str> {
+pub(super) fn known_rpc_path(path: &str) -> Option<&'static str> {
     find_entry(path).map(|served| served.path)
 }
 

@@ -14,8 +14,8 @@ use prost::Message as _;
 use super::{Backend, CallContext, decode, health, query::invalid_request};
 use crate::{
     platform::Platform,
-    routing::Routing,
-    session::{RequestSender, StreamCharges, StreamSession, open_bidirectional, open_static},
+    routing::ShardRouting,
+    session::{RequestSender, StreamRateLimitCharges, StreamSession, open_bidirectional, open_static},
 };
 
 /// Time between the health checks of a Watch, in milliseconds.
@@ -29,12 +29,12 @@ impl<P: Platform> Backend<P> {
     ) -> Result<StreamSession<P>, Status> {
         let plan = SubscribeStaticPlan::decode(message, &self.configuration.limits)
             .map_err(|error| invalid_request(&error))?;
-        let charges = StreamCharges::open(self.caller_meter(&context.caller), &plan.positions)?;
+        let charges = StreamRateLimitCharges::open(self.caller_meter(&context.caller), &plan.positions)?;
         let session = open_static(
             &self.platform,
             &self.configuration,
             &self.routing,
-            self.stream_memory(context),
+            self.new_session_memory(context),
             plan,
             charges,
             context.deadline_ms,
@@ -50,14 +50,14 @@ impl<P: Platform> Backend<P> {
         &self,
         context: &CallContext,
     ) -> Result<(StreamSession<P>, RequestSender<P>), Status> {
-        let charges = StreamCharges::open(self.caller_meter(&context.caller), &[])?;
+        let charges = StreamRateLimitCharges::open(self.caller_meter(&context.caller), &[])?;
         self.call_sequencer("instance", context).await?;
         let router_instance = self.router_instance.borrow().clone();
         open_bidirectional(
             &self.platform,
             &self.configuration,
-            &Routing::initial(self.shard_count()),
-            self.stream_memory(context),
+            &ShardRouting::initial(self.shard_count()),
+            self.new_session_memory(context),
             router_instance,
             charges,
             context.deadline_ms,
@@ -92,7 +92,7 @@ impl<P: Platform> Backend<P> {
                 router_instance,
             ));
         }
-        let watcher = Self::in_isolate(
+        let watcher = Self::with_isolate_state(
             self.platform.clone(),
             self.configuration.clone(),
             Rc::clone(&self.isolate),

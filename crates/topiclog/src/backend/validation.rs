@@ -58,7 +58,7 @@ struct DistinctEnvelope<'a> {
 }
 
 /// An identity update and the log it is validated against.
-struct PendingUpdate<'a> {
+struct PendingIdentityUpdate<'a> {
     entry: &'a DistinctEnvelope<'a>,
     candidate: CandidateUpdate,
     history: History,
@@ -128,7 +128,7 @@ impl<P: Platform> Backend<P> {
         let now_seconds = self.platform.now_ns() / NANOS_PER_SECOND;
         let failing: Vec<(&DistinctEnvelope<'_>, Reason, String)> = entries
             .iter()
-            .filter(|entry| first_failure.precedes_failure(entry.index))
+            .filter(|entry| first_failure.is_before_first_failure(entry.index))
             .filter_map(|entry| {
                 let (reason, why) =
                     validate_envelope(entry.admitted.pending_validation()?, now_seconds).err()?;
@@ -136,7 +136,7 @@ impl<P: Platform> Backend<P> {
             })
             .collect();
         let envelopes: Vec<&AdmittedEnvelope> = failing.iter().map(|(entry, ..)| entry.admitted).collect();
-        let is_stored = self.find_stored(&envelopes, context).await?;
+        let is_stored = self.are_envelopes_stored(&envelopes, context).await?;
         let first = failing.iter().zip(is_stored).find(|(_, is_stored)| !is_stored);
         if let Some(((entry, reason, why), _)) = first {
             first_failure.record_failure(entry.index, *reason, why);
@@ -183,7 +183,10 @@ impl<P: Platform> Backend<P> {
                 // request may have stored the same update since the log was read. If so, treat this one as a
                 // duplicate instead of rejecting it.
                 Err(IdentityFailure::Rejected(Rejection::BlockNotFresh))
-                    if self.find_stored(&[pending.entry.admitted], context).await? == [true] => {}
+                    if self
+                        .are_envelopes_stored(&[pending.entry.admitted], context)
+                        .await?
+                        == [true] => {}
                 Err(IdentityFailure::Rejected(rejection)) => {
                     first_failure.record_rejection(index, &rejection);
                     break;
@@ -204,10 +207,10 @@ impl<P: Platform> Backend<P> {
         updates: &[(&'a DistinctEnvelope<'a>, &IdentityUpdate)],
         first_failure: &mut FirstFailure,
         context: &CallContext,
-    ) -> Result<(Vec<PendingUpdate<'a>>, Option<Status>), Status> {
+    ) -> Result<(Vec<PendingIdentityUpdate<'a>>, Option<Status>), Status> {
         let updates = updates
             .iter()
-            .take_while(|(entry, _)| first_failure.precedes_failure(entry.index));
+            .take_while(|(entry, _)| first_failure.is_before_first_failure(entry.index));
         let updates: Vec<_> = updates.collect();
         let keys = updates
             .iter()
@@ -227,7 +230,7 @@ impl<P: Platform> Backend<P> {
             let hash = *entry.admitted.message_hash();
             let max = self.configuration.limits.max_identity_entries;
             match CandidateUpdate::start_validation(update, hash, history.entry_count(), max) {
-                Ok(candidate) => pending.push(PendingUpdate {
+                Ok(candidate) => pending.push(PendingIdentityUpdate {
                     entry,
                     candidate,
                     history,
@@ -244,7 +247,7 @@ impl<P: Platform> Backend<P> {
 
     async fn verify_on_chains(
         &self,
-        pending: &[PendingUpdate<'_>],
+        pending: &[PendingIdentityUpdate<'_>],
         context: &CallContext,
     ) -> HashMap<WalletQuery, WalletVerdict> {
         let wallet_queries: Vec<&WalletQuery> = pending
@@ -280,7 +283,7 @@ impl<P: Platform> Backend<P> {
     /// claims no handle.
     async fn look_up_handle_owners(
         &self,
-        pending: &[PendingUpdate<'_>],
+        pending: &[PendingIdentityUpdate<'_>],
         context: &CallContext,
     ) -> Result<Vec<HandleOwner>, Status> {
         let keys = pending.iter().filter_map(|pending| {
@@ -289,7 +292,7 @@ impl<P: Platform> Backend<P> {
         });
         let keys: Vec<Bytes> = keys.collect();
         let owners = self.resolve_inboxes(&keys, &[], context).await?;
-        let owner = |pending: &PendingUpdate<'_>| {
+        let owner = |pending: &PendingIdentityUpdate<'_>| {
             let key = identity_storage_keys::for_handle(pending.candidate.claimed_handle()?);
             let owner = owners.get(&key)?;
             Some(
@@ -307,7 +310,12 @@ impl<P: Platform> Backend<P> {
 }
 
 impl StoreConditions {
-    fn add(&mut self, pending: &PendingUpdate<'_>, validated: &ValidatedUpdate, max_identity_entries: u32) {
+    fn add(
+        &mut self,
+        pending: &PendingIdentityUpdate<'_>,
+        validated: &ValidatedUpdate,
+        max_identity_entries: u32,
+    ) {
         let DistinctEnvelope {
             index,
             position,
@@ -346,7 +354,7 @@ struct FirstFailure {
 impl FirstFailure {
     /// Returns whether `index` is below that of every known failure, in which case its envelope still needs
     /// checking.
-    fn precedes_failure(&self, index: usize) -> bool {
+    fn is_before_first_failure(&self, index: usize) -> bool {
         let first_failure = self.failure.as_ref().and_then(PublishFailure::index);
         first_failure.is_none_or(|first_failure| index < first_failure)
     }
@@ -356,7 +364,7 @@ impl FirstFailure {
     }
 
     fn record_failure(&mut self, index: usize, reason: Reason, why: impl std::fmt::Display) {
-        if self.precedes_failure(index) {
+        if self.is_before_first_failure(index) {
             self.failure = Some(PublishFailure::not_admitted(index, reason, why));
         }
     }

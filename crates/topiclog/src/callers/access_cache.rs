@@ -8,7 +8,7 @@ use conclave_limits::CallerId;
 use conclave_proto::conclave::internal::v1::AccessList;
 
 #[derive(Debug, Default)]
-pub(crate) struct AccessCache {
+pub(crate) struct AccessListCache {
     /// The Registry's public signing keys. Empty until the Registry has responded.
     pub(crate) signers: Vec<PublicKey>,
     /// Whether any fetch of the access list has completed, successfully or not.
@@ -24,7 +24,7 @@ pub(crate) struct AccessCache {
     last_lost: u64,
 }
 
-impl AccessCache {
+impl AccessListCache {
     pub(crate) fn is_suspended(&self, caller: &CallerId) -> bool {
         !self.suspended.is_empty()
             && caller
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn a_suspended_site_covers_all_its_networks() {
-        let mut cache = AccessCache::default();
+        let mut cache = AccessListCache::default();
         let site: CallerId = "ip:2001:db8:1:5::/48".parse().unwrap();
         assert_eq!(site.as_str(), "ip:2001:db8:1::/48");
         cache.finish_fetch(
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn a_late_answer_or_a_failed_read_leaves_the_list_unchanged() {
-        let mut cache = AccessCache::default();
+        let mut cache = AccessListCache::default();
         let caller = CallerId::api_key("app");
         cache.finish_fetch(
             2,
@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn one_read_begins_in_each_interval_also_after_the_clock_is_set_back() {
-        let mut cache = AccessCache::default();
+        let mut cache = AccessListCache::default();
         let reads = [100, 109, 110, 50].map(|now_ms| cache.start_fetch(10, now_ms * 1_000_000));
         assert_eq!(reads, [Some(1), None, Some(2), Some(3)]);
     }

@@ -9,9 +9,9 @@ const PROOFS_MAX: usize = 4_096;
 /// An LRU cache of verified proofs. It keeps only each agent's latest proof, so an agent that signs many
 /// proofs cannot evict other agents' entries.
 #[derive(Debug)]
-pub(crate) struct ProofCache(LruCache<[u8; 32], ProvenAgent>);
+pub(crate) struct AgentProofCache(LruCache<[u8; 32], ProvenAgent>);
 
-impl Default for ProofCache {
+impl Default for AgentProofCache {
     fn default() -> Self {
         // A bounded `LruCache` would allocate its full capacity up front, so `insert` enforces the bound
         // instead.
@@ -19,7 +19,7 @@ impl Default for ProofCache {
     }
 }
 
-impl ProofCache {
+impl AgentProofCache {
     /// Returns the agent for `proof` if the proof has already been verified and has not expired.
     pub(crate) fn get(&mut self, proof: &str, now_seconds: u64) -> Option<ProvenAgent> {
         let proven = self.0.get(&hash(proof))?;
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn a_proof_stays_until_it_expires_however_many_proofs_another_agent_signs() {
-        let mut cache = ProofCache::default();
+        let mut cache = AgentProofCache::default();
         cache.insert("first", proven(0));
         (0..PROOFS_MAX).for_each(|number| cache.insert(&number.to_string(), proven(1)));
         assert_eq!(cache.get("first", 10), Some(proven(0)));
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn a_full_cache_drops_the_proof_that_was_unused_for_longest() {
-        let mut cache = ProofCache::default();
+        let mut cache = AgentProofCache::default();
         (0..=PROOFS_MAX).for_each(|number| cache.insert(&number.to_string(), proven(number)));
         assert_eq!([cache.get("0", 0), cache.get("1", 0)], [None, Some(proven(1))]);
     }

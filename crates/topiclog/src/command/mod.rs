@@ -1,8 +1,9 @@
-//! The operator's commands, and the steps into which the Worker splits some of them. Start at [`Command`].
+//! The operator's commands, and the steps into which the Worker splits some of them. Start at
+//! [`OperatorCommand`].
 //!
-//! A command is sent as a name and a [`Body`]. The names are defined in `wire`.
+//! A command is sent as a name and a [`CommandMessageBody`]. The names are defined in `wire`.
 
-mod body;
+mod message_body_format;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -20,13 +21,14 @@ use crate::{
     files::Digest,
     platform::{ObjectName, Platform},
 };
-pub(crate) use body::invalid_field;
-pub use body::{Body, REQUEST_BYTES_MAX};
+pub(crate) use message_body_format::invalid_field;
+pub use message_body_format::{CommandMessageBody, REQUEST_BYTES_MAX};
 pub(crate) use wire::no_such_object;
 
-/// An operator command with its arguments. Every command except [`Command::RotateKey`] is safe to retry.
+/// An operator command with its arguments. Every command except [`OperatorCommand::RotateKey`] is safe to
+/// retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Command {
+pub enum OperatorCommand {
     /// Reports the state and size of every object.
     Status,
 
@@ -80,8 +82,8 @@ pub enum Command {
     EraseUser {
         /// The user to erase.
         user: UserId,
-        /// The number of devices that [`Command::RetireUser`] listed. The Registry rejects the command if the
-        /// user now has more.
+        /// The number of devices that [`OperatorCommand::RetireUser`] listed. The Registry rejects the
+        /// command if the user now has more.
         listed: u32,
     },
     /// Issues a token that authorises the registration of one agent name.
@@ -117,7 +119,7 @@ pub enum Command {
     /// Starts a restore: checks that the backup is compatible with the deployment, then stops every object.
     StartRestore(RestorePlan),
     /// Sends an object one piece of its next backup page. Once all pieces have been sent,
-    /// [`Command::RestorePage`] writes the page.
+    /// [`OperatorCommand::RestorePage`] writes the page.
     RestorePiece {
         /// The object that the page belongs to.
         object: ObjectName,
@@ -287,11 +289,11 @@ impl RestorePlan {
     }
 }
 
-impl Command {
+impl OperatorCommand {
     /// Returns whether this call is one of a series that the command line issues, for example one per page of
     /// a backup.
     #[must_use]
-    pub const fn is_part_of_series(&self) -> bool {
+    pub const fn is_repeated_cli_call(&self) -> bool {
         matches!(
             self,
             Self::LargestTopics { .. }
@@ -306,19 +308,19 @@ impl Command {
     }
 }
 
-/// Calls a method of `object` that responds with a [`Body`]. Error messages are prefixed with the object's
-/// name.
+/// Calls a method of `object` that responds with a [`CommandMessageBody`]. Error messages are prefixed with
+/// the object's name.
 pub(crate) async fn call(
     platform: &impl Platform,
     object: ObjectName,
     method: &str,
     request: Vec<u8>,
     deadline_ms: u32,
-) -> Result<Body, Status> {
+) -> Result<CommandMessageBody, Status> {
     let response = platform.call(object, method, request, deadline_ms).await;
     response
         .map_err(Status::from)
         .and_then(|response| call_result::decode(response).result)
-        .and_then(Body::decode)
+        .and_then(CommandMessageBody::decode)
         .map_err(|failure| Status::new(failure.code, format!("{object}: {}", failure.message)))
 }

@@ -6,7 +6,7 @@ use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use serde_json::{Value, json};
 
-use super::{Body, Command, CommandStep, HighWaterMarks, RestorePlan, invalid_field};
+use super::{CommandMessageBody, CommandStep, HighWaterMarks, OperatorCommand, RestorePlan, invalid_field};
 use crate::{files::Digest, platform::ObjectName, routing::SHARD_COUNT_MAX};
 
 /// The prefix that turns a command's name into the name of the object method that handles it.
@@ -15,12 +15,12 @@ const METHOD_PREFIX: &str = "operator/";
 /// The maximum number of topics that one `largest-topics` call can list.
 const TOPICS_MAX: u32 = 1_000;
 
-impl Command {
+impl OperatorCommand {
     /// Parses a command from the operator.
     ///
     /// # Errors
     /// UNIMPLEMENTED for an unknown name, and INVALID_ARGUMENT for a bad field.
-    pub fn parse(name: &str, body: &Body) -> Result<Self, Status> {
+    pub fn parse(name: &str, body: &CommandMessageBody) -> Result<Self, Status> {
         let fields = &body.fields;
         Ok(match name {
             "status" => Self::Status,
@@ -104,12 +104,12 @@ impl Command {
     /// Parses a call that an object has received. Returns `None` if `method` is not an operator command.
     ///
     /// # Errors
-    /// Same as [`Command::parse`].
+    /// Same as [`OperatorCommand::parse`].
     pub fn from_call(method: &str, request: &Bytes) -> Result<Option<Self>, Status> {
         let Some(name) = method.strip_prefix(METHOD_PREFIX) else {
             return Ok(None);
         };
-        let body = Body::decode(request.clone())?;
+        let body = CommandMessageBody::decode(request.clone())?;
         match CommandStep::parse(name, &body)? {
             Some(step) => Ok(Some(Self::Step(step))),
             None => Self::parse(name, &body).map(Some),
@@ -117,7 +117,7 @@ impl Command {
     }
 
     /// Returns the method name and request that send this command to an object. This is the inverse of
-    /// [`Command::from_call`].
+    /// [`OperatorCommand::from_call`].
     #[must_use]
     pub fn to_call(&self) -> (String, Vec<u8>) {
         let (name, fields) = self.name_and_fields();
@@ -125,7 +125,10 @@ impl Command {
             Self::RestorePiece { piece: data, .. } | Self::RestorePage { page: data, .. } => data.clone(),
             _ => Bytes::new(),
         };
-        (format!("{METHOD_PREFIX}{name}"), Body { fields, data }.encode())
+        (
+            format!("{METHOD_PREFIX}{name}"),
+            CommandMessageBody { fields, data }.encode(),
+        )
     }
 
     /// Returns the UNIMPLEMENTED status with which a receiver rejects this command if it does not handle it.
@@ -222,7 +225,7 @@ impl Command {
 
 impl CommandStep {
     /// Parses a step. Returns `None` if `name` is not the name of a step.
-    fn parse(name: &str, body: &Body) -> Result<Option<Self>, Status> {
+    fn parse(name: &str, body: &CommandMessageBody) -> Result<Option<Self>, Status> {
         Ok(Some(match name {
             "inspect" => Self::Inspect,
             "keys" => Self::Keys,
@@ -279,19 +282,19 @@ impl CommandStep {
 
 impl HighWaterMarks {
     /// Parses the high-water marks from a [`CommandStep::RestoreStop`] request or response.
-    pub(crate) fn parse(body: &Body) -> Result<Self, Status> {
+    pub(crate) fn parse(body: &CommandMessageBody) -> Result<Self, Status> {
         serde_json::from_value(body.fields["highWater"].clone())
             .map_err(|error| invalid_field("highWater", &error))
     }
 
     /// Encodes the marks as the response to [`CommandStep::RestoreStop`].
-    pub(crate) fn to_body(self) -> Body {
+    pub(crate) fn to_body(self) -> CommandMessageBody {
         json!({ "highWater": self }).into()
     }
 }
 
 impl RestorePlan {
-    fn parse(body: &Body) -> Result<Self, Status> {
+    fn parse(body: &CommandMessageBody) -> Result<Self, Status> {
         let versions = body.fields["schemaVersions"].as_object().into_iter().flatten();
         let of_registry = |name: &str| body.fields["registry"][name].as_str().map(str::to_owned);
         Ok(Self {
@@ -322,7 +325,7 @@ impl RestorePlan {
     }
 }
 
-fn parse_object_name(body: &Body) -> Result<ObjectName, Status> {
+fn parse_object_name(body: &CommandMessageBody) -> Result<ObjectName, Status> {
     let name = body.text("object")?;
     // `parse` also accepts non-canonical numbers such as `shard-01`, so require the name to round-trip.
     let object = ObjectName::parse(&name).filter(|object| object.to_string() == name);
@@ -334,7 +337,7 @@ pub(crate) fn no_such_object(name: &str) -> Status {
     invalid_field("object", &format!("this deployment has no object {name:?}"))
 }
 
-fn parse_shard_count(body: &Body) -> Result<u32, Status> {
+fn parse_shard_count(body: &CommandMessageBody) -> Result<u32, Status> {
     body.number("shards", 1..=SHARD_COUNT_MAX)
 }
 
@@ -355,7 +358,7 @@ mod tests {
         retire-user erase-user reshard abort-reshard";
 
     /// Builds a body that contains the fields of every command, all set to non-default values.
-    fn body_for(name: &str) -> Body {
+    fn body_for(name: &str) -> CommandMessageBody {
         let cursor = match name {
             "largest-topics" => json!([1, 2, 3, 4]),
             "delete-topic" => json!(5),
@@ -371,18 +374,21 @@ mod tests {
             "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");
-        Body { fields, data }
+        CommandMessageBody { fields, data }
     }
 
     #[test]
     fn every_command_reaches_an_object_unchanged() {
         for name in COMMANDS.split(' ').chain(STEPS.split(' ')) {
             let method = format!("operator/{name}");
-            let parsed = Command::from_call(&method, &body_for(name).encode().into());
+            let parsed = OperatorCommand::from_call(&method, &body_for(name).encode().into());
             let command = parsed.expect(name).expect("a command");
             let (sent_method, request) = command.to_call();
             assert_eq!(sent_method, method);
-            assert_eq!(Command::from_call(&method, &request.into()), Ok(Some(command)));
+            assert_eq!(
+                OperatorCommand::from_call(&method, &request.into()),
+                Ok(Some(command))
+            );
         }
     }
 
@@ -398,7 +404,7 @@ mod tests {
     #[test]
     fn the_operator_cannot_send_a_step() {
         for name in STEPS.split(' ') {
-            let rejection = Command::parse(name, &body_for(name)).expect_err(name);
+            let rejection = OperatorCommand::parse(name, &body_for(name)).expect_err(name);
             assert_eq!(rejection.code, Code::Unimplemented);
         }
     }

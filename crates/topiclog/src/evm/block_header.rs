@@ -1,6 +1,6 @@
 //! Checks that a block is fresh, and that the node's headers are recent and consistent (IDENT-062).
 
-use conclave_identity::signature::wallet::{Block, is_fresh};
+use conclave_identity::signature::wallet::{ChainBlock, is_recent_block};
 
 use crate::evm::rpc::NodeFault;
 
@@ -16,7 +16,7 @@ pub const HEAD_CURRENT_SECONDS: u64 = 60;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockHeader {
     /// The block's number and timestamp.
-    pub block: Block,
+    pub block: ChainBlock,
     /// The block's hash, which permanently identifies its state.
     pub hash: [u8; 32],
 }
@@ -27,7 +27,7 @@ pub struct BlockHeader {
 /// # Errors
 /// [`NodeFault`] if `block` could not be read, the node lags too far behind, or its blocks contradict each
 /// other.
-pub fn check_freshness(
+pub fn check_block_freshness(
     head: BlockHeader,
     number: u64,
     block: Result<BlockHeader, NodeFault>,
@@ -53,7 +53,7 @@ pub fn check_freshness(
             if is_later || is_other {
                 return Err(NodeFault::Contradiction);
             }
-            Ok(is_fresh(head.block, block.block))
+            Ok(is_recent_block(head.block, block.block))
         }
     }
 }
@@ -66,7 +66,7 @@ mod tests {
 
     fn header(number: u64, age_seconds: u64) -> BlockHeader {
         BlockHeader {
-            block: Block {
+            block: ChainBlock {
                 number,
                 timestamp_seconds: NOW - age_seconds,
             },
@@ -81,7 +81,8 @@ mod tests {
     // API-230
     #[test]
     fn a_block_is_fresh_for_half_an_hour_before_the_head() {
-        let judge = |head, block: BlockHeader| check_freshness(head, block.block.number, Ok(block), NOW);
+        let judge =
+            |head, block: BlockHeader| check_block_freshness(head, block.block.number, Ok(block), NOW);
         assert_eq!(judge(header(9, 5), header(9, 5)), Ok(true));
         assert_eq!(judge(header(9, 5), header(2, 1_805)), Ok(true));
         assert_eq!(judge(header(9, 5), header(2, 1_806)), Ok(false));
@@ -91,9 +92,12 @@ mod tests {
     // API-231
     #[test]
     fn a_future_block_is_rejected_only_by_a_node_that_is_current() {
-        assert_eq!(check_freshness(header(9, 60), 10, missing(10), NOW), Ok(false));
         assert_eq!(
-            check_freshness(header(9, 61), 10, missing(10), NOW),
+            check_block_freshness(header(9, 60), 10, missing(10), NOW),
+            Ok(false)
+        );
+        assert_eq!(
+            check_block_freshness(header(9, 61), 10, missing(10), NOW),
             Err(NodeFault::StaleHead { age_seconds: 61 })
         );
     }
@@ -103,15 +107,15 @@ mod tests {
     fn a_node_that_lags_or_forgot_or_contradicts_itself_says_nothing() {
         let head = header(9, 1_801);
         assert_eq!(
-            check_freshness(head, 9, Ok(head), NOW),
+            check_block_freshness(head, 9, Ok(head), NOW),
             Err(NodeFault::StaleHead { age_seconds: 1_801 })
         );
         assert_eq!(
-            check_freshness(header(9, 5), 8, missing(8), NOW),
+            check_block_freshness(header(9, 5), 8, missing(8), NOW),
             missing(8).map(|_| true)
         );
         assert_eq!(
-            check_freshness(header(9, 5), 8, Ok(header(8, 4)), NOW),
+            check_block_freshness(header(9, 5), 8, Ok(header(8, 4)), NOW),
             Err(NodeFault::Contradiction)
         );
         let other = BlockHeader {
@@ -119,7 +123,7 @@ mod tests {
             ..header(9, 5)
         };
         assert_eq!(
-            check_freshness(header(9, 5), 9, Ok(other), NOW),
+            check_block_freshness(header(9, 5), 9, Ok(other), NOW),
             Err(NodeFault::Contradiction)
         );
     }

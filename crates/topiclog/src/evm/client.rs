@@ -8,10 +8,10 @@
 use std::{cell::RefCell, collections::HashMap, fmt, future::Future, pin::pin};
 
 use crate::{
-    chain_routes::ChainRoutes,
-    chain_verifier::{
+    blockchain_verifier::{
         BlockChoice, ChainCost, ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier,
     },
+    chain_node_routes::ChainNodeRoutes,
 };
 use conclave_identity::{AccountId, WalletQuery, WalletVerdict};
 use conclave_url::HttpUrl;
@@ -22,7 +22,7 @@ use futures_util::{
 };
 
 use crate::evm::{
-    block_header::{BlockHeader, check_freshness},
+    block_header::{BlockHeader, check_block_freshness},
     rpc::{
         BLOCK_RESPONSE_BYTES_MAX, BlockRef, CALL_RESPONSE_BYTES_MAX, NodeFault, block_request,
         eth_call_request, parse_block, parse_verdict,
@@ -81,7 +81,7 @@ pub trait Transport: fmt::Debug + 'static {
 /// A client for a deployment's EVM chains, with one node per chain.
 #[derive(Debug)]
 pub struct EvmChainVerifier<T> {
-    routes: ChainRoutes,
+    routes: ChainNodeRoutes,
     transport: T,
     verdicts: RefCell<VerdictCache>,
 }
@@ -103,7 +103,7 @@ type BlockHeaders = HashMap<BlockKey, Result<BlockHeader, NodeFault>>;
 impl<T: Transport> EvmChainVerifier<T> {
     /// Creates a client for the chains in `routes`.
     #[must_use]
-    pub fn new(routes: ChainRoutes, transport: T) -> Self {
+    pub fn new(routes: ChainNodeRoutes, transport: T) -> Self {
         Self {
             routes,
             transport,
@@ -215,7 +215,7 @@ impl<T: Transport> EvmChainVerifier<T> {
                 let judged = async {
                     let head = find_header(&heads, head_key(wallet_query))?;
                     let block = find_header(&blocks, block_key(wallet_query));
-                    if !check_freshness(
+                    if !check_block_freshness(
                         head,
                         wallet_query.block_number,
                         block,

@@ -3,10 +3,10 @@
 use std::{cell::RefCell, future::pending, rc::Rc};
 
 use crate::{
-    chain_routes::ChainRoutes,
-    chain_verifier::{
+    blockchain_verifier::{
         BlockChoice, ChainCost, ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier,
     },
+    chain_node_routes::ChainNodeRoutes,
 };
 use bytes::Bytes;
 use conclave_identity::{AccountId, WalletQuery, WalletVerdict};
@@ -131,7 +131,7 @@ struct World {
 impl World {
     fn new(behaviour: NodeBehaviour) -> World {
         let requested_methods = Rc::default();
-        let mut routes = ChainRoutes::default();
+        let mut routes = ChainNodeRoutes::default();
         routes.set(CHAIN, "https://node.example/key").expect("a URL");
         let node = Node {
             behaviour,

@@ -3,8 +3,8 @@
 //! The decoders never panic: any input gives a value or a [`NodeFault`]. A node's error messages are dropped,
 //! because they may contain its secrets.
 
-use crate::chain_verifier::BlockChoice;
-use conclave_identity::signature::wallet::Block;
+use crate::blockchain_verifier::BlockChoice;
+use conclave_identity::signature::wallet::ChainBlock;
 use serde::{Deserialize, de::DeserializeOwned};
 
 use crate::evm::{
@@ -189,7 +189,7 @@ pub fn parse_block(body: &[u8], requested: BlockChoice) -> Result<BlockHeader, N
         });
     }
     Ok(BlockHeader {
-        block: Block {
+        block: ChainBlock {
             number,
             timestamp_seconds: parse_quantity(&block.timestamp)
                 .ok_or(NodeFault::Unreadable("malformed block timestamp"))?,

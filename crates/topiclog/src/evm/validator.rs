@@ -54,7 +54,7 @@ pub fn bytecode_with_arguments(account: &[u8; 20], hash: &[u8; 32], signature: &
 
 /// A jump target or, for `Arguments`, the offset of the arguments.
 #[derive(Clone, Copy)]
-enum Label {
+enum JumpLabel {
     ReadTail,
     DataRead,
     InnerRead,
@@ -70,7 +70,7 @@ enum Label {
     Arguments,
 }
 
-const LABELS: usize = Label::Arguments as usize + 1;
+const LABELS: usize = JumpLabel::Arguments as usize + 1;
 
 /// One element of the EVM assembly listing.
 #[derive(Clone, Copy)]
@@ -86,15 +86,15 @@ enum AsmLine {
     /// A PUSH32 instruction that pushes the ERC-6492 magic word.
     Magic,
     /// A PUSH2 instruction that pushes a label's offset plus the given number of bytes.
-    PushLabel(Label, u16),
+    PushLabel(JumpLabel, u16),
     /// Defines the label at this position, and emits a JUMPDEST.
-    At(Label),
+    At(JumpLabel),
     /// Marks the end of the program and the start of its arguments.
     End,
 }
 
 use AsmLine::{At, Byte, End, Four, Magic, Op, PushLabel, Word};
-use Label::{
+use JumpLabel::{
     Arguments, Ask, AskDeployed, DataRead, InnerRead, Invalid, Plain, Prepare, ReadTail, Recover,
     ReturnVerdict, Undecided, Valid,
 };

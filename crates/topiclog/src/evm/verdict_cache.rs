@@ -54,7 +54,7 @@ pub enum CacheLookup {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Entry {
+struct CachedVerdict {
     block_hash: [u8; 32],
     is_valid: bool,
     is_settled: bool,
@@ -62,7 +62,7 @@ struct Entry {
 
 /// An LRU cache of up to [`VERDICTS_MAX`] verdicts on wallet signatures.
 #[derive(Debug)]
-pub struct VerdictCache(LruCache<VerdictKey, Entry>);
+pub struct VerdictCache(LruCache<VerdictKey, CachedVerdict>);
 
 impl Default for VerdictCache {
     fn default() -> Self {
@@ -93,7 +93,7 @@ impl VerdictCache {
     /// Caches a verdict reached at the block that `header` describes. `header` must be freshly fetched from a
     /// node.
     pub fn put(&mut self, key: VerdictKey, header: BlockHeader, is_valid: bool, now_seconds: u64) {
-        let entry = Entry {
+        let entry = CachedVerdict {
             block_hash: header.hash,
             is_valid,
             is_settled: now_seconds.saturating_sub(header.block.timestamp_seconds) >= SETTLED_SECONDS,
@@ -107,12 +107,12 @@ impl VerdictCache {
 
 #[cfg(test)]
 mod tests {
-    use conclave_identity::signature::wallet::Block;
+    use conclave_identity::signature::wallet::ChainBlock;
 
     use super::*;
 
     const HEADER: BlockHeader = BlockHeader {
-        block: Block {
+        block: ChainBlock {
             number: 1,
             timestamp_seconds: 0,
         },

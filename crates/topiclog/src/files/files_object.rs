@@ -11,13 +11,14 @@ use conclave_sql::{Sql, SqlError};
 use serde_json::json;
 
 use super::{
-    budget::{self, Budget},
-    garbage_collection::{CollectionContext, GarbageCollector},
+    garbage_collection::{GarbageCollectionContext, GarbageCollector},
     index::{self, AddError, FileIndex},
     internal_messages::{
-        self, CreateUpload, FileLength, FilePieces, FileRange, PieceName, PutPiece, StartUpload, Ticket,
+        self, FileLength, FilePieceName, FilePieces, FileRange, PutFilePieceRequest, StartUploadRequest,
+        UploadTicket, UploadTicketRequest,
     },
-    tickets,
+    upload_budget::{self, DailyUploadBudget},
+    upload_tickets,
 };
 use crate::{
     Configuration,
@@ -25,12 +26,12 @@ use crate::{
         catalog::{self, ArchiveProgress},
         store::SegmentStore,
     },
-    budgets::MIB,
     call_result::{EncodedResponse, decode_request},
-    command::{Body, Command},
+    command::{CommandMessageBody, OperatorCommand},
+    grpc_status::{busy_error, from_sql_error},
     migration::{self, Schema},
     platform::ObjectPlatform,
-    status::{busy_error, from_sql_error},
+    resource_budgets::MIB,
 };
 
 pub(crate) const SCHEMA: Schema = Schema {
@@ -40,9 +41,9 @@ pub(crate) const SCHEMA: Schema = Schema {
         catalog::DUE_INDEX,
         catalog::PROGRESS_TABLE,
         catalog::FIRST_PROGRESS,
-        budget::TABLE,
-        tickets::TABLE,
-        tickets::EXPIRY_INDEX,
+        upload_budget::TABLE,
+        upload_tickets::TABLE,
+        upload_tickets::EXPIRY_INDEX,
         index::TABLE,
         index::EXPIRY_INDEX,
         index::PIECE_IS_OPEN,
@@ -102,47 +103,47 @@ impl<P: ObjectPlatform> FilesObject<P> {
     }
 
     /// Runs an operator command.
-    pub(crate) fn run_command(&self, command: &Command) -> Result<Body, Status> {
+    pub(crate) fn run_command(&self, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
         let response = match command {
-            Command::LargestCallers { .. } => budget::largest_callers(self.platform.sql()),
-            Command::DeleteFile(digest) => {
+            OperatorCommand::LargestCallers { .. } => upload_budget::largest_callers(self.platform.sql()),
+            OperatorCommand::DeleteFile(digest) => {
                 let removed = self.index().remove(&digest.0).inspect(|_| self.schedule_alarm());
                 removed.map(|is_deleted| json!({ "deleted": u8::from(is_deleted) }))
             }
-            Command::EraseUser { user, .. } => {
+            OperatorCommand::EraseUser { user, .. } => {
                 let sql = self.platform.sql();
                 let payer = CallerId::user(user);
-                let erased =
-                    tickets::erase(sql, payer.as_str()).and_then(|()| budget::erase(sql, payer.as_str()));
+                let erased = upload_tickets::erase(sql, payer.as_str())
+                    .and_then(|()| upload_budget::erase(sql, payer.as_str()));
                 erased.map(|()| json!({}))
             }
             _ => return Err(command.unimplemented_error()),
         };
-        response.map(Body::from).map_err(from_sql_error)
+        response.map(CommandMessageBody::from).map_err(from_sql_error)
     }
 
     pub(crate) async fn on_alarm(&self) {
         self.garbage_collector.run(&self.collection_context()).await;
     }
 
-    fn create_upload(&self, upload: &CreateUpload) -> Result<EncodedResponse, Status> {
+    fn create_upload(&self, upload: &UploadTicketRequest) -> Result<EncodedResponse, Status> {
         // The charge is written before the ticket, so a crash loses either both or only the ticket.
-        self.charge(&upload.payer, upload.length)?;
+        self.charge_upload(&upload.payer, upload.length)?;
         let mut random = [0; 16];
         self.platform.fill_random(&mut random);
         let secret = hex::encode(random);
-        tickets::issue(self.platform.sql(), &secret, upload, self.now_ms()).map_err(from_sql_error)?;
-        Ok(EncodedResponse::from_message(&Ticket {
+        upload_tickets::issue(self.platform.sql(), &secret, upload, self.now_ms()).map_err(from_sql_error)?;
+        Ok(EncodedResponse::from_message(&UploadTicket {
             secret,
-            lifetime_seconds: tickets::LIFETIME_SECONDS,
+            lifetime_seconds: upload_tickets::LIFETIME_SECONDS,
         }))
     }
 
-    fn start_upload(&self, request: &StartUpload) -> Result<EncodedResponse, Status> {
+    fn start_upload(&self, request: &StartUploadRequest) -> Result<EncodedResponse, Status> {
         let sql = self.platform.sql();
         let index = self.index();
         let digest = &request.digest[..];
-        let allowed = tickets::find(sql, &request.secret, digest, self.now_ms())
+        let allowed = upload_tickets::find(sql, &request.secret, digest, self.now_ms())
             .map_err(from_sql_error)?
             .ok_or_else(|| Status::permission_denied("the upload was never created or has expired"))?;
         let stored = index.file_length(digest).map_err(from_sql_error)?;
@@ -160,9 +161,9 @@ impl<P: ObjectPlatform> FilesObject<P> {
         }
         match (allowed.is_used, stored) {
             (true, Some(_)) => Ok(()),
-            (true, None) => Ok(self.charge(&allowed.payer, allowed.length)?),
+            (true, None) => Ok(self.charge_upload(&allowed.payer, allowed.length)?),
             (false, _) => sql.transaction(|| {
-                tickets::mark_used(sql, &request.secret)?;
+                upload_tickets::mark_used(sql, &request.secret)?;
                 stored.map_or(Ok(()), |_| index.extend_expiry(digest))
             }),
         }
@@ -175,7 +176,10 @@ impl<P: ObjectPlatform> FilesObject<P> {
         }
     }
 
-    async fn put_piece(&self, PutPiece { data, holder }: PutPiece) -> Result<EncodedResponse, Status> {
+    async fn put_piece(
+        &self,
+        PutFilePieceRequest { data, holder }: PutFilePieceRequest,
+    ) -> Result<EncodedResponse, Status> {
         let bytes = data.len() as u64;
         let _memory = self.acquire_transfer_memory(&holder, bytes)?;
         let (location, name) = self.store.choose_location().await?;
@@ -188,7 +192,7 @@ impl<P: ObjectPlatform> FilesObject<P> {
         self.schedule_alarm();
         self.platform.sync().await?;
         self.store.put(location, &name, data).await?;
-        Ok(EncodedResponse::from_message(&PieceName { name }))
+        Ok(EncodedResponse::from_message(&FilePieceName { name }))
     }
 
     fn finish_upload(&self, FilePieces { digest, names }: &FilePieces) -> Result<EncodedResponse, Status> {
@@ -228,13 +232,13 @@ impl<P: ObjectPlatform> FilesObject<P> {
         Ok(EncodedResponse::from_bytes(&parts[0]))
     }
 
-    fn charge(&self, payer: &str, bytes: u64) -> Result<(), Status> {
+    fn charge_upload(&self, payer: &str, bytes: u64) -> Result<(), Status> {
         let filled_tenths = self.check_capacity()?;
         if payer.is_empty() {
             return Ok(());
         }
         let bytes_per_day = u64::from(self.configuration.files.budget_mib) * MIB;
-        Budget::new(
+        DailyUploadBudget::new(
             self.configuration.limit_scale.scale_count(bytes_per_day),
             filled_tenths,
         )
@@ -264,8 +268,8 @@ impl<P: ObjectPlatform> FilesObject<P> {
         self.garbage_collector.schedule_alarm(&self.collection_context());
     }
 
-    fn collection_context(&self) -> CollectionContext<'_, P> {
-        CollectionContext {
+    fn collection_context(&self) -> GarbageCollectionContext<'_, P> {
+        GarbageCollectionContext {
             platform: &self.platform,
             configuration: &self.configuration,
             store: &self.store,
@@ -288,7 +292,7 @@ impl<P: ObjectPlatform> FilesObject<P> {
 /// measured against a shard's size limit, which suits any object.
 fn storage_used_tenths(sql: &impl Sql, configuration: &Configuration) -> Result<u64, SqlError> {
     let of_pieces = 10 * ArchiveProgress::load(sql)?.bytes / configuration.files.capacity_bytes();
-    Ok(of_pieces.max(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()))
+    Ok(of_pieces.max(10 * sql.size_bytes()? / configuration.budgets.shard_capacity_bytes()))
 }
 
 /// Builds the `archive` field of the object's status report: the stored bytes, and any advice for the

@@ -6,7 +6,7 @@ use std::cell::Cell;
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql as _, SqlError};
 
-use super::{budget, index::FileIndex, tickets};
+use super::{index::FileIndex, upload_budget, upload_tickets};
 use crate::{
     Configuration,
     archive::{
@@ -14,8 +14,8 @@ use crate::{
         orphan_search,
         store::SegmentStore,
     },
+    grpc_status::from_sql_error,
     platform::ObjectPlatform,
-    status::from_sql_error,
 };
 
 /// The maximum number of files removed, and of pieces deleted, in one alarm.
@@ -27,13 +27,13 @@ const STEP_PAUSE_MS: u64 = 100;
 const RETRY_MS: u64 = 60_000;
 
 /// The storage and configuration of the `files` object, borrowed for garbage collection.
-pub(super) struct CollectionContext<'a, P> {
+pub(super) struct GarbageCollectionContext<'a, P> {
     pub(super) platform: &'a P,
     pub(super) configuration: &'a Configuration,
     pub(super) store: &'a SegmentStore<P>,
 }
 
-impl<P: ObjectPlatform> CollectionContext<'_, P> {
+impl<P: ObjectPlatform> GarbageCollectionContext<'_, P> {
     fn now_ms(&self) -> u64 {
         self.platform.now_ns() / 1_000_000
     }
@@ -50,7 +50,7 @@ impl<P: ObjectPlatform> CollectionContext<'_, P> {
         let due = [
             self.needs_orphan_search()?.then_some(0),
             self.index().next_expiry_ms()?,
-            tickets::next_due_ms(self.platform.sql())?,
+            upload_tickets::next_due_ms(self.platform.sql())?,
             catalog::next_due_ms(self.platform.sql())?,
         ];
         Ok(due.into_iter().flatten().min())
@@ -59,9 +59,9 @@ impl<P: ObjectPlatform> CollectionContext<'_, P> {
     fn remove_expired(&self) -> Result<(), SqlError> {
         let sql = self.platform.sql();
         let now_ms = self.now_ms();
-        if tickets::next_due_ms(sql)?.is_some_and(|due_ms| due_ms <= now_ms) {
-            tickets::prune(sql, now_ms)?;
-            budget::prune(sql, now_ms)?;
+        if upload_tickets::next_due_ms(sql)?.is_some_and(|due_ms| due_ms <= now_ms) {
+            upload_tickets::prune(sql, now_ms)?;
+            upload_budget::prune(sql, now_ms)?;
         }
         self.index().remove_expired(STEP_ITEMS)
     }
@@ -101,7 +101,7 @@ pub(super) struct GarbageCollector {
 impl GarbageCollector {
     /// Sets the alarm for the next garbage collection step, if there is any work left. Call this after every
     /// write.
-    pub(super) fn schedule_alarm<P: ObjectPlatform>(&self, storage: &CollectionContext<'_, P>) {
+    pub(super) fn schedule_alarm<P: ObjectPlatform>(&self, storage: &GarbageCollectionContext<'_, P>) {
         // On a database error, schedule a step anyway: it will report the failure and back off.
         if let Some(due_ms) = storage.next_due_ms().unwrap_or(Some(0)) {
             let now_ms = storage.now_ms();
@@ -114,7 +114,7 @@ impl GarbageCollector {
     }
 
     /// Runs one garbage collection step if one is due, and sets the alarm for the next.
-    pub(super) async fn run<P: ObjectPlatform>(&self, storage: &CollectionContext<'_, P>) {
+    pub(super) async fn run<P: ObjectPlatform>(&self, storage: &GarbageCollectionContext<'_, P>) {
         let now_ms = storage.now_ms();
         let due_ms = storage.next_due_ms().unwrap_or(Some(0));
         if due_ms.is_some_and(|due_ms| due_ms.max(self.not_before_ms.get()) <= now_ms) {

@@ -12,7 +12,7 @@ use conclave_sql::{Sql, SqlError, Value};
 use crate::archive::{
     ABANDONED_MS,
     catalog::{self, Segment, integer_params},
-    store::Location,
+    store::SegmentLocation,
 };
 
 /// The table of stored files. `expires_ms` is NULL for a file that never expires.
@@ -73,7 +73,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     /// Call this before writing the piece.
     pub(super) fn add_pending_piece(
         &self,
-        location: Location,
+        location: SegmentLocation,
         name: &str,
         bytes: u64,
     ) -> Result<(), SqlError> {

@@ -4,14 +4,14 @@
 use bytes::Bytes;
 use prost::Message;
 
-/// The method that charges an upload to the caller's budget and authorises it. Takes a [`CreateUpload`] and
-/// returns a [`Ticket`].
+/// The method that charges an upload to the caller's budget and authorises it. Takes an
+/// [`UploadTicketRequest`] and returns an [`UploadTicket`].
 pub(crate) const CREATE: &str = "create";
-/// The method that redeems a ticket to start an upload. Takes a [`StartUpload`] and returns a [`FileLength`],
-/// or fails with ALREADY_EXISTS if the file is already stored.
+/// The method that redeems a ticket to start an upload. Takes a [`StartUploadRequest`] and returns a
+/// [`FileLength`], or fails with ALREADY_EXISTS if the file is already stored.
 pub(crate) const START: &str = "begin";
-/// The method that stores one piece of an upload, which does not belong to a file yet. Takes a [`PutPiece`]
-/// and returns a [`PieceName`].
+/// The method that stores one piece of an upload, which does not belong to a file yet. Takes a
+/// [`PutFilePieceRequest`] and returns a [`FilePieceName`].
 pub(crate) const PUT: &str = "put";
 /// The method that commits the uploaded [`FilePieces`] as a file. The Worker must already have verified that
 /// they match the digest.
@@ -29,7 +29,7 @@ pub(crate) const READ: &str = "read";
 pub(crate) const BUSY: &str = "file_transfers";
 
 #[derive(Message)]
-pub(crate) struct CreateUpload {
+pub(crate) struct UploadTicketRequest {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) digest: Bytes,
     #[prost(uint64, tag = "2")]
@@ -40,7 +40,7 @@ pub(crate) struct CreateUpload {
 }
 
 #[derive(Message)]
-pub(crate) struct Ticket {
+pub(crate) struct UploadTicket {
     #[prost(string, tag = "1")]
     pub(crate) secret: String,
     #[prost(uint32, tag = "2")]
@@ -48,7 +48,7 @@ pub(crate) struct Ticket {
 }
 
 #[derive(Message)]
-pub(crate) struct StartUpload {
+pub(crate) struct StartUploadRequest {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) digest: Bytes,
     #[prost(string, tag = "2")]
@@ -65,7 +65,7 @@ pub(crate) struct FileLength {
 }
 
 #[derive(Message)]
-pub(crate) struct PutPiece {
+pub(crate) struct PutFilePieceRequest {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) data: Bytes,
     /// The caller whose share of the object's memory is charged for the transfer, or empty to charge no one.
@@ -74,7 +74,7 @@ pub(crate) struct PutPiece {
 }
 
 #[derive(Message)]
-pub(crate) struct PieceName {
+pub(crate) struct FilePieceName {
     #[prost(string, tag = "1")]
     pub(crate) name: String,
 }
@@ -96,7 +96,8 @@ pub(crate) struct FileRange {
     pub(crate) start: u64,
     #[prost(uint64, tag = "3")]
     pub(crate) length: u64,
-    /// The caller whose share of the object's memory is charged for the transfer, as in [`PutPiece`].
+    /// The caller whose share of the object's memory is charged for the transfer, as in
+    /// [`PutFilePieceRequest`].
     #[prost(string, tag = "4")]
     pub(crate) holder: String,
 }

@@ -6,22 +6,22 @@
 //!
 //! - `backend::files`: the Worker's side, which hashes uploads and serves downloads. Start there;
 //! - `files_object`: the object's methods; `internal_messages`: their messages;
-//! - `tickets`: the authorised uploads; `budget`: how much each caller may still upload;
+//! - `upload_tickets`: the authorised uploads; `upload_budget`: how much each caller may still upload;
 //! - `index`: maps files to their pieces; `garbage_collection`: deletes expired data;
 //! - `file_url`: the URLs at which files are served.
 
-mod budget;
 mod file_url;
 pub(crate) mod files_object;
 mod garbage_collection;
 mod index;
 pub(crate) mod internal_messages;
-mod tickets;
+mod upload_budget;
+mod upload_tickets;
 
 use conclave_grpc_web::{Code, Status};
 use conclave_proto::xmtp::backend::v1::AttachmentsConfiguration;
 
-use crate::budgets::MIB;
+use crate::resource_budgets::MIB;
 pub use file_url::{BaseUrl, BaseUrlError, Digest};
 
 /// The maximum file size, in bytes: 25 MiB plus the AES-GCM tag. The gateway buffers each request entirely in

@@ -15,13 +15,13 @@ use sha2::{Digest as _, Sha256};
 use super::{
     ObjectProgramHost,
     backup_pages::{self, PAGE_ROWS, PageCapacity},
-    job::{MaintenanceJob, Phase},
-    snapshot, tables,
+    maintenance_job::{MaintenanceJob, MaintenancePhase},
+    schema_introspection, snapshot,
 };
 use crate::{
-    command::{Body, invalid_field},
+    command::{CommandMessageBody, invalid_field},
+    grpc_status::from_sql_error,
     platform::ObjectPlatform,
-    status::from_sql_error,
 };
 
 /// How long a snapshot is kept if its backup is never ended, in milliseconds.
@@ -40,16 +40,17 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     pub(super) fn snapshot_and_pause(&self, id: &str, shards: u32) -> Result<(), Status> {
         let running = self.ensure_running()?;
         let sql = self.platform.sql();
-        self.job()?.check_no_reshard()?;
-        if self.job()?.id != id {
+        self.maintenance_job()?.check_no_reshard()?;
+        if self.maintenance_job()?.id != id {
             let job = MaintenanceJob {
                 id: id.to_owned(),
-                phase: Phase::Paused,
-                source: tables::schema_hash(sql).map_err(from_sql_error)?,
+                phase: MaintenancePhase::Paused,
+                source: schema_introspection::schema_hash(sql).map_err(from_sql_error)?,
                 ..MaintenanceJob::default()
             };
             self.commit_job(job, &|| {
-                snapshot::discard(sql).and_then(|()| snapshot::take(sql, tables::backed_up_names(sql)?))
+                snapshot::discard(sql)
+                    .and_then(|()| snapshot::take(sql, schema_introspection::backed_up_names(sql)?))
             })?;
             running.gate.pause(pause_ms_max(shards));
         }
@@ -59,8 +60,8 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// Lets the object serve calls again after its pause for the backup `id`. Fails if a restart or the
     /// timeout ended the pause early, which invalidates the snapshot.
     pub(super) fn resume(&self, id: &str) -> Result<(), Status> {
-        let job = self.backup_job(id)?;
-        if job.phase == Phase::Paused {
+        let job = self.require_backup_job(id)?;
+        if job.phase == MaintenancePhase::Paused {
             if !self.ensure_running()?.gate.resume() {
                 return Err(Status::unavailable(
                     "the pause ended before all objects had taken their snapshots",
@@ -68,7 +69,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             }
             self.commit_job(
                 MaintenanceJob {
-                    phase: Phase::Readable,
+                    phase: MaintenancePhase::Readable,
                     ..job
                 },
                 &|| Ok(()),
@@ -79,19 +80,23 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
 
     /// Reads one page of the backup's snapshot, and returns it with its checksum and the cursor for the next
     /// page.
-    pub(super) async fn read_backup_page(&self, id: &str, cursor: &[u8]) -> Result<Body, Status> {
-        let job = self.backup_job(id)?;
+    pub(super) async fn read_backup_page(
+        &self,
+        id: &str,
+        cursor: &[u8],
+    ) -> Result<CommandMessageBody, Status> {
+        let job = self.require_backup_job(id)?;
         let sql = self.platform.sql();
-        if job.phase != Phase::Readable {
+        if job.phase != MaintenancePhase::Readable {
             return Err(backup_expired_error());
         }
-        if tables::schema_hash(sql).map_err(from_sql_error)? != job.source {
+        if schema_introspection::schema_hash(sql).map_err(from_sql_error)? != job.source {
             return Err(Status::aborted(
                 "an upgrade changed the tables during the backup; start it again",
             ));
         }
         let mut cursor = BackupCursor::decode(cursor).map_err(|error| invalid_field("cursor", &error))?;
-        let names = tables::backed_up_names(sql).map_err(from_sql_error)?;
+        let names = schema_introspection::backed_up_names(sql).map_err(from_sql_error)?;
         let mut page = BackupPage {
             backup: job.id,
             object: self.name.to_string(),
@@ -101,7 +106,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         self.add_segment_to_page(&mut page, &mut cursor).await?;
         let data = page.encode_to_vec();
         let next = (!page.is_last).then(|| hex::encode(cursor.encode_to_vec()));
-        Ok(Body {
+        Ok(CommandMessageBody {
             fields: json!({ "sha256": checksum(&data), "cursor": next }),
             data: data.into(),
         })
@@ -109,7 +114,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
 
     /// Ends the backup `id`, if it is still the current one. Without an id, ends any backup.
     pub(super) fn end_backup(&self, id: Option<&str>) -> Result<(), Status> {
-        let current = self.job()?.id;
+        let current = self.maintenance_job()?.id;
         if id.is_none_or(|id| id == current) {
             self.discard_snapshot()?;
         }
@@ -117,7 +122,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     }
 
     pub(super) fn discard_snapshot(&self) -> Result<(), Status> {
-        let job = self.job()?;
+        let job = self.maintenance_job()?;
         if !job.is_backup() {
             return Ok(());
         }
@@ -126,15 +131,15 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         }
         self.commit_job(
             MaintenanceJob {
-                phase: Phase::Over,
+                phase: MaintenancePhase::Over,
                 ..job
             },
             &|| snapshot::discard(self.platform.sql()),
         )
     }
 
-    fn backup_job(&self, id: &str) -> Result<MaintenanceJob, Status> {
-        let job = self.job()?;
+    fn require_backup_job(&self, id: &str) -> Result<MaintenanceJob, Status> {
+        let job = self.maintenance_job()?;
         match job.is_backup() && job.id == id {
             true => Ok(job),
             false => Err(backup_expired_error()),

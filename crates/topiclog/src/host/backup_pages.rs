@@ -6,8 +6,8 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::{
+    schema_introspection::{self, Column, Table, column_list, quote},
     snapshot,
-    tables::{self, Column, Table, column_list, quote},
 };
 
 /// The target size of a page's values, in bytes. The row that reaches this size is the last in the page.
@@ -29,8 +29,8 @@ pub(super) fn read(
     };
     if page.number == 0 {
         page.tables = [
-            tables::create_statements(sql, "table")?,
-            tables::create_statements(sql, "index")?,
+            schema_introspection::create_statements(sql, "table")?,
+            schema_introspection::create_statements(sql, "index")?,
         ]
         .concat();
     }
@@ -50,7 +50,7 @@ pub(super) fn read(
         cursor.after.clear();
     }
     page.is_last = true;
-    page.triggers = tables::create_statements(sql, "trigger")?;
+    page.triggers = schema_introspection::create_statements(sql, "trigger")?;
     Ok(page)
 }
 
@@ -121,7 +121,7 @@ fn read_rows(
 /// SQLite, the runtime and the host. Must be called in a transaction.
 pub(super) fn write(sql: &impl Sql, page: &BackupPage) -> Result<(), SqlError> {
     if page.number == 0 {
-        tables::drop_all(sql)?;
+        schema_introspection::drop_all(sql)?;
     }
     let run = |statements: &[String]| {
         statements
@@ -156,7 +156,7 @@ fn for_each_row(
         let statement = statement(
             &quote(&rows.table),
             &names.join(", "),
-            &tables::placeholders(names.len()),
+            &schema_introspection::placeholders(names.len()),
         );
         for row in rows.values.chunks(names.len().max(1)) {
             sql.execute(&statement, &from_wire(row)?)?;

@@ -1,5 +1,5 @@
 //! Reads the shadow tables of a [snapshot](super::snapshot) as a change log, one page at a time. Start at
-//! `ChangeLog::page`.
+//! `ChangeLog::next_unacknowledged_page`.
 //!
 //! A shadow table contains one entry, called a *mark*, for each changed key. A page *claims* a batch of marks
 //! by setting their `_existed` to 2. The triggers ignore claimed marks, so a later change to the same key
@@ -13,8 +13,8 @@ use conclave_sql::{Sql, SqlError};
 
 use super::{
     backup_pages::{self, PageCapacity},
+    schema_introspection::{Table, column_list, quote},
     snapshot::shadow_table_name,
-    tables::{Table, column_list, quote},
 };
 
 /// One page of the change log.
@@ -52,7 +52,7 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
     /// Returns the current page of changes: those whose marks (log entries) are claimed but not yet
     /// acknowledged. If there are none, claims the next batch first. An empty page means that the log is
     /// exhausted.
-    pub(super) fn page(&self) -> Result<ChangePage, SqlError> {
+    pub(super) fn next_unacknowledged_page(&self) -> Result<ChangePage, SqlError> {
         if self.count_entries("_existed = 2")? == 0 {
             self.claim_page()?;
         }
@@ -103,7 +103,7 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
     }
 
     /// Counts the log entries that no page has claimed yet. This scans all of them.
-    pub(super) fn count(&self) -> Result<u64, SqlError> {
+    pub(super) fn count_unclaimed(&self) -> Result<u64, SqlError> {
         self.count_entries("_existed < 2")
     }
 

@@ -3,30 +3,30 @@
 //! programs need no code of their own for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
 //! - `backup`, `restore`, `reshard`: the steps that the Worker requests. Start here;
-//! - `job`: the persisted progress of those operations; `job_takeover`: finishes or aborts a job whose
-//!   operator command has died;
+//! - `maintenance_job`: the persisted progress of those operations; `abandoned_job_takeover`: finishes or
+//!   aborts a job whose operator command has died;
 //! - `shard_layout`: the shard count that they work with;
-//! - `segment_backup`: copies a shard's archive; `page_assembler`: reassembles a page that arrives in several
-//!   requests;
+//! - `segment_backup`: copies a shard's archive; `backup_page_assembler`: reassembles a page that arrives in
+//!   several requests;
 //! - `reshard_copy`: sends a shard's rows to its children in a reshard; `change_log`: the log of rows that
 //!   must be sent again;
 //! - `output_gate`: pauses and stops the program;
-//! - `snapshot`, `backup_pages`, `tables`: copy any database page by page while it is in use.
+//! - `snapshot`, `backup_pages`, `schema_introspection`: copy any database page by page while it is in use.
 
+mod abandoned_job_takeover;
 mod backup;
+mod backup_page_assembler;
 mod backup_pages;
 mod change_log;
-mod job;
-mod job_takeover;
+mod maintenance_job;
 mod output_gate;
-mod page_assembler;
 mod reshard;
 mod reshard_copy;
 mod restore;
+mod schema_introspection;
 mod segment_backup;
 mod shard_layout;
 mod snapshot;
-mod tables;
 
 use std::{cell::RefCell, pin::pin, rc::Rc};
 
@@ -38,24 +38,24 @@ use serde_json::json;
 
 use crate::{
     Configuration, Sequencer, Shard,
-    archive::{report, store::SegmentStore, volume},
+    archive::{storage_report, store::SegmentStore, volume_object},
     call_result::{CallResult, EncodedResponse},
-    command::{Body, Command, CommandStep},
-    dispatcher::DispatcherObject,
+    command::{CommandMessageBody, CommandStep, OperatorCommand},
     files::{self, files_object::FilesObject},
+    grpc_status::from_sql_error,
     migration,
     platform::{ObjectName, ObjectPlatform, SocketId},
-    redirect,
+    push_dispatcher::DispatcherObject,
     reshard::Stage,
     shard::send_failure,
-    status::from_sql_error,
+    shard_count_redirect,
 };
+pub use abandoned_job_takeover::{ABORT_AFTER_MS, FINISH_AFTER_MS};
 pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
+use backup_page_assembler::BackupPageAssembler;
 pub(crate) use backup_pages::PAGE_ROWS;
-use job::MaintenanceJob;
-pub use job_takeover::{ABORT_AFTER_MS, FINISH_AFTER_MS};
+use maintenance_job::MaintenanceJob;
 use output_gate::OutputGate;
-use page_assembler::PageAssembler;
 pub(crate) use shard_layout::ShardLayout;
 
 /// The request handler of an opened Registry. Takes a method name and an encoded request, and returns the
@@ -64,10 +64,10 @@ pub type RegistryHandler = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
 
 /// A function that opens the Registry on an object's database. It is injected because the Registry is
 /// implemented in another crate.
-pub type OpenRegistry<P> = fn(&P) -> Result<RegistryHandler, Status>;
+pub type OpenRegistryFn<P> = fn(&P) -> Result<RegistryHandler, Status>;
 
-/// Returns the error that [`OpenRegistry`] fails with when the deployment has lost its data. The Worker then
-/// rejects every publish with the same error.
+/// Returns the error that [`OpenRegistryFn`] fails with when the deployment has lost its data. The Worker
+/// then rejects every publish with the same error.
 #[must_use]
 pub fn data_lost_error() -> Status {
     Status::unavailable("the deployment has no data and is waiting for a restore")
@@ -93,12 +93,12 @@ pub struct ObjectProgramHost<P: ObjectPlatform> {
     platform: P,
     name: ObjectName,
     configuration: Rc<Configuration>,
-    open_registry: OpenRegistry<P>,
+    open_registry: OpenRegistryFn<P>,
     /// The store for archived segments. Only shards and the `files` object have one.
     archive: Option<SegmentStore<P>>,
     /// The cached copy of the persisted backup, restore or reshard job, or `None` until it has been loaded.
     job: RefCell<Option<MaintenanceJob>>,
-    page_assembler: RefCell<PageAssembler>,
+    page_assembler: RefCell<BackupPageAssembler>,
     running: RefCell<Option<Rc<RunningProgram<P>>>>,
 }
 
@@ -109,7 +109,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         platform: P,
         name: ObjectName,
         configuration: Rc<Configuration>,
-        open_registry: OpenRegistry<P>,
+        open_registry: OpenRegistryFn<P>,
     ) -> Self {
         let archive = match name {
             ObjectName::Shard(index) => Some(SegmentStore::new(
@@ -166,7 +166,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     pub async fn on_message(&self, socket: SocketId, message: Bytes) -> Option<Status> {
         let running = self.ensure_running();
         if let Err(rejection) = &running
-            && redirect::shard_count_from_status(rejection).is_some()
+            && shard_count_redirect::shard_count_from_status(rejection).is_some()
         {
             send_failure(&self.platform, socket, rejection.clone());
             return None;
@@ -210,7 +210,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     async fn run_program_alarm(&self) -> Result<(), Status> {
         // A shard that is frozen for a reshard must not compact its archive, because its children will need
         // its current segments.
-        if self.job()?.is_stopped() || self.job()?.is_frozen() {
+        if self.maintenance_job()?.is_stopped() || self.maintenance_job()?.is_frozen() {
             return Ok(());
         }
         let running = self.ensure_running()?;
@@ -234,43 +234,47 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     async fn dispatch(&self, method: &str, request: Bytes) -> Result<CallResult<EncodedResponse>, Status> {
         // Expected: storing the shortened job lease may fail. This call can still be served, and the next
         // call retries the write.
-        let _ = self.clamp_lease();
+        let _ = self.clamp_job_lease();
         if method == shard_layout::LAYOUT_METHOD {
-            return Ok(Ok(EncodedResponse::from_message(&self.layout()?)).into());
+            return Ok(Ok(EncodedResponse::from_message(&self.shard_layout()?)).into());
         }
         if method == crate::reshard::METHOD {
             return Ok(to_call_result(self.run_reshard_step(request).await));
         }
-        let command = Command::from_call(method, &request)?;
-        let done = |result: Result<(), Status>| result.map(|()| Body::default());
+        let command = OperatorCommand::from_call(method, &request)?;
+        let done = |result: Result<(), Status>| result.map(|()| CommandMessageBody::default());
         let response = match &command {
-            Some(Command::Step(CommandStep::Inspect)) => self.inspect(),
-            Some(Command::Step(CommandStep::BackupPause { backup, shards })) => {
+            Some(OperatorCommand::Step(CommandStep::Inspect)) => self.inspect(),
+            Some(OperatorCommand::Step(CommandStep::BackupPause { backup, shards })) => {
                 done(self.snapshot_and_pause(backup, *shards))
             }
-            Some(Command::Step(CommandStep::BackupResume { backup })) => done(self.resume(backup)),
-            Some(Command::BackupPage { backup, cursor, .. }) => self.read_backup_page(backup, cursor).await,
-            Some(Command::EndBackup { backup }) => done(self.end_backup(backup.as_deref())),
-            Some(Command::Step(CommandStep::RestoreStop {
+            Some(OperatorCommand::Step(CommandStep::BackupResume { backup })) => done(self.resume(backup)),
+            Some(OperatorCommand::BackupPage { backup, cursor, .. }) => {
+                self.read_backup_page(backup, cursor).await
+            }
+            Some(OperatorCommand::EndBackup { backup }) => done(self.end_backup(backup.as_deref())),
+            Some(OperatorCommand::Step(CommandStep::RestoreStop {
                 restore,
                 backup,
                 shards,
                 high_water,
             })) => self.stop_for_restore(restore, backup, *shards, *high_water),
-            Some(Command::RestorePiece {
+            Some(OperatorCommand::RestorePiece {
                 restore,
                 offset,
                 piece,
                 ..
             }) => done(self.buffer_piece(restore, *offset, piece)),
-            Some(Command::RestorePage {
+            Some(OperatorCommand::RestorePage {
                 restore,
                 sha256,
                 page,
                 ..
             }) => done(self.write_restore_page(restore, sha256, page).await),
-            Some(Command::Step(CommandStep::RestoreCheck { restore })) => done(self.check_restored(restore)),
-            Some(Command::Step(CommandStep::RestoreStart { restore, others })) => {
+            Some(OperatorCommand::Step(CommandStep::RestoreCheck { restore })) => {
+                done(self.check_restored(restore))
+            }
+            Some(OperatorCommand::Step(CommandStep::RestoreStart { restore, others })) => {
                 done(self.start_all_restored_objects(restore, others).await)
             }
             other => return self.call_program(method, request, other.as_ref()).await,
@@ -284,13 +288,15 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         &self,
         method: &str,
         request: Bytes,
-        command: Option<&Command>,
+        command: Option<&OperatorCommand>,
     ) -> Result<CallResult<EncodedResponse>, Status> {
         let running = self.ensure_running()?;
         let bytes = request.len();
         let work = pin!(async {
             match (&running.program, command) {
-                (ObjectProgram::Archive, _) => volume::handle(self.platform.sql(), method, request).into(),
+                (ObjectProgram::Archive, _) => {
+                    volume_object::handle(self.platform.sql(), method, request).into()
+                }
                 (ObjectProgram::Dispatcher(dispatcher), None) => {
                     Rc::clone(dispatcher).handle(method, request).await.into()
                 }
@@ -313,9 +319,9 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     }
 
     /// Reports the object's size and state, even if its program cannot run.
-    fn inspect(&self) -> Result<Body, Status> {
+    fn inspect(&self) -> Result<CommandMessageBody, Status> {
         let error = self.open().err().map(|status| status.message);
-        let job = self.job()?;
+        let job = self.maintenance_job()?;
         let state = match error {
             _ if job.is_restore() => "restoring",
             Some(_) => "failing",
@@ -344,7 +350,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             let sql = self.platform.sql();
             let report = match self.name {
                 ObjectName::Files => files::files_object::build_report(sql, &self.configuration),
-                _ => report::build_report(sql, &self.configuration, self.now_ms()),
+                _ => storage_report::build_report(sql, &self.configuration, self.now_ms()),
             };
             fields["archive"] = report.map_err(from_sql_error)?;
         }
@@ -360,7 +366,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         if let Some(running) = &*self.running.borrow() {
             return Ok(Rc::clone(running));
         }
-        let job = self.job()?;
+        let job = self.maintenance_job()?;
         if job.is_restore() {
             return Err(Status::unavailable(
                 "the deployment is being restored from a backup",
@@ -369,7 +375,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         if let Some(reshard) = job.reshard_state().filter(|reshard| reshard.stage.is_stopped()) {
             // Redirect to the old shard count. A Worker may already be configured with the new count, but
             // must keep using the old shards throughout the copy.
-            return Err(redirect::moved_error(reshard.plan.from));
+            return Err(shard_count_redirect::moved_error(reshard.plan.from));
         }
         let running = Rc::new(match self.open_program() {
             // A snapshot's triggers can block a migration. Serving matters more than a backup or a reshard,
@@ -385,7 +391,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     fn open_program(&self) -> Result<RunningProgram<P>, Status> {
         let gate = OutputGate::new(self.platform.clone());
         let configuration = Rc::clone(&self.configuration);
-        let access = self.job()?.shard_access();
+        let access = self.maintenance_job()?.shard_access();
         let program = match self.name {
             ObjectName::Shard(index) => {
                 ObjectProgram::Shard(Shard::open(gate.clone(), index, configuration, access)?)
@@ -399,7 +405,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                 ObjectProgram::Files(Box::new(FilesObject::open(gate.clone(), configuration)?))
             }
             ObjectName::Archive { .. } | ObjectName::FileVolume(_) => {
-                migration::migrate(self.platform.sql(), &volume::SCHEMA)?;
+                migration::migrate(self.platform.sql(), &volume_object::SCHEMA)?;
                 ObjectProgram::Archive
             }
         };
@@ -417,7 +423,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         }
     }
 
-    fn job(&self) -> Result<MaintenanceJob, Status> {
+    fn maintenance_job(&self) -> Result<MaintenanceJob, Status> {
         let job = match self.job.take() {
             Some(job) => job,
             // Set the takeover alarm again on load, because the platform may have given up retrying it.
@@ -455,7 +461,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     }
 }
 
-fn to_call_result(response: Result<Body, Status>) -> CallResult<EncodedResponse> {
+fn to_call_result(response: Result<CommandMessageBody, Status>) -> CallResult<EncodedResponse> {
     response
         .map(|response| EncodedResponse::from_bytes(&response.encode()))
         .into()

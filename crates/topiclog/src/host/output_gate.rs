@@ -45,7 +45,7 @@ impl DropSignal {
 }
 
 #[derive(Default)]
-struct State {
+struct GateState {
     running: RefCell<Option<DropSignal>>,
     pause: RefCell<Option<DropSignal>>,
     waiting_bytes: Cell<usize>,
@@ -58,12 +58,12 @@ struct State {
 #[derive(Clone)]
 pub(super) struct OutputGate<P> {
     platform: P,
-    state: Rc<State>,
+    state: Rc<GateState>,
 }
 
 impl<P: ObjectPlatform> OutputGate<P> {
     pub(super) fn new(platform: P) -> Self {
-        let state = Rc::new(State::default());
+        let state = Rc::new(GateState::default());
         state.running.replace(Some(DropSignal::new()));
         Self { platform, state }
     }
@@ -197,8 +197,8 @@ impl<P: ObjectPlatform> ObjectPlatform for OutputGate<P> {
         self.platform.sql()
     }
 
-    fn shared_memory(&self, own: LeasePool) -> LeasePool {
-        self.platform.shared_memory(own)
+    fn shared_memory_pool(&self, own: LeasePool) -> LeasePool {
+        self.platform.shared_memory_pool(own)
     }
 
     async fn sync(&self) -> Result<(), CallError> {
@@ -211,9 +211,9 @@ impl<P: ObjectPlatform> ObjectPlatform for OutputGate<P> {
         self.platform.set_alarm(at_ms);
     }
 
-    async fn post(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
+    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
         self.wait_while_paused().await;
-        self.platform.post(post, deadline_ms).await
+        self.platform.post_push_request(post, deadline_ms).await
     }
 
     fn send(&self, socket: SocketId, message: Vec<u8>) {

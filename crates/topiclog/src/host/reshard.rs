@@ -14,26 +14,26 @@ use prost::Message as _;
 
 use super::{
     ObjectProgram, ObjectProgramHost, ShardLayout,
-    job::{MaintenanceJob, Phase},
-    snapshot, tables,
+    maintenance_job::{MaintenanceJob, MaintenancePhase},
+    schema_introspection, snapshot,
 };
 use crate::{
     call_result::decode_request,
-    command::Body,
+    command::CommandMessageBody,
     deployment_record,
+    grpc_status::from_sql_error,
     platform::{ObjectName, ObjectPlatform},
-    reshard::{self, CatchUpProgress, Plan, Request, Response, Stage, Step},
-    routing::Routing,
+    reshard::{self, CatchUpProgress, Plan, Stage, Step, StepRequest, StepResponse},
+    routing::ShardRouting,
     sequencer::allocator,
     shard::{borrowed_segments, prune},
-    status::from_sql_error,
 };
 
 impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// Runs one reshard step on this object. Repeating a step that the object has already completed has no
     /// effect.
-    pub(super) async fn run_reshard_step(&self, request: Bytes) -> Result<Body, Status> {
-        let (Request { plan, step }, data) = reshard::decode(Body::decode(request)?)?;
+    pub(super) async fn run_reshard_step(&self, request: Bytes) -> Result<CommandMessageBody, Status> {
+        let (StepRequest { plan, step }, data) = reshard::decode(CommandMessageBody::decode(request)?)?;
         let plan = &plan;
         let sql = self.platform.sql();
         let stage = self.reshard_stage(plan)?;
@@ -41,13 +41,13 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         // may finish sending its rows long before the other shards. While writes are paused, only progress
         // renews the lease, so that a command that keeps failing cannot prolong the pause.
         if stage.as_ref().is_some_and(|stage| !stage.is_frozen()) {
-            self.renew_lease()?;
+            self.renew_job_lease()?;
         }
         match (step, stage) {
             (Step::Join, None) => self.join_reshard(plan).await?,
             (Step::Send, Some(Stage::Joined)) => self.take_snapshot(plan)?,
             (Step::Send, Some(Stage::Sending { cursor, bytes })) => {
-                self.send_snapshot(plan, &cursor, bytes).await?
+                self.send_snapshot_page(plan, &cursor, bytes).await?
             }
             (Step::Send, Some(Stage::CatchingUp(progress))) => {
                 self.send_changes(plan, progress, Stage::CatchingUp).await?;
@@ -94,7 +94,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             ),
             _ => (0, Vec::new()),
         };
-        Ok(reshard::encode(&Response { stage, mark }, record.into()))
+        Ok(reshard::encode(&StepResponse { stage, mark }, record.into()))
     }
 
     fn deployment_record(&self) -> Result<DeploymentRecord, Status> {
@@ -104,9 +104,9 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
 
     /// Adds this object to the reshard. A new object is stopped, while an existing one continues to serve.
     async fn join_reshard(&self, plan: &Plan) -> Result<(), Status> {
-        let job = self.job()?;
+        let job = self.maintenance_job()?;
         job.check_no_reshard()?;
-        if job.phase != Phase::Over {
+        if job.phase != MaintenancePhase::Over {
             return Err(Status::failed_precondition(
                 "a backup or a restore has not finished; wait for it, or run `abort-backup`",
             ));
@@ -124,7 +124,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         if self.name != ObjectName::Shard(0) {
             let current = ShardLayout::fetch(&self.platform).await?.reshard_state()?;
             let is_joining = current.is_some_and(|first| first.plan == *plan && first.stage == Stage::Joined);
-            if !is_joining || self.job()? != job {
+            if !is_joining || self.maintenance_job()? != job {
                 return Err(reshard_ended_error());
             }
         }
@@ -167,7 +167,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             ObjectName::Shard(0) => self.deployment_record()?,
             _ => decode_request(record)?,
         };
-        if self.job()?.is_stopped() {
+        if self.maintenance_job()?.is_stopped() {
             // Open the program briefly to create the Sequencer's tables, or to migrate a new shard's tables
             // after an upgrade.
             self.open_program()?.gate.stop();
@@ -187,7 +187,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                 _ => allocator::raise_high_water_mark(sql, mark),
             }
         })?;
-        self.restart();
+        self.restart_program();
         Ok(())
     }
 
@@ -195,17 +195,18 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// children. Deletes nothing yet, because shard 0 runs this step during the switch to the new shard
     /// count, and no break follows in which it could serve clients.
     fn start_pruning(&self, plan: &Plan) -> Result<(), Status> {
-        let cursor = prune::Cursor::default();
+        let cursor = prune::PruneCursor::default();
         self.enter_stage(plan, Stage::Pruning { cursor, deleted: 0 }, &|| Ok(()))
     }
 
-    fn prune_moved_rows(&self, plan: &Plan, cursor: prune::Cursor, deleted: u64) -> Result<(), Status> {
+    fn prune_moved_rows(&self, plan: &Plan, cursor: prune::PruneCursor, deleted: u64) -> Result<(), Status> {
         let running = self.ensure_running()?;
         let sql = self.platform.sql();
         // The deletion and the new stage are committed separately. A crash in between only repeats the scan,
         // which then finds nothing to delete.
-        let (next, count) = prune::prune_batch(sql, cursor, &Routing::initial(plan.to), self.shard_index())
-            .map_err(from_sql_error)?;
+        let (next, count) =
+            prune::prune_batch(sql, cursor, &ShardRouting::initial(plan.to), self.shard_index())
+                .map_err(from_sql_error)?;
         let deleted = deleted + count;
         let stage = next.map_or(Stage::Pruned { deleted }, |cursor| Stage::Pruning {
             cursor,
@@ -224,21 +225,25 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         match stage {
             // Record the reshard's id so that a delayed `Join` is rejected, unless another job is in
             // progress.
-            None if self.job()?.phase == Phase::Over => self.commit_job(over, &|| Ok(())),
+            None if self.maintenance_job()?.phase == MaintenancePhase::Over => {
+                self.commit_job(over, &|| Ok(()))
+            }
             None => Ok(()),
             Some(Stage::Pruned { .. } | Stage::Revoked) => self.commit_job(over, &|| Ok(())),
             Some(stage) if stage.is_switched() => Err(reshard::unfinished_error(plan, &stage)),
-            Some(stage) if stage.is_stopped() => self.commit_job(over, &|| tables::drop_all(sql)),
+            Some(stage) if stage.is_stopped() => {
+                self.commit_job(over, &|| schema_introspection::drop_all(sql))
+            }
             Some(_) => self.roll_back_reshard(over),
         }
     }
 
     /// Rolls an existing object back to serving as it did before the reshard, and persists `job`.
     fn roll_back_reshard(&self, job: MaintenanceJob) -> Result<(), Status> {
-        let was_frozen = self.job()?.is_frozen();
+        let was_frozen = self.maintenance_job()?.is_frozen();
         self.commit_job(job, &|| snapshot::discard(self.platform.sql()))?;
         if was_frozen {
-            self.restart();
+            self.restart_program();
         }
         Ok(())
     }
@@ -254,7 +259,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
 
     /// Stops the object's program (the logic that serves its calls) so that the next event reopens it, and
     /// sets an immediate alarm to resume any suspended background work.
-    fn restart(&self) {
+    fn restart_program(&self) {
         self.halt_program();
         self.platform.set_alarm(self.now_ms());
     }
@@ -262,7 +267,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// Returns this object's stage in the reshard `plan`, or `None` if it has not joined that reshard or has
     /// already left it.
     pub(super) fn reshard_stage(&self, plan: &Plan) -> Result<Option<Stage>, Status> {
-        let job = self.job()?;
+        let job = self.maintenance_job()?;
         let own = job.reshard_state().filter(|reshard| reshard.plan == *plan);
         Ok(own.map(|reshard| reshard.stage.clone()))
     }
@@ -275,7 +280,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         change: &dyn Fn() -> Result<(), SqlError>,
     ) -> Result<(), Status> {
         let job = MaintenanceJob {
-            source: self.job()?.source,
+            source: self.maintenance_job()?.source,
             ..MaintenanceJob::for_reshard(plan, stage)
         };
         self.commit_job(job, change)

@@ -15,16 +15,16 @@ use super::{
     ObjectProgramHost,
     backup_pages::{self, PageCapacity},
     change_log::ChangeLog,
-    job::MaintenanceJob,
-    snapshot, tables,
+    maintenance_job::MaintenanceJob,
+    schema_introspection, snapshot,
 };
 use crate::{
     SERVER_VERSION,
     call_result::{decode_message, decode_request},
+    grpc_status::from_sql_error,
     platform::{ObjectName, ObjectPlatform},
-    reshard::{Backlog, CatchUpProgress, Plan, Stage, Step},
+    reshard::{CatchUpProgress, ChangeBacklogState, Plan, Stage, Step},
     shard::reshard_split,
-    status::from_sql_error,
 };
 
 /// The part of a page that is sent to one child shard.
@@ -56,7 +56,12 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     }
 
     /// Sends the snapshot page at `cursor` to the child shards, and records the progress.
-    pub(super) async fn send_snapshot(&self, plan: &Plan, cursor: &[u8], bytes: u64) -> Result<(), Status> {
+    pub(super) async fn send_snapshot_page(
+        &self,
+        plan: &Plan,
+        cursor: &[u8],
+        bytes: u64,
+    ) -> Result<(), Status> {
         self.check_source_fingerprint()?;
         let sql = self.platform.sql();
         let mut cursor = decode_message::<BackupCursor>(cursor)?;
@@ -75,7 +80,8 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             true => Stage::CatchingUp(CatchUpProgress {
                 page: cursor.page,
                 bytes,
-                backlog: measure_backlog(&self.change_log()?, Backlog::Short, 0).map_err(from_sql_error)?,
+                backlog: measure_backlog(&self.change_log()?, ChangeBacklogState::Short, 0)
+                    .map_err(from_sql_error)?,
             }),
             false => Stage::Sending {
                 cursor: cursor.encode_to_vec(),
@@ -95,7 +101,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     ) -> Result<bool, Status> {
         self.check_source_fingerprint()?;
         let log = self.change_log()?;
-        let changes = log.page().map_err(from_sql_error)?;
+        let changes = log.next_unacknowledged_page().map_err(from_sql_error)?;
         if changes.count == 0 {
             return Ok(false);
         }
@@ -168,7 +174,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// the latest storage restore. It must not change during a reshard, because a child recognises a resent
     /// page by its number alone.
     fn source_fingerprint(&self) -> Result<String, Status> {
-        let schema = tables::schema_hash(self.platform.sql()).map_err(from_sql_error)?;
+        let schema = schema_introspection::schema_hash(self.platform.sql()).map_err(from_sql_error)?;
         Ok(format!(
             "{SERVER_VERSION} {schema} {}",
             self.configuration.restored
@@ -176,7 +182,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     }
 
     fn check_source_fingerprint(&self) -> Result<(), Status> {
-        match self.source_fingerprint()? == self.job()?.source {
+        match self.source_fingerprint()? == self.maintenance_job()?.source {
             true => Ok(()),
             false => Err(Status::aborted(
                 "the deployment was upgraded or restored during the reshard, or a shard failed to start; \
@@ -190,16 +196,20 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     pub(super) fn invalidate_copy(&self) -> Result<(), Status> {
         let job = MaintenanceJob {
             source: String::new(),
-            ..self.job()?
+            ..self.maintenance_job()?
         };
         self.commit_job(job, &|| snapshot::discard(self.platform.sql()))
     }
 }
 
 /// Returns the updated backlog after sending a page with `sent` changes.
-fn measure_backlog(log: &ChangeLog<'_, impl Sql>, before: Backlog, sent: u64) -> Result<Backlog, SqlError> {
+fn measure_backlog(
+    log: &ChangeLog<'_, impl Sql>,
+    before: ChangeBacklogState,
+    sent: u64,
+) -> Result<ChangeBacklogState, SqlError> {
     match log.fits_one_page()? {
-        true => Ok(Backlog::Short),
-        false => before.after_page(sent, || log.count()),
+        true => Ok(ChangeBacklogState::Short),
+        false => before.after_page(sent, || log.count_unclaimed()),
     }
 }

@@ -13,12 +13,14 @@ use super::{
     ObjectProgramHost,
     backup::checksum,
     backup_pages,
-    job::{MaintenanceJob, Phase},
-    snapshot, tables,
+    maintenance_job::{MaintenanceJob, MaintenancePhase},
+    schema_introspection, snapshot,
 };
 use crate::{
     archive::catalog,
-    command::{self, Body, Command, CommandStep, HighWaterMarks, invalid_field, no_such_object},
+    command::{
+        self, CommandMessageBody, CommandStep, HighWaterMarks, OperatorCommand, invalid_field, no_such_object,
+    },
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
     sequencer::allocator,
@@ -39,8 +41,8 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         backup: &str,
         shard_count: u32,
         known: HighWaterMarks,
-    ) -> Result<Body, Status> {
-        let previous = self.job()?;
+    ) -> Result<CommandMessageBody, Status> {
+        let previous = self.maintenance_job()?;
         let sql = self.platform.sql();
         previous.check_no_reshard()?;
         // Expected: reading the highest sequence id or the shard count may fail in an empty or damaged
@@ -53,7 +55,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         if previous.id != id {
             let job = MaintenanceJob {
                 id: id.to_owned(),
-                phase: Phase::Restoring,
+                phase: MaintenancePhase::Restoring,
                 source: backup.to_owned(),
                 high_water,
                 shard_count,
@@ -61,7 +63,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             };
             self.commit_job(job, &|| snapshot::discard(sql))?;
             self.halt_program();
-        } else if previous.phase == Phase::Restoring {
+        } else if previous.phase == MaintenancePhase::Restoring {
             self.commit_job(
                 MaintenanceJob {
                     high_water,
@@ -106,7 +108,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
         if page.number < job.pages {
             return Ok(());
         }
-        if page.number > job.pages || job.phase != Phase::Restoring {
+        if page.number > job.pages || job.phase != MaintenancePhase::Restoring {
             return Err(invalid_field(
                 "page",
                 &format!(
@@ -121,9 +123,9 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             return Ok(());
         }
         let phase = if page.is_last {
-            Phase::Restored
+            MaintenancePhase::Restored
         } else {
-            Phase::Restoring
+            MaintenancePhase::Restoring
         };
         self.commit_job(
             MaintenanceJob {
@@ -157,15 +159,17 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     pub(super) fn check_restored(&self, id: &str) -> Result<(), Status> {
         let job = self.require_restore_job(id)?;
         match job.phase {
-            Phase::Restoring if self.name.is_surplus(job.shard_count) => {
-                let phase = Phase::Restored;
+            MaintenancePhase::Restoring if self.name.is_surplus(job.shard_count) => {
+                let phase = MaintenancePhase::Restored;
                 self.commit_job(MaintenanceJob { phase, ..job }, &|| {
-                    tables::drop_all(self.platform.sql())
+                    schema_introspection::drop_all(self.platform.sql())
                 })?;
                 self.open_program()?.gate.stop();
             }
-            Phase::Restoring => return Err(Status::failed_precondition("pages of the backup are missing")),
-            Phase::Restored => self.open_program()?.gate.stop(),
+            MaintenancePhase::Restoring => {
+                return Err(Status::failed_precondition("pages of the backup are missing"));
+            }
+            MaintenancePhase::Restored => self.open_program()?.gate.stop(),
             _ => {}
         }
         Ok(())
@@ -175,11 +179,11 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// persisted first, so that the alarm can finish the work if the call is interrupted.
     pub(super) async fn start_all_restored_objects(&self, id: &str, others: &[String]) -> Result<(), Status> {
         let job = self.require_restore_job(id)?;
-        if job.phase == Phase::Restored && !others.is_empty() {
-            let phase = Phase::Starting(others.to_vec());
+        if job.phase == MaintenancePhase::Restored && !others.is_empty() {
+            let phase = MaintenancePhase::Starting(others.to_vec());
             self.commit_job(MaintenanceJob { phase, ..job }, &|| Ok(()))?;
         }
-        if let Phase::Starting(others) = self.job()?.phase {
+        if let MaintenancePhase::Starting(others) = self.maintenance_job()?.phase {
             let started = join_all(
                 others
                     .iter()
@@ -197,7 +201,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             restore: id.to_owned(),
             others: Vec::new(),
         };
-        let (method, request) = Command::Step(step).to_call();
+        let (method, request) = OperatorCommand::Step(step).to_call();
         let started = command::call(&self.platform, object, &method, request, START_DEADLINE_MS);
         started.await.map(drop)
     }
@@ -205,12 +209,15 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     /// Ends the restore `id` on this object, so that its program can serve again.
     fn start_this_restored_object(&self, id: &str) -> Result<(), Status> {
         let job = self.require_restore_job(id)?;
-        if matches!(job.phase, Phase::Restored | Phase::Starting(_)) {
+        if matches!(
+            job.phase,
+            MaintenancePhase::Restored | MaintenancePhase::Starting(_)
+        ) {
             // Open the program briefly to migrate its tables, in case of an upgrade since they were checked.
             self.open_program()?.gate.stop();
             self.commit_job(
                 MaintenanceJob {
-                    phase: Phase::Over,
+                    phase: MaintenancePhase::Over,
                     high_water: HighWaterMarks::default(),
                     ..job
                 },
@@ -227,7 +234,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     }
 
     fn require_restore_job(&self, id: &str) -> Result<MaintenanceJob, Status> {
-        let job = self.job()?;
+        let job = self.maintenance_job()?;
         match job.id == id {
             true => Ok(job),
             false => Err(Status::aborted("another restore has replaced this one")),

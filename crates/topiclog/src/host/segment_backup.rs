@@ -8,14 +8,14 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage, SegmentRange, backup_page};
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::{ObjectProgramHost, snapshot, tables::Table};
+use super::{ObjectProgramHost, schema_introspection::Table, snapshot};
 use crate::{
     archive::{
         catalog::{COLUMNS, Segment},
-        store::Location,
+        store::SegmentLocation,
     },
+    grpc_status::from_sql_error,
     platform::ObjectPlatform,
-    status::from_sql_error,
 };
 
 impl<P: ObjectPlatform> ObjectProgramHost<P> {
@@ -55,7 +55,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     pub(super) async fn restore_segment(
         &self,
         page: &BackupPage,
-    ) -> Result<Option<(u64, Location, String)>, Status> {
+    ) -> Result<Option<(u64, SegmentLocation, String)>, Status> {
         let (Some(store), Some(segment)) = (&self.archive, &page.segment) else {
             return Ok(None);
         };

@@ -7,7 +7,7 @@ use conclave_grpc_web::Status;
 use super::ObjectProgramHost;
 use crate::{
     call_result,
-    command::Body,
+    command::CommandMessageBody,
     deployment_record,
     platform::{ObjectName, ObjectPlatform, Platform},
     reshard::{self, ReshardState},
@@ -42,7 +42,8 @@ impl ShardLayout {
     }
 
     pub(crate) fn reshard_state(&self) -> Result<Option<ReshardState>, Status> {
-        let decode = || reshard::decode(Body::decode(self.reshard.clone())?).map(|(reshard, _)| reshard);
+        let decode =
+            || reshard::decode(CommandMessageBody::decode(self.reshard.clone())?).map(|(reshard, _)| reshard);
         (!self.reshard.is_empty()).then(decode).transpose()
     }
 
@@ -56,8 +57,8 @@ impl ShardLayout {
 }
 
 impl<P: ObjectPlatform> ObjectProgramHost<P> {
-    pub(super) fn layout(&self) -> Result<ShardLayout, Status> {
-        let job = self.job()?;
+    pub(super) fn shard_layout(&self) -> Result<ShardLayout, Status> {
+        let job = self.maintenance_job()?;
         // During a restore, take the count from the job, because the deployment record is deleted before the
         // backup's copy is written.
         let restoring = job.is_restore().then_some(job.shard_count);

@@ -13,7 +13,7 @@
 
 use conclave_sql::{Sql, SqlError};
 
-use super::tables::{self, Table, column_list, placeholders, quote};
+use super::schema_introspection::{self, Table, column_list, placeholders, quote};
 
 /// Takes a snapshot of the tables in `names` by starting to record their changes. Must be called in a
 /// transaction.
@@ -31,7 +31,7 @@ pub(super) fn discard(sql: &impl Sql) -> Result<(), SqlError> {
     for kind in ["trigger", "table"] {
         let ours =
             format!("SELECT name FROM sqlite_master WHERE type = '{kind}' AND name GLOB 'maintenance_*'");
-        for name in tables::query_strings(sql, &ours)? {
+        for name in schema_introspection::query_strings(sql, &ours)? {
             sql.execute(&format!("DROP {kind} {}", quote(&name)), &[])?;
         }
     }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use conclave_grpc_web::Status;
 use futures_util::future::join_all;
 
-use super::{Backlog, Plan, Stage, Step};
+use super::{ChangeBacklogState, Plan, Stage, Step};
 use crate::platform::{ObjectName, Platform};
 
 const FIRST_SHARD: ObjectName = ObjectName::Shard(0);
@@ -81,8 +81,8 @@ impl<'a, P: Platform> Driver<'a, P> {
     /// Runs the next part of the reshard, given shard 0's current `stage`.
     pub(crate) async fn advance(&self, stage: &Stage) -> Result<Progress, Status> {
         match stage {
-            Stage::Sending { .. } | Stage::CatchingUp(_) => self.copy(stage).await,
-            Stage::Frozen(_) | Stage::Sent => self.pause().await,
+            Stage::Sending { .. } | Stage::CatchingUp(_) => self.copy_to_child_shards(stage).await,
+            Stage::Frozen(_) | Stage::Sent => self.pause_publishes().await,
             Stage::Switched => self.switch_shard_count(self.platform.now_ns()).await,
             Stage::Pruning { .. } | Stage::Pruned { .. } => self.prune().await,
             _ => self.start_copying().await,
@@ -98,7 +98,7 @@ impl<'a, P: Platform> Driver<'a, P> {
 
     async fn start_copying(&self) -> Result<Progress, Status> {
         self.run_step(&self.other_objects(), Step::Join).await?;
-        self.run_step(&self.parents(), Step::Send).await?;
+        self.run_step(&self.parent_shards(), Step::Send).await?;
         Ok(Progress::Copying { bytes: 0 })
     }
 
@@ -107,11 +107,11 @@ impl<'a, P: Platform> Driver<'a, P> {
     ///
     /// Each parent proceeds at its own pace. One that finishes early keeps sending new changes until all are
     /// ready at the same time.
-    async fn copy(&self, first: &Stage) -> Result<Progress, Status> {
+    async fn copy_to_child_shards(&self, first: &Stage) -> Result<Progress, Status> {
         let mut progress = Progress::Copying { bytes: 0 };
         for _ in 0..CALL_STEPS {
             let started_ns = self.platform.now_ns();
-            let stages = self.run_step(&self.parents(), Step::Send).await?;
+            let stages = self.run_step(&self.parent_shards(), Step::Send).await?;
             progress = match backlogs(&stages) {
                 None => Progress::Copying {
                     bytes: copied_bytes(&stages),
@@ -123,11 +123,11 @@ impl<'a, P: Platform> Driver<'a, P> {
                         changes: total_changes(&backlogs),
                     });
                 }
-                Some(backlogs) if self.may_pause(&backlogs)? => {
+                Some(backlogs) if self.may_pause_publishes(&backlogs)? => {
                     // Wake every object first, so that the pause is not spent waiting for one to start, and
                     // does not start if one is failing.
                     self.run_step(&self.other_objects(), Step::Join).await?;
-                    return self.pause().await;
+                    return self.pause_publishes().await;
                 }
                 Some(backlogs) => Progress::CatchingUp {
                     changes: total_changes(&backlogs),
@@ -141,14 +141,16 @@ impl<'a, P: Platform> Driver<'a, P> {
     /// Returns whether the parent shards have caught up enough to pause publishes. If a parent is stuck,
     /// returns `true` if the operator has accepted a long pause, and otherwise fails with
     /// FAILED_PRECONDITION.
-    fn may_pause(&self, backlogs: &[Backlog]) -> Result<bool, Status> {
+    fn may_pause_publishes(&self, backlogs: &[ChangeBacklogState]) -> Result<bool, Status> {
         match backlogs
             .iter()
-            .any(|backlog| matches!(backlog, Backlog::Stuck { .. }))
+            .any(|backlog| matches!(backlog, ChangeBacklogState::Stuck { .. }))
         {
             true if self.accepts_pause => Ok(true),
             true => Err(catch_up_error(total_changes(backlogs))),
-            false => Ok(backlogs.iter().all(|backlog| *backlog == Backlog::Short)),
+            false => Ok(backlogs
+                .iter()
+                .all(|backlog| *backlog == ChangeBacklogState::Short)),
         }
     }
 
@@ -156,17 +158,17 @@ impl<'a, P: Platform> Driver<'a, P> {
     ///
     /// When every parent shard rejects new publishes and has applied those already decided, no new envelope
     /// can appear, so the change logs are certain to run out.
-    async fn pause(&self) -> Result<Progress, Status> {
+    async fn pause_publishes(&self) -> Result<Progress, Status> {
         let started_ns = self.platform.now_ns();
         // Stop writes on shard 0 first, because it is the object that ends the pause on publishes if this
         // driver dies.
         self.run_step(&[FIRST_SHARD], Step::Freeze).await?;
         self.run_step(&shard_names(1, self.plan.from), Step::Freeze)
             .await?;
-        self.run_step(&self.parents(), Step::Drain).await?;
+        self.run_step(&self.parent_shards(), Step::Drain).await?;
         let mut changes = 0;
         for _ in 0..CALL_STEPS {
-            let stages = self.run_step(&self.parents(), Step::Flush).await?;
+            let stages = self.run_step(&self.parent_shards(), Step::Flush).await?;
             let is_sent = |stage: &Stage| *stage == Stage::Sent || stage.is_switched();
             if stages.iter().all(|stage| stage.as_ref().is_some_and(is_sent)) {
                 return self.switch_shard_count(started_ns).await;
@@ -201,7 +203,7 @@ impl<'a, P: Platform> Driver<'a, P> {
         let mut deleted = 0;
         for _ in 0..CALL_STEPS {
             let started_ns = self.platform.now_ns();
-            let stages = self.run_step(&self.parents(), Step::Prune).await?;
+            let stages = self.run_step(&self.parent_shards(), Step::Prune).await?;
             let counts = stages.iter().map(|stage| match stage {
                 Some(Stage::Pruning { deleted, .. } | Stage::Pruned { deleted }) => *deleted,
                 _ => 0,
@@ -255,7 +257,7 @@ impl<'a, P: Platform> Driver<'a, P> {
         results.into_iter().map(|result| Ok(result?.0.stage)).collect()
     }
 
-    fn parents(&self) -> Vec<ObjectName> {
+    fn parent_shards(&self) -> Vec<ObjectName> {
         shard_names(0, self.plan.from)
     }
 
@@ -266,16 +268,16 @@ impl<'a, P: Platform> Driver<'a, P> {
 }
 
 /// Returns the backlog of each parent shard, or `None` if any of them has not finished sending its snapshot.
-fn backlogs(stages: &[Option<Stage>]) -> Option<Vec<Backlog>> {
+fn backlogs(stages: &[Option<Stage>]) -> Option<Vec<ChangeBacklogState>> {
     let backlogs = stages.iter().map(|stage| match stage {
         Some(Stage::Joined | Stage::Sending { .. }) => None,
         Some(Stage::CatchingUp(progress) | Stage::Frozen(progress)) => Some(progress.backlog),
-        _ => Some(Backlog::Short),
+        _ => Some(ChangeBacklogState::Short),
     });
     backlogs.collect()
 }
 
-fn total_changes(backlogs: &[Backlog]) -> u64 {
+fn total_changes(backlogs: &[ChangeBacklogState]) -> u64 {
     backlogs.iter().map(|backlog| backlog.remaining_changes()).sum()
 }
 

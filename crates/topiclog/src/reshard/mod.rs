@@ -5,15 +5,15 @@
 //! one old shard, its *parent*. A parent sends its rows while it continues to serve, and then sends whatever
 //! has changed in the meantime. Publishes are paused only for the final changes.
 //!
-//! - `driver` sequences the steps. Start there; `backlog` decides when the pause can start;
-//! - `backend::reshard` runs the driver for the operator's command, and `host::job_takeover` runs it if that
-//!   command dies;
+//! - `driver` sequences the steps. Start there; `change_backlog` decides when the pause can start;
+//! - `backend::reshard` runs the driver for the operator's command, and `host::abandoned_job_takeover` runs
+//!   it if that command dies;
 //! - `host::reshard` runs a step on one object and persists the object's stage; `host::reshard_copy` transfers the
 //!   rows;
 //! - `shard::reshard_split` decides where each row goes, and `shard::prune` deletes it from the parent;
 //! - `shard::archiving::borrowed_segments` lets a new shard read archived bodies from its parent's archive.
 
-mod backlog;
+mod change_backlog;
 mod driver;
 
 use bytes::Bytes;
@@ -22,18 +22,19 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
     call_result,
-    command::{self, Body},
+    command::{self, CommandMessageBody},
     platform::{ObjectName, Platform},
     shard::prune,
 };
-pub(crate) use backlog::Backlog;
+pub(crate) use change_backlog::ChangeBacklogState;
 pub(crate) use driver::{Driver, Progress};
 
 /// The maximum shard count that a reshard can reach. It is limited because a stream needs a connection to
 /// every shard that stores one of its topics.
 pub const RESHARD_COUNT_MAX: u32 = 64;
 
-/// The name of the object method that runs a reshard step. It takes a [`Request`] and returns a [`Response`].
+/// The name of the object method that runs a reshard step. It takes a [`StepRequest`] and returns a
+/// [`StepResponse`].
 pub(crate) const METHOD: &str = "reshard";
 
 /// The timeout for one reshard step on an object, in milliseconds. An object that hangs extends the pause on
@@ -85,9 +86,9 @@ impl Plan {
         object: ObjectName,
         step: Step,
         data: Bytes,
-    ) -> Result<(Response, Bytes), Status> {
+    ) -> Result<(StepResponse, Bytes), Status> {
         let plan = self.clone();
-        let request = encode(&Request { plan, step }, data).encode();
+        let request = encode(&StepRequest { plan, step }, data).encode();
         let deadline_ms = match step {
             Step::Revoke | Step::End => DROP_DEADLINE_MS,
             _ => STEP_DEADLINE_MS,
@@ -122,7 +123,10 @@ pub(crate) enum Stage {
     Switched,
     /// A parent shard is deleting the rows that now belong to its children. `deleted` is the number of
     /// envelopes deleted so far.
-    Pruning { cursor: prune::Cursor, deleted: u64 },
+    Pruning {
+        cursor: prune::PruneCursor,
+        deleted: u64,
+    },
     /// A parent shard has finished deleting its children's rows, and now holds only its own.
     Pruned { deleted: u64 },
 }
@@ -134,7 +138,7 @@ pub(crate) struct CatchUpProgress {
     pub(crate) page: u64,
     /// The estimated storage size of the snapshot, in bytes.
     pub(crate) bytes: u64,
-    pub(crate) backlog: Backlog,
+    pub(crate) backlog: ChangeBacklogState,
 }
 
 impl Stage {
@@ -198,27 +202,29 @@ pub(crate) enum Step {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Request {
+pub(crate) struct StepRequest {
     pub(crate) plan: Plan,
     pub(crate) step: Step,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Response {
+pub(crate) struct StepResponse {
     /// The object's stage after the step, or `None` if it is no longer part of the reshard.
     pub(crate) stage: Option<Stage>,
     /// Shard 0's high-water mark for sequence ids, in its response to `Switch`. Otherwise 0.
     pub(crate) mark: u64,
 }
 
-/// Encodes a [`Request`] or [`Response`] together with its binary data.
-pub(crate) fn encode(fields: &impl Serialize, data: Bytes) -> Body {
+/// Encodes a [`StepRequest`] or [`StepResponse`] together with its binary data.
+pub(crate) fn encode(fields: &impl Serialize, data: Bytes) -> CommandMessageBody {
     let fields = serde_json::to_value(fields).unwrap_or_default();
-    Body { fields, data }
+    CommandMessageBody { fields, data }
 }
 
 /// Decodes a body built by [`encode`] into the request or response and its binary data.
-pub(crate) fn decode<T: DeserializeOwned>(Body { fields, data }: Body) -> Result<(T, Bytes), Status> {
+pub(crate) fn decode<T: DeserializeOwned>(
+    CommandMessageBody { fields, data }: CommandMessageBody,
+) -> Result<(T, Bytes), Status> {
     let fields =
         serde_json::from_value(fields).map_err(|_| call_result::version_mismatch("unknown reshard step"))?;
     Ok((fields, data))
@@ -245,14 +251,14 @@ pub(crate) fn unfinished_error(plan: &Plan, stage: &Stage) -> Status {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::routing::Routing;
+    use crate::routing::ShardRouting;
 
     #[test]
     fn every_topic_stays_on_its_shard_or_goes_to_a_child_of_it() {
         for (from, to) in [(1, 2), (1, 64), (3, 6), (4, 16), (5, 60)] {
             let plan = Plan::new(String::new(), from, to).expect("a multiple");
             for topic in (0..2_000_u32).map(u32::to_be_bytes) {
-                let [old, new] = [from, to].map(|count| Routing::initial(count).shard_for(&topic));
+                let [old, new] = [from, to].map(|count| ShardRouting::initial(count).shard_for(&topic));
                 assert!(new == old || plan.children(old).any(|child| child == new));
             }
         }

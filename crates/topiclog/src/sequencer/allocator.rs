@@ -1,6 +1,6 @@
 //! Allocates sequence ids and tracks the *open* ones, which a shard may still use to store an envelope. Runs
 //! in the Sequencer, or in shard 0 if that is the only shard. Its only I/O is SQL. Start at
-//! `Allocator::allocate`.
+//! `SequenceIdAllocator::allocate`.
 //!
 //! **Ids.** The next id is kept in memory, below a durable high-water mark that rises in steps of
 //! [`MARK_STEP`], so most allocations write nothing. After a restart, ids continue above the mark. The
@@ -26,7 +26,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{AllocateRequest, AllocateResponse, IdRange, ShardReport};
 use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 
-use crate::{hybrid_clock::HybridClock, status};
+use crate::{grpc_status, hybrid_clock::HybridClock};
 
 pub(crate) const TABLE: &str = "CREATE TABLE sequencer (id INTEGER PRIMARY KEY CHECK (id = 1), epoch INTEGER NOT NULL, mark INTEGER NOT NULL)";
 
@@ -74,7 +74,7 @@ impl ShardState {
 }
 
 #[derive(Debug)]
-pub(crate) struct Allocator {
+pub(crate) struct SequenceIdAllocator {
     epoch: u64,
     next: u64,
     mark: u64,
@@ -84,7 +84,7 @@ pub(crate) struct Allocator {
     boundary: u64,
 }
 
-impl Allocator {
+impl SequenceIdAllocator {
     /// Opens the allocator and increments its epoch (restart counter). New ids start above any that may have
     /// been allocated before the restart.
     pub(crate) fn open(sql: &impl Sql, shard_count: u32) -> Result<Self, SqlError> {
@@ -155,7 +155,7 @@ impl Allocator {
             first_ns: grant.first_ns,
             epoch: self.epoch,
             router_instance: String::new(),
-            boundary: self.closed_boundary(),
+            boundary: self.closed_allocation_boundary(),
             later_incarnation: None,
         })
     }
@@ -201,7 +201,7 @@ impl Allocator {
     ///
     /// The boundary never decreases (API-291), because ids increase even across restarts and a closed range
     /// never reopens.
-    pub(crate) fn closed_boundary(&mut self) -> Option<u64> {
+    pub(crate) fn closed_allocation_boundary(&mut self) -> Option<u64> {
         if !self.shards.iter().all(|state| state.has_reported) {
             return None;
         }
@@ -249,7 +249,7 @@ impl Allocator {
                 return Err(Status::internal("the sequence ids are exhausted"));
             }
             self.persist_high_water_mark(sql, mark)
-                .map_err(status::from_sql_error)?;
+                .map_err(grpc_status::from_sql_error)?;
         }
         assert!(
             last <= self.mark,
@@ -308,7 +308,7 @@ pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64, now_ms: u6
 /// it.
 pub(crate) fn raise_high_water_mark(sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
     let mark = mark.max(load_high_water_mark(sql)?);
-    Allocator::open(sql, 0)?.persist_high_water_mark(sql, mark)
+    SequenceIdAllocator::open(sql, 0)?.persist_high_water_mark(sql, mark)
 }
 
 #[cfg(test)]

@@ -9,8 +9,8 @@ fn database() -> Database {
     database
 }
 
-fn open(database: &Database) -> Allocator {
-    Allocator::open(database, 2).expect("opens")
+fn open(database: &Database) -> SequenceIdAllocator {
+    SequenceIdAllocator::open(database, 2).expect("opens")
 }
 
 fn report(shard: u32, incarnation: u64, call: u64, epoch: u64) -> ShardReport {
@@ -33,7 +33,12 @@ fn request(report: ShardReport, count: u32) -> AllocateRequest {
     }
 }
 
-fn allocate_first_id(allocator: &mut Allocator, database: &Database, report: ShardReport, count: u32) -> u64 {
+fn allocate_first_id(
+    allocator: &mut SequenceIdAllocator,
+    database: &Database,
+    report: ShardReport,
+    count: u32,
+) -> u64 {
     allocator
         .allocate(database, &request(report, count))
         .expect("ids")
@@ -41,7 +46,7 @@ fn allocate_first_id(allocator: &mut Allocator, database: &Database, report: Sha
 }
 
 /// Makes both shards report the current epoch and no open ids.
-fn report_both_shards(allocator: &mut Allocator) {
+fn report_both_shards(allocator: &mut SequenceIdAllocator) {
     for shard in 0..2 {
         let report = ShardReport {
             settled: true,
@@ -185,7 +190,7 @@ fn a_sequencer_with_a_successor_computes_nothing_from_what_the_successor_handed_
         let rejection = allocator.apply_report(&report).expect_err("it has a successor");
         assert_eq!(rejection.code, Code::Unavailable);
         assert!(allocator.allocate(&database, &request(report, 1)).is_err());
-        assert_eq!(allocator.closed_boundary(), Some(0));
+        assert_eq!(allocator.closed_allocation_boundary(), Some(0));
     }
 }
 
@@ -194,32 +199,32 @@ fn a_sequencer_with_a_successor_computes_nothing_from_what_the_successor_handed_
 fn the_boundary_follows_the_lowest_open_id() {
     let database = database();
     let mut allocator = open(&database);
-    assert_eq!(allocator.closed_boundary(), None);
+    assert_eq!(allocator.closed_allocation_boundary(), None);
     report_both_shards(&mut allocator);
-    assert_eq!(allocator.closed_boundary(), Some(0));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(0));
     allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 10);
     allocate_first_id(&mut allocator, &database, report(1, 1, 1, 1), 10);
-    assert_eq!(allocator.closed_boundary(), Some(0));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(0));
     // Shard 0 makes its next call with two ids still open.
     let holding = ShardReport {
         open: vec![IdRange { first: 4, last: 5 }],
         ..report(0, 1, 2, 1)
     };
     allocate_first_id(&mut allocator, &database, holding, 1);
-    assert_eq!(allocator.closed_boundary(), Some(3));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(3));
     let done = ShardReport {
         settled: true,
         ..report(0, 1, 2, 1)
     };
     allocator.apply_report(&done).expect("heard");
-    assert_eq!(allocator.closed_boundary(), Some(10));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(10));
     assert_eq!(allocator.shards_to_poll(), BTreeSet::from([1]));
     let done = ShardReport {
         settled: true,
         ..report(1, 1, 1, 1)
     };
     allocator.apply_report(&done).expect("heard");
-    assert_eq!(allocator.closed_boundary(), Some(21));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(21));
 }
 
 // API-203
@@ -236,7 +241,7 @@ fn a_report_that_does_not_know_the_call_does_not_close_its_ids() {
     allocator.apply_report(&late).expect("ignored");
     let unsettled = report(0, 1, 2, 1);
     allocator.apply_report(&unsettled).expect("heard");
-    assert_eq!(allocator.closed_boundary(), Some(0));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(0));
 }
 
 // API-291
@@ -258,9 +263,9 @@ fn a_report_that_a_later_one_overtook_opens_nothing_again() {
         ..holding.clone()
     };
     allocator.apply_report(&done).expect("heard");
-    assert_eq!(allocator.closed_boundary(), Some(1));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(1));
     allocator.apply_report(&holding).expect("ignored");
-    assert_eq!(allocator.closed_boundary(), Some(1));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(1));
 }
 
 // API-203
@@ -271,7 +276,7 @@ fn a_call_still_on_its_way_is_served_after_the_report_that_names_it() {
     report_both_shards(&mut allocator);
     allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 5);
     allocator.apply_report(&report(0, 1, 2, 1)).expect("heard");
-    assert_eq!(allocator.closed_boundary(), Some(5));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(5));
     assert_eq!(
         allocate_first_id(&mut allocator, &database, report(0, 1, 2, 1), 1),
         6
@@ -294,21 +299,21 @@ fn a_restarted_allocator_trusts_no_report_that_does_not_know_its_epoch() {
         };
         allocator.apply_report(&unaware).expect("heard");
     }
-    assert_eq!(allocator.closed_boundary(), None);
+    assert_eq!(allocator.closed_allocation_boundary(), None);
     let holding = ShardReport {
         settled: true,
         open: vec![IdRange { first: 1, last: 1 }],
         ..report(0, 1, 1, 2)
     };
     allocator.apply_report(&holding).expect("heard");
-    assert_eq!(allocator.closed_boundary(), None);
+    assert_eq!(allocator.closed_allocation_boundary(), None);
     allocator
         .apply_report(&ShardReport {
             settled: true,
             ..report(1, 1, 1, 2)
         })
         .expect("heard");
-    assert_eq!(allocator.closed_boundary(), Some(0));
+    assert_eq!(allocator.closed_allocation_boundary(), Some(0));
 }
 
 // API-286

@@ -22,11 +22,11 @@ use crate::{
     Configuration,
     call_result::{self, CallResult, EncodedResponse, decode_request},
     deployment_record::{self, DeploymentRecordStore},
+    grpc_status,
     migration::{self, OpenError, Schema},
     platform::{ObjectName, ObjectPlatform},
-    status,
 };
-use allocator::Allocator;
+use allocator::SequenceIdAllocator;
 pub use allocator::{ALLOCATION_COUNT_MAX, MARK_STEP, SEQUENCE_ID_MAX};
 
 pub(crate) const SCHEMA: Schema = Schema {
@@ -44,7 +44,7 @@ pub struct Sequencer<P: ObjectPlatform> {
     platform: P,
     deployment_record: DeploymentRecordStore<P>,
     /// The sequence id allocator. Opened lazily, because opening it starts a new epoch.
-    allocator: RefCell<Option<Allocator>>,
+    allocator: RefCell<Option<SequenceIdAllocator>>,
 }
 
 impl<P: ObjectPlatform> Sequencer<P> {
@@ -141,11 +141,12 @@ impl<P: ObjectPlatform> Sequencer<P> {
             .filter(|report| report.shard == shard)
     }
 
-    fn allocator(&self) -> Result<RefMut<'_, Allocator>, Status> {
+    fn allocator(&self) -> Result<RefMut<'_, SequenceIdAllocator>, Status> {
         let mut slot = self.allocator.borrow_mut();
         if slot.is_none() {
             let shard_count = self.deployment_record.routing()?.shard_count();
-            let opened = Allocator::open(self.platform.sql(), shard_count).map_err(status::from_sql_error)?;
+            let opened = SequenceIdAllocator::open(self.platform.sql(), shard_count)
+                .map_err(grpc_status::from_sql_error)?;
             *slot = Some(opened);
         }
         RefMut::filter_map(slot, Option::as_mut)

@@ -19,7 +19,7 @@ use conclave_proto::conclave::internal::v1::{
 };
 use prost::Message as _;
 
-use super::{output_queue::FRAME_ENVELOPES_MAX, registrations::RegistrationId, state_machine::Session};
+use super::{output_queue::FRAME_ENVELOPES_MAX, state_machine::Session, topic_registrations::RegistrationId};
 use crate::{envelope_meta::envelope_topic, sequencer::SEQUENCE_ID_MAX};
 
 /// Maximum topics per read.
@@ -65,7 +65,7 @@ impl Session {
         if self.updates.is_ended {
             return Ok(());
         }
-        self.outbox.count_page(&page);
+        self.outbox.record_page_cost(&page);
         let reached = page.runs.len();
         if reached == 0 || reached > read.requested.len() {
             return Err(Status::internal(
@@ -207,7 +207,7 @@ impl Session {
             self.memory.lag.on_caught_up();
             return;
         };
-        self.charges.read_delay_ms = self.start_read().err();
+        self.charges.read_delay_ms = self.start_history_read().err();
         if self.charges.read_delay_ms.is_some() || !self.charges.pay_read() {
             self.memory.end_read();
             for (id, _) in requested.into_iter().rev() {

@@ -28,14 +28,14 @@ use futures_util::{
 
 use super::{
     StreamSession,
-    charges::{ChargeTimers, StreamCharges},
-    memory::SessionMemory,
+    memory_accounting::SessionMemory,
+    rate_limit_charges::{RateLimitTimers, StreamRateLimitCharges},
     state_machine::{STALL_CHECK_MS, Session},
 };
 use crate::{
     Configuration,
-    platform::{CallError, Platform, Upstream as _},
-    routing::Routing,
+    platform::{CallError, Platform, ShardStream as _},
+    routing::ShardRouting,
 };
 use eviction::SharedStateCell;
 pub use requests::RequestSender;
@@ -82,10 +82,10 @@ pub(super) struct Driver<P: Platform> {
 pub(crate) async fn open_static<P: Platform>(
     platform: &P,
     configuration: &Configuration,
-    routing: &Routing,
+    routing: &ShardRouting,
     memory: SessionMemory,
     plan: SubscribeStaticPlan,
-    charges: StreamCharges,
+    charges: StreamRateLimitCharges,
     deadline_ms: Option<u32>,
 ) -> Result<StreamSession<P>, Status> {
     let mut session = Session::new_static(plan, configuration, routing, platform.now_ns())?;
@@ -107,10 +107,10 @@ pub(crate) async fn open_static<P: Platform>(
 pub(crate) fn open_bidirectional<P: Platform>(
     platform: &P,
     configuration: &Configuration,
-    routing: &Routing,
+    routing: &ShardRouting,
     memory: SessionMemory,
     router_instance: Option<String>,
-    charges: StreamCharges,
+    charges: StreamRateLimitCharges,
     deadline_ms: Option<u32>,
 ) -> Result<(StreamSession<P>, RequestSender<P>), Status> {
     let mut session = Session::new_bidirectional(configuration, routing, platform.now_ns())?;
@@ -127,7 +127,7 @@ pub(crate) fn open_bidirectional<P: Platform>(
 fn start<P: Platform>(
     platform: &P,
     mut session: Session,
-    charges: StreamCharges,
+    charges: StreamRateLimitCharges,
     configuration: &Configuration,
     deadline_ms: Option<u32>,
 ) -> Driver<P> {
@@ -146,7 +146,7 @@ fn start<P: Platform>(
     let timers = Timers {
         silence: start_timer(platform, configuration.keepalive_interval_ms),
         stall_check: start_timer(platform, STALL_CHECK_MS),
-        charges: ChargeTimers::default(),
+        charges: RateLimitTimers::default(),
         pause: None,
         pong: None,
         max_pong_wait_ms: configuration.max_pong_wait_ms,
@@ -192,8 +192,12 @@ impl<P: Platform> Driver<P> {
         Poll::Pending
     }
 
-    pub(super) fn first_piece(&self, chunk: Bytes) -> Bytes {
-        self.shared.borrow_mut().session.memory.first_piece(chunk)
+    pub(super) fn split_off_first_piece(&self, chunk: Bytes) -> Bytes {
+        self.shared
+            .borrow_mut()
+            .session
+            .memory
+            .split_off_first_piece(chunk)
     }
 
     pub(super) fn next_piece(&self) -> Result<Option<Bytes>, Status> {
@@ -306,7 +310,7 @@ impl<P: Platform> SharedState<P> {
         std::mem::take(&mut self.links)
     }
 
-    fn wake(&mut self) {
+    fn wake_ready_waiters(&mut self) {
         if self.session.has_frame() || self.is_ended || self.session.is_finished() {
             self.client.take().iter().for_each(Waker::wake_by_ref);
         }
@@ -323,7 +327,7 @@ impl<P: Platform> SharedState<P> {
 struct Timers {
     silence: Timer,
     stall_check: Timer,
-    charges: ChargeTimers,
+    charges: RateLimitTimers,
     /// The timer that runs while a busy session pauses to let other calls use the thread.
     pause: Option<Timer>,
     /// The nonce of the unanswered Ping, and its timeout.
@@ -387,7 +391,7 @@ impl Timers {
 }
 
 /// Opens the pending shard connections, at most `CONCURRENT_CONNECTS` at a time.
-fn connect<P: Platform>(
+fn open_shard_connections<P: Platform>(
     shared: &mut SharedState<P>,
     connecting: &mut FuturesUnordered<ConnectFuture<P::Upstream>>,
     context: &mut Context<'_>,
@@ -432,13 +436,13 @@ async fn run<P: Platform>(shared: Rc<SharedStateCell<P>>, mut timers: Timers) {
         if state.is_ended {
             // Eviction ends a stream without closing its shard connections, so close them here.
             let left = state.take_links();
-            state.wake();
+            state.wake_ready_waiters();
             let is_done = !has_pending_output(&mut state, &mut timers, context);
             drop(state);
             drop(left);
             return if is_done { Poll::Ready(()) } else { Poll::Pending };
         }
-        let outcome = connect(&mut state, &mut connecting, context)
+        let outcome = open_shard_connections(&mut state, &mut connecting, context)
             .and_then(|()| state.receive_shard_messages(context))
             .and_then(|may_have_more| timers.poll(&mut state, context).map(|()| may_have_more));
         timers.flush_with_pauses(&mut state, context);
@@ -455,7 +459,7 @@ async fn run<P: Platform>(shared: Rc<SharedStateCell<P>>, mut timers: Timers) {
             }
             Err(failure) => left = state.fail(failure),
         }
-        state.wake();
+        state.wake_ready_waiters();
         let is_done = state.is_ended && !has_pending_output(&mut state, &mut timers, context);
         drop(state);
         // Release the borrow before closing the connections, because closing may call back.

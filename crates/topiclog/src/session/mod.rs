@@ -3,36 +3,37 @@
 //!
 //! - `state_machine`: the state machine, without I/O. Start here;
 //! - `driver`: the I/O and timers;
-//! - `topic_updates`, `registrar`: register topics with the shards;
+//! - `topic_updates`, `topic_registrar`: register topics with the shards;
 //! - `catch_up`: delivers history and new envelopes;
-//! - `charges`: applies the caller's rate limits;
-//! - `memory`, `registration_slab`: account for the session's memory, and store its topics compactly;
-//! - `lag`: decides whether a stream that is short of memory waits or ends;
-//! - `muting`: stops a shard's pushes on a flooded topic until the stream has caught up;
+//! - `rate_limit_charges`: applies the caller's rate limits;
+//! - `memory_accounting`, `registration_slab`: account for the session's memory, and store its topics
+//!   compactly;
+//! - `lag_tracker`: decides whether a stream that is short of memory waits or ends;
+//! - `lagging_topic_muting`: stops a shard's pushes on a flooded topic until the stream has caught up;
 //! - `outbox`: queues messages to the shards, yielding periodically so that other calls can run;
 //! - `pending_publishes`: the client's publishes that are pending on the shard connections;
 //! - `output_queue`, `frames`: the bounded queue to the client, and the control frames;
-//! - `registrations`, `update_queue`, `liveness`, `frame_limiter`: topics, pending updates, keepalives and
-//!   rate limits.
+//! - `topic_registrations`, `update_queue`, `liveness`, `frame_limiter`: topics, pending updates, keepalives
+//!   and rate limits.
 
 mod catch_up;
-mod charges;
 mod driver;
 mod frame_limiter;
 mod frames;
-mod lag;
+mod lag_tracker;
+mod lagging_topic_muting;
 mod liveness;
-pub(crate) mod memory;
-mod muting;
+pub(crate) mod memory_accounting;
 mod outbox;
 pub mod output_queue;
 mod pending_publishes;
-mod registrar;
+mod rate_limit_charges;
 mod registration_slab;
-mod registrations;
 mod state_machine;
 #[cfg(test)]
 mod tests;
+mod topic_registrar;
+mod topic_registrations;
 mod topic_updates;
 mod update_queue;
 
@@ -43,9 +44,9 @@ use conclave_grpc_web::Status;
 use futures_util::stream::{Stream, StreamExt as _};
 
 use crate::{activity_metrics::StreamMetricsGuard, platform::Platform};
-pub(crate) use charges::StreamCharges;
 pub use driver::{RequestSender, ShardLinks};
 pub(crate) use driver::{open_bidirectional, open_static};
+pub(crate) use rate_limit_charges::StreamRateLimitCharges;
 
 // Error message suffixes that the metrics match on to classify why a stream ended.
 pub(crate) const NOT_READING: &str = "the client is not reading the stream fast enough";
@@ -111,15 +112,15 @@ impl<P: Platform> StreamSession<P> {
     /// stream's frames. The session holds the remainder, so that it can be evicted under memory pressure.
     /// Drain the remainder with [`StreamSession::next_piece`] before taking the next frame.
     #[must_use]
-    pub fn first_piece(&self, chunk: Bytes) -> Bytes {
+    pub fn split_off_first_piece(&self, chunk: Bytes) -> Bytes {
         match &self.source {
-            FrameSource::Shards(driver) => driver.first_piece(chunk),
+            FrameSource::Shards(driver) => driver.split_off_first_piece(chunk),
             FrameSource::Frames(_) => chunk,
         }
     }
 
-    /// Returns the next piece of the chunk that was passed to `first_piece`, or `None` once all of it has
-    /// been returned.
+    /// Returns the next piece of the chunk that was passed to `split_off_first_piece`, or `None` once all of
+    /// it has been returned.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the remainder was evicted. Nothing can follow a truncated frame, so the

@@ -53,7 +53,7 @@ impl Outbox {
 
     /// Adds the envelopes in `page` to the work done since the last pause. The cost of a read is only known
     /// once its response arrives.
-    pub(super) fn count_page(&mut self, page: &Page) {
+    pub(super) fn record_page_cost(&mut self, page: &Page) {
         for stored in page.runs.iter().flat_map(|run| &run.envelopes) {
             self.work_since_pause += 1 + stored.envelope.len() / BYTES_PER_WORK;
         }

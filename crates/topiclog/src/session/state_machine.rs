@@ -20,20 +20,20 @@ use prost::Message as _;
 
 use super::{
     catch_up::PendingRead,
-    charges::StreamCharges,
     frame_limiter::FrameLimiter,
     frames,
+    lagging_topic_muting::SkippedBytesCounter,
     liveness::{KeepaliveAction, Liveness},
-    memory::SessionMemory,
-    muting::SkipCounter,
+    memory_accounting::SessionMemory,
     outbox::Outbox,
     output_queue::{OutputQueue, StreamKind},
     pending_publishes::PendingPublishes,
-    registrar::Registrar,
-    registrations::Registrations,
+    rate_limit_charges::StreamRateLimitCharges,
+    topic_registrar::TopicRegistrar,
+    topic_registrations::TopicRegistrations,
     update_queue::{AckKind, QueuedUpdate, UpdateQueue},
 };
-use crate::{Configuration, call_result, redirect, routing::Routing};
+use crate::{Configuration, call_result, routing::ShardRouting, shard_count_redirect};
 
 /// How often [`Session::check_stalls`] is called, in milliseconds.
 pub(super) const STALL_CHECK_MS: u32 = 15_000;
@@ -44,19 +44,19 @@ pub(super) struct Session {
     pub(super) keepalive_interval_ms: u32,
     /// How many consecutive checks may find the client not reading before the stream fails.
     unread_checks_max: u32,
-    pub(super) routing: Routing,
-    pub(super) registrations: Registrations,
+    pub(super) routing: ShardRouting,
+    pub(super) registrations: TopicRegistrations,
     pub(super) updates: UpdateQueue,
     update_limiter: FrameLimiter,
     ping_limiter: FrameLimiter,
-    pub(super) charges: StreamCharges,
+    pub(super) charges: StreamRateLimitCharges,
     liveness: Liveness,
     pub(super) output: OutputQueue,
     pub(super) memory: SessionMemory,
     pub(super) outbox: Outbox,
     pub(super) pending_publishes: PendingPublishes,
-    pub(super) registrar: Registrar,
-    pub(super) skipped: SkipCounter,
+    pub(super) registrar: TopicRegistrar,
+    pub(super) skipped: SkippedBytesCounter,
     pub(super) read: Option<PendingRead>,
     pub(super) last_read: u64,
     pub(super) is_started: bool,
@@ -64,13 +64,13 @@ pub(super) struct Session {
 }
 
 impl Session {
-    fn new(kind: StreamKind, configuration: &Configuration, routing: &Routing, now_ns: u64) -> Self {
+    fn new(kind: StreamKind, configuration: &Configuration, routing: &ShardRouting, now_ns: u64) -> Self {
         let limits = configuration.limits;
         Self {
             keepalive_interval_ms: configuration.keepalive_interval_ms,
             unread_checks_max: configuration.max_pong_wait_ms / STALL_CHECK_MS + 2,
             routing: routing.clone(),
-            registrations: Registrations::default(),
+            registrations: TopicRegistrations::default(),
             updates: UpdateQueue::default(),
             update_limiter: FrameLimiter::new(
                 limits.max_update_frames_per_second,
@@ -78,7 +78,7 @@ impl Session {
                 now_ns,
             ),
             ping_limiter: FrameLimiter::new(limits.max_ping_frames_per_second, limits.max_ping_burst, now_ns),
-            charges: StreamCharges::default(),
+            charges: StreamRateLimitCharges::default(),
             liveness: Liveness::new(configuration.keepalive_interval_ms, now_ns),
             output: OutputQueue::new(
                 kind,
@@ -88,8 +88,8 @@ impl Session {
             memory: SessionMemory::default(),
             outbox: Outbox::default(),
             pending_publishes: PendingPublishes::default(),
-            registrar: Registrar::default(),
-            skipped: SkipCounter::default(),
+            registrar: TopicRegistrar::default(),
+            skipped: SkippedBytesCounter::default(),
             read: None,
             last_read: 0,
             is_started: false,
@@ -102,18 +102,18 @@ impl Session {
     pub(super) fn new_static(
         plan: SubscribeStaticPlan,
         configuration: &Configuration,
-        routing: &Routing,
+        routing: &ShardRouting,
         now_ns: u64,
     ) -> Result<Self, Status> {
         let mut session = Self::new(StreamKind::Static, configuration, routing, now_ns);
-        session.register(AckKind::Started, plan.positions, &[])?;
+        session.start_topic_update(AckKind::Started, plan.positions, &[])?;
         Ok(session)
     }
 
     /// Creates a Subscribe session and queues Started (API-250).
     pub(super) fn new_bidirectional(
         configuration: &Configuration,
-        routing: &Routing,
+        routing: &ShardRouting,
         now_ns: u64,
     ) -> Result<Self, Status> {
         let mut session = Self::new(StreamKind::Bidirectional, configuration, routing, now_ns);
@@ -139,7 +139,7 @@ impl Session {
     pub(super) fn take_outbox(&mut self) -> Vec<(usize, Vec<u8>)> {
         let mut messages = self.outbox.take();
         for (_, message) in &mut messages {
-            redirect::append_shard_count(message, &self.routing);
+            shard_count_redirect::append_shard_count(message, &self.routing);
         }
         messages
     }
@@ -313,11 +313,11 @@ impl Session {
 
     /// Frees a failed stream's state, except the queued frames, which the client may be slow to read.
     pub(super) fn release_state(&mut self) {
-        self.registrations = Registrations::default();
+        self.registrations = TopicRegistrations::default();
         self.updates = UpdateQueue::default();
         self.read = None;
         self.outbox = Outbox::default();
-        self.registrar = Registrar::default();
+        self.registrar = TopicRegistrar::default();
         self.memory.end_read();
         self.update_memory_lease();
     }
@@ -357,7 +357,7 @@ impl Session {
             )));
         }
         self.charges.pay_update(&adds, count)?;
-        self.register(AckKind::Applied(plan.id), adds, &plan.removes)
+        self.start_topic_update(AckKind::Applied(plan.id), adds, &plan.removes)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Registers a session's topics with their shards, and acknowledges an update once all of its topics' heads
 //! are known (API-252).
 //!
-//! [`super::registrar`] builds the requests, and this module sends them.
+//! [`super::topic_registrar`] builds the requests, and this module sends them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,15 +14,15 @@ use conclave_proto::{
 
 use super::{
     frames,
-    registrar::TopicChange,
     state_machine::Session,
-    update_queue::{AckKind, ActiveUpdate},
+    topic_registrar::TopicChange,
+    update_queue::{AckKind, ActiveTopicUpdate},
 };
 
 impl Session {
     /// Starts applying an update: removes and adds its topics, and notifies their shards. `ack` selects
     /// the frame that acknowledges the update once the shards have reported the heads.
-    pub(super) fn register(
+    pub(super) fn start_topic_update(
         &mut self,
         ack: AckKind,
         adds: Vec<TopicPosition>,
@@ -39,7 +39,7 @@ impl Session {
                 .removes
                 .push(removed.topic());
         }
-        let mut applying = ActiveUpdate {
+        let mut applying = ActiveTopicUpdate {
             ack,
             added: Vec::with_capacity(adds.len()),
             pending_links: BTreeSet::new(),
@@ -110,7 +110,7 @@ impl Session {
             .updates
             .active
             .take_if(|applying| applying.pending_links.is_empty());
-        let Some(ActiveUpdate { ack, added, .. }) = applied else {
+        let Some(ActiveTopicUpdate { ack, added, .. }) = applied else {
             return Ok(());
         };
         let targets = added

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
 
-use super::registrations::RegistrationId;
+use super::topic_registrations::RegistrationId;
 
 /// The transport pauses reading when this many bytes of updates are queued.
 pub(super) const WAITING_BYTES_LOW: usize = 1 << 20;
@@ -31,7 +31,7 @@ pub(super) enum AckKind {
 
 /// An update in progress, waiting for the shards to report the heads of its added topics.
 #[derive(Debug)]
-pub(super) struct ActiveUpdate {
+pub(super) struct ActiveTopicUpdate {
     pub(super) ack: AckKind,
     /// The new registrations, in request order.
     pub(super) added: Vec<RegistrationId>,
@@ -43,7 +43,7 @@ pub(super) struct ActiveUpdate {
 pub(super) struct UpdateQueue {
     waiting: VecDeque<QueuedUpdate>,
     pub(super) waiting_bytes: usize,
-    pub(super) active: Option<ActiveUpdate>,
+    pub(super) active: Option<ActiveTopicUpdate>,
     /// The id of the most recent update that the session started to apply.
     pub(super) last_id: u64,
     /// Whether the client has finished sending requests. Any later requests are ignored.

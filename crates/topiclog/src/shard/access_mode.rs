@@ -63,7 +63,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Whether expiry and compaction may run.
-    pub(super) fn may_clean_up(&self) -> bool {
+    pub(super) fn may_expire_or_compact(&self) -> bool {
         self.access.get() == AccessMode::Full
     }
 

@@ -29,14 +29,14 @@ use futures_channel::oneshot;
 
 use super::{
     Shard,
-    batch::{BatchState, CommittedBatch, ItemOutcome, decision_items},
     commit_decision::{DecisionError, PendingDecision},
+    commit_queue::{CommitLoopAction, PendingPublish, PublishContent, Queue, WorkItem},
     envelope_rows::LookupResult,
     locks::{LockTable, Transaction},
-    participant::busy_response,
-    queue::{NextAction, PendingPublish, PublishContent, Queue, WorkItem},
+    two_phase_participant::busy_response,
+    write_batch::{BatchState, CommittedBatch, ItemOutcome, decision_items},
 };
-use crate::{platform::ObjectPlatform, shard_placement::ShardPlacement, status};
+use crate::{grpc_status, platform::ObjectPlatform, shard_placement::ShardPlacement};
 
 /// The state of a shard's commit loop.
 #[derive(Debug, Default)]
@@ -134,7 +134,7 @@ impl<P: ObjectPlatform> Shard<P> {
         );
         match lease.try_resize(units, 0) {
             true => Ok(lease),
-            false => Err(status::busy_error(category)),
+            false => Err(grpc_status::busy_error(category)),
         }
     }
 
@@ -195,12 +195,12 @@ impl<P: ObjectPlatform> Shard<P> {
             while !shard.commit.is_broken.get() {
                 let next = shard.commit.queue.borrow_mut().next(&shard.commit.locks.borrow());
                 match next {
-                    NextAction::Nothing => break,
-                    NextAction::Prepare(preparing) => shard.prepare_now(preparing),
-                    NextAction::Busy(preparing) => {
+                    CommitLoopAction::Nothing => break,
+                    CommitLoopAction::Prepare(preparing) => shard.prepare_now(preparing),
+                    CommitLoopAction::Busy(preparing) => {
                         let _ = preparing.reply.send(Ok(busy_response()));
                     }
-                    NextAction::Batch(batch) => shard.commit_batch(batch).await,
+                    CommitLoopAction::Batch(batch) => shard.commit_batch(batch).await,
                 }
             }
             if shard.commit.is_broken.get() {
@@ -264,7 +264,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let record = self.deployment_record.get_or_init().await?;
         let found = self
             .find_stored_envelopes(batch)
-            .map_err(status::from_sql_error)?;
+            .map_err(grpc_status::from_sql_error)?;
         let new = found
             .values()
             .filter(|found| matches!(found, LookupResult::New { .. }))
@@ -300,7 +300,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 self.coordinator.delete_finished(self.platform.sql())?;
                 self.insert_batch(batch, batch_state)
             })
-            .map_err(status::from_sql_error)?;
+            .map_err(grpc_status::from_sql_error)?;
         // Update the in-memory state before the next await, so that all later output reflects the commit and
         // is held back until the commit is durable.
         self.close_finished_ids();
@@ -309,8 +309,8 @@ impl<P: ObjectPlatform> Shard<P> {
             self.coordinator.record_decision(transaction, decision);
             self.schedule_recovery();
         }
-        self.schedule_expiry(&committed.fresh);
-        self.schedule_body_move(&committed.fresh);
+        self.schedule_envelope_expiry(&committed.fresh);
+        self.schedule_body_archiving(&committed.fresh);
         if let Err(error) = self.platform.sync().await {
             self.commit.mark_broken();
             return Err(outcome_unknown_error(&format!(

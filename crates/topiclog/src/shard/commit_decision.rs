@@ -20,7 +20,7 @@ pub(super) const TABLE: &str =
 
 /// The new data that the coordinator stores on its own shard.
 #[derive(Clone, Debug, Default)]
-pub(super) struct LocalWrites {
+pub(super) struct CoordinatorWrites {
     pub(super) envelopes: Vec<NewEnvelope>,
     pub(super) claims: Vec<Claim>,
     pub(super) associations: Vec<Association>,
@@ -36,7 +36,7 @@ pub(super) struct PendingDecision {
     pub(super) home: Transaction,
     /// The retention classes of the publish's new envelopes.
     pub(super) classes: BTreeSet<i32>,
-    pub(super) local: LocalWrites,
+    pub(super) local: CoordinatorWrites,
     /// The number of new envelopes for each participant that has data to apply, by shard.
     pub(super) counts: BTreeMap<u32, u32>,
     /// Maps each new envelope's position in the request to its offset from the publish's first id.

@@ -4,7 +4,7 @@ use conclave_proto::conclave::internal::v1::{NewEnvelope, store_response::Receip
 use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::read::{json_list, push_hex, unknown_topic_error};
-use crate::Epoch;
+use crate::RetentionEpoch;
 
 /// Looks up a topic, and an envelope on that topic by hash. The `read` module explains the `+` before each
 /// parameter.
@@ -139,7 +139,7 @@ pub(super) fn insert(
             receipt.server_ns.to_be_bytes().as_slice().into(),
             receipt.expiry_ns.to_be_bytes().as_slice().into(),
             envelope.is_commit_or_proposal.into(),
-            Epoch::from_envelope(envelope).to_value()?,
+            RetentionEpoch::from_envelope(envelope).to_value()?,
             Value::Blob(envelope.body.clone()),
         ],
     )

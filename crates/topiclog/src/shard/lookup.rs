@@ -9,11 +9,12 @@ use conclave_proto::conclave::internal::v1::{
 use conclave_sql::{Sql, SqlError, Value};
 
 use super::{
-    Shard, associations, conditions,
+    Shard,
     envelope_rows::{self, LookupResult},
+    identity_associations, publish_preconditions,
     read::{topics_to_json, unknown_topic_error},
 };
-use crate::{platform::ObjectPlatform, status};
+use crate::{grpc_status, platform::ObjectPlatform};
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "find" call: returns whether each of the given envelopes is already stored.
@@ -30,7 +31,7 @@ impl<P: ObjectPlatform> Shard<P> {
             .collect::<Result<_, SqlError>>();
         is_stored
             .map(|is_stored| FindResponse { is_stored })
-            .map_err(status::from_sql_error)
+            .map_err(grpc_status::from_sql_error)
     }
 
     /// Handles the "resolve" call: returns the inbox that each of the given handles and identifiers belongs
@@ -40,11 +41,11 @@ impl<P: ObjectPlatform> Shard<P> {
         let sql = self.platform.sql();
         let resolve = || {
             Ok(ResolveResponse {
-                owners: look_up(sql, conditions::OWNERS, &request.claims)?,
-                inboxes: look_up(sql, associations::LATEST, &request.associations)?,
+                owners: look_up(sql, publish_preconditions::OWNERS, &request.claims)?,
+                inboxes: look_up(sql, identity_associations::LATEST, &request.associations)?,
             })
         };
-        resolve().map_err(status::from_sql_error)
+        resolve().map_err(grpc_status::from_sql_error)
     }
 }
 

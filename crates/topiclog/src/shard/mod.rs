@@ -1,21 +1,22 @@
 //! The shard object, which stores and orders the topics in its slots, serves reads, and pushes new envelopes
 //! to streams.
 //!
-//! - [`commit`]: the loop that writes envelopes, using `queue`, `batch` and `envelope_rows`. Start here;
-//! - [`coordinator`], [`participant`]: the two sides of a cross-shard publish, using `commit_decision`,
-//!   `apply_decisions` and `prepared_tables`;
-//! - `locks`, `conditions`: locks and precondition checks;
+//! - [`commit`]: the loop that writes envelopes, using `commit_queue`, `write_batch` and `envelope_rows`.
+//!   Start here;
+//! - [`two_phase_coordinator`], [`two_phase_participant`]: the two sides of a cross-shard publish, using
+//!   `commit_decision`, `apply_commit_decisions` and `prepared_publish_tables`;
+//! - `locks`, `publish_preconditions`: locks and precondition checks;
 //! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that
-//!   `epoch_scanner` keeps;
+//!   `retention_epoch_scanner` keeps;
 //! - `operator_commands`: measures and deletes topics for the operator;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
 //! - `storage_usage`: callers' storage budgets;
-//! - `id_tracker`: requests sequence ids and timestamps; `timestamps`: tracks the latest timestamp;
+//! - `sequence_id_tracker`: requests sequence ids and timestamps; `timestamps`: tracks the latest timestamp;
 //! - `read`, `concatenated_rows`: read pages, newest envelopes and heads;
-//! - `lookup`, `associations`: find duplicates, and look up inboxes by identifier or handle;
-//! - `session_messages`: handles messages from streams; `history_runs`: reads history for streams;
-//! - `subscribers`, `subscription_index`: the streams and their topics; `filter_index`, `topic_filter`: find
-//!   them again after hibernation;
+//! - `lookup`, `identity_associations`: find duplicates, and look up inboxes by identifier or handle;
+//! - `session_messages`: handles messages from streams; `stream_history_reads`: reads history for streams;
+//! - `subscribers`, `subscription_index`: the streams and their topics; `topic_filter_index`, `topic_filter`:
+//!   find them again after hibernation;
 //! - `push`: queues envelopes that need a push notification, and hands them over to the Dispatcher;
 //! - `access_mode`, `reshard_split`, `prune`: the shard's role in a [reshard](crate::reshard);
 //! - `schema`: the tables.
@@ -24,40 +25,40 @@
 //! (responses, calls and messages) until every earlier write is durable.
 
 mod access_mode;
-mod apply_decisions;
+mod apply_commit_decisions;
 mod archiving;
-mod associations;
-mod batch;
 mod commit;
 mod commit_decision;
+pub mod commit_queue;
 mod concatenated_rows;
-mod conditions;
-pub mod coordinator;
 mod envelope_rows;
-mod epoch_scanner;
-mod filter_index;
-mod history_runs;
-mod id_tracker;
+mod identity_associations;
 mod locks;
 mod lookup;
 mod operator_commands;
-pub mod participant;
-mod prepared_tables;
+mod prepared_publish_tables;
 pub(crate) mod prune;
 mod publish_parts;
+mod publish_preconditions;
 mod push;
-pub mod queue;
 mod read;
 mod recover;
 pub(crate) mod reshard_split;
 pub mod retention;
+mod retention_epoch_scanner;
 mod schema;
+mod sequence_id_tracker;
 mod session_messages;
 mod storage_usage;
+mod stream_history_reads;
 mod subscribers;
 mod subscription_index;
 mod timestamps;
 mod topic_filter;
+mod topic_filter_index;
+pub mod two_phase_coordinator;
+pub mod two_phase_participant;
+mod write_batch;
 
 use std::{cell::Cell, rc::Rc};
 
@@ -76,10 +77,10 @@ use crate::{
     Configuration,
     call_result::{CallResult, EncodedResponse, decode_request},
     deployment_record::DeploymentRecordStore,
+    grpc_status,
     migration::{self, OpenError},
     platform::{ObjectName, ObjectPlatform, SocketId},
     sequencer::operator_status::build_status,
-    status,
 };
 pub(crate) use access_mode::AccessMode;
 pub(crate) use archiving::borrowed_segments;
@@ -96,12 +97,12 @@ pub struct Shard<P: ObjectPlatform> {
     access: Cell<AccessMode>,
     configuration: Rc<Configuration>,
     deployment_record: DeploymentRecordStore<P>,
-    ids: id_tracker::IdTracker<P>,
+    ids: sequence_id_tracker::IdTracker<P>,
     timestamps: timestamps::TimestampTracker,
     commit: commit::CommitLoop,
-    coordinator: coordinator::Coordinator,
-    participant: participant::Participant,
-    alarm: recover::Alarm,
+    coordinator: two_phase_coordinator::Coordinator,
+    participant: two_phase_participant::Participant,
+    alarm: recover::AlarmState,
     retention: retention::RetentionSchedule,
     subscribers: subscribers::Subscribers,
     usage: storage_usage::UsageCache,
@@ -133,22 +134,22 @@ impl<P: ObjectPlatform> Shard<P> {
         )?;
         let restored = recover::load_unfinished(platform.sql())?;
         Ok(Rc::new(Self {
-            ids: id_tracker::IdTracker::new(platform.clone(), index, restored.open),
+            ids: sequence_id_tracker::IdTracker::new(platform.clone(), index, restored.open),
             timestamps: timestamps::TimestampTracker::load(platform.sql(), platform.now_ns())?,
             commit: commit::CommitLoop::new(restored.locks),
-            coordinator: coordinator::Coordinator::new(restored.decisions),
-            participant: participant::Participant::new(restored.prepared),
-            alarm: recover::Alarm::default(),
+            coordinator: two_phase_coordinator::Coordinator::new(restored.decisions),
+            participant: two_phase_participant::Participant::new(restored.prepared),
+            alarm: recover::AlarmState::default(),
             retention: restored.retention,
             subscribers: subscribers::Subscribers::default(),
             usage: storage_usage::UsageCache::default(),
             push: push::PushOutbox::load(platform.sql())?,
             archiving: archiving::ArchiveState::open(platform.clone(), index, &configuration.archive)?,
-            memory: platform.shared_memory(configuration.budgets.new_memory_pool(&configuration.limits)),
+            memory: platform.shared_memory_pool(configuration.budgets.new_memory_pool(&configuration.limits)),
             cross_shard_slots: LeasePool::new(
                 configuration
                     .limit_scale
-                    .scale_count(coordinator::COORDINATED_MAX as u64),
+                    .scale_count(two_phase_coordinator::COORDINATED_MAX as u64),
             ),
             platform,
             index,
@@ -200,8 +201,8 @@ impl<P: ObjectPlatform> Shard<P> {
             "abort" => EncodedResponse::from_message(&self.abort(decode_request(request)?)?),
             "outcome" => EncodedResponse::from_message(&self.handle_outcome(decode_request(request)?)?),
             "report" => EncodedResponse::from_message(&self.report_open_ids(decode_request(request)?)?),
-            "watch" => EncodedResponse::from_message(&self.watch(&decode_request(request)?)?),
-            "unwatch" => EncodedResponse::from_message(&self.unwatch(&decode_request(request)?)?),
+            "watch" => EncodedResponse::from_message(&self.watch_push_topics(&decode_request(request)?)?),
+            "unwatch" => EncodedResponse::from_message(&self.unwatch_push_topics(&decode_request(request)?)?),
             "borrows" => EncodedResponse::from_message(&self.is_borrowing_from(decode_request(request)?)?),
             "deployment_record" => {
                 EncodedResponse::from_message(&self.deployment_record.serve_record().await?)
@@ -220,10 +221,9 @@ impl<P: ObjectPlatform> Shard<P> {
         };
         let sql = self.platform.sql();
         let mut page = match request.whole {
-            true => {
-                read::read_whole_page(sql, &request.positions, bounds).map_err(status::from_sql_error)??
-            }
-            false => read::read_page(sql, &request.positions, bounds).map_err(status::from_sql_error)?,
+            true => read::read_page_unless_oversized(sql, &request.positions, bounds)
+                .map_err(grpc_status::from_sql_error)??,
+            false => read::read_page(sql, &request.positions, bounds).map_err(grpc_status::from_sql_error)?,
         };
         self.fill_archived_envelopes(page.envelopes.iter_mut(), &request.reader)
             .await?;
@@ -241,7 +241,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let full = request.include_full_envelope;
         let max_bytes = request.max_bytes;
         let mut results = read::read_newest(self.platform.sql(), &request.topics, full, max_bytes)
-            .map_err(status::from_sql_error)??;
+            .map_err(grpc_status::from_sql_error)??;
         let mut bodies = results
             .iter_mut()
             .filter_map(|result| result.meta.as_ref().zip(result.envelope.as_mut()));

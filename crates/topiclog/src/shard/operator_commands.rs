@@ -11,10 +11,10 @@ use serde_json::json;
 
 use super::Shard;
 use crate::{
-    command::{Body, Command},
+    command::{CommandMessageBody, OperatorCommand},
+    grpc_status::from_sql_error,
     platform::ObjectPlatform,
-    redirect,
-    status::from_sql_error,
+    shard_count_redirect,
 };
 
 /// Maximum entries in the list of callers that have published the most bytes.
@@ -40,28 +40,29 @@ const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelop
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Runs an operator command on this shard.
-    pub(crate) fn run_command(&self, command: &Command) -> Result<Body, Status> {
-        if let Command::DeleteTopic { topic, .. } = command {
+    pub(crate) fn run_command(&self, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
+        if let OperatorCommand::DeleteTopic { topic, .. } = command {
             self.access.get().check("delete-topic")?;
             // A reshard may have switched the routing since the Worker chose this shard, leaving only a stale
             // copy of the topic here.
             if let Ok(routing) = self.deployment_record.routing()
                 && routing.shard_for(topic.as_bytes()) != self.index
             {
-                return Err(redirect::moved_error(routing.shard_count()));
+                return Err(shard_count_redirect::moved_error(routing.shard_count()));
             }
         }
-        run(self.platform.sql(), command).inspect(|_| self.schedule_archiving())
+        dispatch_command(self.platform.sql(), command).inspect(|_| self.schedule_archiving())
     }
 }
 
-fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
+fn dispatch_command(sql: &impl Sql, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
     let response = match command {
-        Command::LargestTopics { limit, cursor, .. } => largest_topics(sql, *cursor, *limit as usize),
-        Command::LargestCallers { .. } => largest_callers(sql),
-        Command::DeleteTopic { topic, cursor } => delete_topic(sql, topic, *cursor),
-        Command::EraseUser { user, .. } => {
-            super::storage_usage::erase_caller_usage(sql, &CallerId::user(user)).map(|()| Body::default())
+        OperatorCommand::LargestTopics { limit, cursor, .. } => largest_topics(sql, *cursor, *limit as usize),
+        OperatorCommand::LargestCallers { .. } => largest_callers(sql),
+        OperatorCommand::DeleteTopic { topic, cursor } => delete_topic(sql, topic, *cursor),
+        OperatorCommand::EraseUser { user, .. } => {
+            super::storage_usage::erase_caller_usage(sql, &CallerId::user(user))
+                .map(|()| CommandMessageBody::default())
         }
         _ => return Err(command.unimplemented_error()),
     };
@@ -70,7 +71,11 @@ fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
 
 /// Scans the next batch of envelopes after `cursor`, and lists the `limit` largest topics among them. A topic
 /// that spans several calls is reported with its running total, which the cursor carries.
-fn largest_topics(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<Body, SqlError> {
+fn largest_topics(
+    sql: &impl Sql,
+    mut cursor: [u64; 4],
+    limit: usize,
+) -> Result<CommandMessageBody, SqlError> {
     let [after_topic, after_id, envelopes_before, bytes_before] = cursor;
     let mut topics = Vec::new();
     let mut scanned = 0;
@@ -102,7 +107,7 @@ fn largest_topics(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<
 }
 
 /// Lists the callers that have published the most bytes to this shard.
-fn largest_callers(sql: &impl Sql) -> Result<Body, SqlError> {
+fn largest_callers(sql: &impl Sql) -> Result<CommandMessageBody, SqlError> {
     let statement = "SELECT caller, envelopes, bytes FROM usage \
          WHERE topic = x'' AND is_permanent = 0 ORDER BY bytes DESC LIMIT ?";
     let entry = |row: &Row| {
@@ -118,7 +123,7 @@ fn largest_callers(sql: &impl Sql) -> Result<Body, SqlError> {
 
 /// Deletes a batch of a topic's oldest envelopes. `cursor` is the topic's head at the time of the first call,
 /// so that a caller who keeps publishing cannot keep the command running forever.
-fn delete_topic(sql: &impl Sql, topic: &Topic, cursor: Option<u64>) -> Result<Body, SqlError> {
+fn delete_topic(sql: &impl Sql, topic: &Topic, cursor: Option<u64>) -> Result<CommandMessageBody, SqlError> {
     let topic = bytes::Bytes::copy_from_slice(topic.as_bytes());
     let head = match cursor {
         Some(head) => head,

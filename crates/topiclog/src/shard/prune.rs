@@ -12,7 +12,7 @@ use super::{
     envelope_rows,
     reshard_split::{DESTINATIONS, RowDestination, shards_by_topic_id},
 };
-use crate::{archive::catalog::integer_params, routing::Routing};
+use crate::{archive::catalog::integer_params, routing::ShardRouting};
 
 /// Maximum rows scanned by one pruning step. In a large shard each row changes two index pages, and publishes
 /// have to wait while those are written.
@@ -23,14 +23,14 @@ const STEP_BYTES: u64 = 4 << 20;
 
 /// The position at which the next step of pruning after a reshard resumes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Cursor {
+pub(crate) enum PruneCursor {
     /// Resume in the `envelope` table, after the sequence id `after`.
     Envelopes { after: u64 },
     /// Resume in `table`, after the key `after`.
     Keys { table: String, after: Vec<u8> },
 }
 
-impl Default for Cursor {
+impl Default for PruneCursor {
     fn default() -> Self {
         Self::Envelopes { after: 0 }
     }
@@ -40,22 +40,24 @@ impl Default for Cursor {
 /// `None` when finished, and the number of envelopes deleted.
 pub(crate) fn prune_batch(
     sql: &impl Sql,
-    cursor: Cursor,
-    routing: &Routing,
+    cursor: PruneCursor,
+    routing: &ShardRouting,
     shard: u32,
-) -> Result<(Option<Cursor>, u64), SqlError> {
+) -> Result<(Option<PruneCursor>, u64), SqlError> {
     sql.transaction(|| match cursor {
-        Cursor::Envelopes { after } => prune_envelopes(sql, after, routing, shard),
-        Cursor::Keys { table, after } => Ok((prune_keyed_table(sql, &table, &after, routing, shard)?, 0)),
+        PruneCursor::Envelopes { after } => prune_envelopes(sql, after, routing, shard),
+        PruneCursor::Keys { table, after } => {
+            Ok((prune_keyed_table(sql, &table, &after, routing, shard)?, 0))
+        }
     })
 }
 
 fn prune_envelopes(
     sql: &impl Sql,
     after: u64,
-    routing: &Routing,
+    routing: &ShardRouting,
     shard: u32,
-) -> Result<(Option<Cursor>, u64), SqlError> {
+) -> Result<(Option<PruneCursor>, u64), SqlError> {
     let scan = "SELECT seq, topic_id, length(body) FROM envelope WHERE seq > ? ORDER BY seq LIMIT ?";
     let mut ids = Vec::new();
     let mut topics = Vec::new();
@@ -94,7 +96,7 @@ fn prune_envelopes(
         }
     }
     let next = match has_more {
-        true => Some(Cursor::Envelopes { after: last }),
+        true => Some(PruneCursor::Envelopes { after: last }),
         false => table_start_cursor(keyed_tables().next()),
     };
     Ok((next, foreign.len() as u64))
@@ -104,9 +106,9 @@ fn prune_keyed_table(
     sql: &impl Sql,
     table: &str,
     after: &[u8],
-    routing: &Routing,
+    routing: &ShardRouting,
     shard: u32,
-) -> Result<Option<Cursor>, SqlError> {
+) -> Result<Option<PruneCursor>, SqlError> {
     let mut tables = keyed_tables().skip_while(|(name, _)| *name != table);
     let Some((name, key)) = tables.next() else {
         // An upgrade has removed the cursor's table, so restart from the first keyed table.
@@ -121,7 +123,7 @@ fn prune_keyed_table(
         }
     }
     Ok(match found.get(STEP_ROWS as usize - 1) {
-        Some(last) => Some(Cursor::Keys {
+        Some(last) => Some(PruneCursor::Keys {
             table: table.to_owned(),
             after: last.blob(0)?.into(),
         }),
@@ -139,8 +141,8 @@ fn keyed_tables() -> impl Iterator<Item = (&'static str, &'static str)> {
         })
 }
 
-fn table_start_cursor(table: Option<(&str, &str)>) -> Option<Cursor> {
-    table.map(|(table, _)| Cursor::Keys {
+fn table_start_cursor(table: Option<(&str, &str)>) -> Option<PruneCursor> {
+    table.map(|(table, _)| PruneCursor::Keys {
         table: table.to_owned(),
         after: Vec::new(),
     })

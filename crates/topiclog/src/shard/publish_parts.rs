@@ -10,12 +10,12 @@ use conclave_proto::conclave::internal::v1::{
 use super::{
     Shard,
     commit_decision::{self, DecidedPublish},
-    queue::PublishContent,
+    commit_queue::PublishContent,
 };
 use crate::{platform::ObjectPlatform, shard_placement::ShardPlacement};
 
 /// The parts of a publish by shard, with each envelope's position in the request.
-pub(super) struct PublishParts {
+pub(super) struct PublishPartsByShard {
     pub(super) contents: BTreeMap<u32, PublishContent>,
     pub(super) positions: BTreeMap<u32, Vec<usize>>,
     pub(super) total: usize,
@@ -23,7 +23,7 @@ pub(super) struct PublishParts {
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Splits a publish by shard. Fails unless this shard is its coordinator.
-    pub(super) fn split_publish(&self, request: &StoreRequest) -> Result<PublishParts, Status> {
+    pub(super) fn split_publish(&self, request: &StoreRequest) -> Result<PublishPartsByShard, Status> {
         let placement = ShardPlacement::compute(request, &self.deployment_record.routing()?);
         if placement.coordinator_shard() != self.index {
             return Err(Status::internal(
@@ -60,7 +60,7 @@ impl<P: ObjectPlatform> Shard<P> {
             let content = contents.entry(shard).or_default();
             content.associations.push(association.clone());
         }
-        Ok(PublishParts {
+        Ok(PublishPartsByShard {
             contents,
             positions,
             total: request.envelopes.len(),
@@ -70,7 +70,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
 /// Builds one receipt per envelope, in request order.
 pub(super) fn build_receipts(
-    parts: &PublishParts,
+    parts: &PublishPartsByShard,
     prepared: &BTreeMap<u32, Prepared>,
     decided: Option<&DecidedPublish>,
 ) -> Result<StoreResponse, Status> {
@@ -112,7 +112,10 @@ pub(super) fn build_receipts(
 
 /// Maps each new envelope's position in the request to its offset from the publish's first id. Ids are
 /// assigned by shard, then in request order.
-pub(super) fn id_offsets(parts: &PublishParts, prepared: &BTreeMap<u32, Prepared>) -> BTreeMap<u32, u64> {
+pub(super) fn id_offsets(
+    parts: &PublishPartsByShard,
+    prepared: &BTreeMap<u32, Prepared>,
+) -> BTreeMap<u32, u64> {
     let new_positions = parts.positions.iter().flat_map(|(shard, positions)| {
         let found = prepared
             .get(shard)

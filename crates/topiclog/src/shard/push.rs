@@ -9,17 +9,17 @@ use std::{cell::Cell, rc::Rc};
 
 use conclave_grpc_web::Status;
 use conclave_push::{
-    event::Event,
+    event::PushEvent,
     internal_messages::{EventBatch, TopicHeads, WatchRequest},
 };
 use conclave_sql::{Sql, SqlError, Value};
 use prost::Message as _;
 
-use super::{Shard, batch::InsertedEnvelope, commit::RunningGuard, read};
+use super::{Shard, commit::RunningGuard, read, write_batch::InsertedEnvelope};
 use crate::{
     call_result,
+    grpc_status::from_sql_error,
     platform::{ObjectName, ObjectPlatform},
-    status::from_sql_error,
 };
 
 pub(super) const TOPIC_TABLE: &str =
@@ -68,7 +68,7 @@ impl PushOutbox {
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Handles the "watch" call: starts queueing push events for the given topics, and returns their heads.
-    pub(super) fn watch(&self, request: &WatchRequest) -> Result<TopicHeads, Status> {
+    pub(super) fn watch_push_topics(&self, request: &WatchRequest) -> Result<TopicHeads, Status> {
         self.push.has_topics.set(true);
         self.update_watched_topics(
             "INSERT INTO push_topic (topic, version) VALUES (?1, ?2) \
@@ -81,7 +81,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Handles the "unwatch" call: stops queueing push events for the given topics. The call may arrive after
     /// a later "watch", so topics watched with a newer version are left alone.
-    pub(super) fn unwatch(&self, request: &WatchRequest) -> Result<(), Status> {
+    pub(super) fn unwatch_push_topics(&self, request: &WatchRequest) -> Result<(), Status> {
         self.update_watched_topics("DELETE FROM push_topic WHERE topic = ? AND version <= ?", request)
     }
 
@@ -99,7 +99,7 @@ impl<P: ObjectPlatform> Shard<P> {
             return Ok(());
         }
         for stored in fresh {
-            let Some(event) = Event::from_envelope(&stored.envelope, &stored.receipt) else {
+            let Some(event) = PushEvent::from_envelope(&stored.envelope, &stored.receipt) else {
                 continue;
             };
             let listed = self.platform.sql().query(
@@ -156,14 +156,14 @@ impl<P: ObjectPlatform> Shard<P> {
 }
 
 /// Reads the next batch of push events to send to the Dispatcher, along with their sequence ids.
-fn oldest_events(sql: &impl Sql) -> Result<(Vec<u64>, Vec<Event>), SqlError> {
+fn oldest_events(sql: &impl Sql) -> Result<(Vec<u64>, Vec<PushEvent>), SqlError> {
     let mut ids = Vec::new();
     let mut events = Vec::new();
     let mut bytes = 0;
     let statement = "SELECT seq, event FROM push_event ORDER BY seq LIMIT ?";
     for row in sql.query(statement, &[FLUSH_EVENTS.into()])? {
         let sequence_id = row.unsigned(0)?;
-        let mut event = Event::decode(row.blob(1)?).map_err(|_| SqlError::Shape {
+        let mut event = PushEvent::decode(row.blob(1)?).map_err(|_| SqlError::Shape {
             column: 1,
             expected: "an event",
             found: "other bytes",

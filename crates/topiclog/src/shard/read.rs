@@ -1,6 +1,6 @@
 //! A shard's read queries: pages after cursors, newest envelopes and heads. Each read is synchronous, so it
 //! sees a single snapshot. An archived envelope counts towards limits with its real size, but is returned
-//! with an empty body. Start at `read_whole_page`.
+//! with an empty body. Start at `read_page_unless_oversized`.
 //!
 //! A page query joins a JSON list of topics to the tables. It needs no ORDER BY, because order matters only
 //! within a topic and the index provides that. The page's size is queried first, so that the object never
@@ -17,7 +17,7 @@ use conclave_proto::{
 use conclave_sql::{INTEGER_MAX, Row, Sql, SqlError, Value};
 
 use super::{concatenated_rows, envelope_rows};
-use crate::{envelope_meta, oversized_read::OversizedRead};
+use crate::{envelope_meta, oversized_read::OversizedReadRejection};
 
 /// Maximum topics per JSON parameter. With 33-byte topics and their cursors this is about 800 KiB, well under
 /// the 2 MB value limit.
@@ -125,7 +125,7 @@ pub(super) struct PageBounds {
 
 /// One page of envelopes.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Page {
+pub(super) struct EnvelopePage {
     pub(super) envelopes: Vec<StoredEnvelope>,
     /// Whether more envelopes were available than the envelope limit allowed.
     pub(super) has_more: bool,
@@ -136,13 +136,13 @@ pub(super) struct Page {
 /// A page whose size is known but whose envelopes have not been loaded yet.
 #[derive(Default)]
 struct MeasuredPage<'a> {
-    parts: Vec<PagePart<'a>>,
+    parts: Vec<PageSqlBatch<'a>>,
     has_more: bool,
     cut_by_bytes: bool,
 }
 
 /// The portion of a page that one SQL statement loads.
-struct PagePart<'a> {
+struct PageSqlBatch<'a> {
     positions: &'a [TopicPosition],
     /// `positions` as JSON.
     list: Value,
@@ -153,12 +153,12 @@ struct PagePart<'a> {
 }
 
 /// Reads up to `bounds.limit` envelopes after the given cursors, topic by topic and oldest first. If their
-/// bodies exceed `bounds.max_bytes`, returns `OversizedRead` without loading any.
-pub(super) fn read_whole_page(
+/// bodies exceed `bounds.max_bytes`, returns `OversizedReadRejection` without loading any.
+pub(super) fn read_page_unless_oversized(
     sql: &impl Sql,
     positions: &[TopicPosition],
     bounds: PageBounds,
-) -> Result<Result<Page, OversizedRead>, SqlError> {
+) -> Result<Result<EnvelopePage, OversizedReadRejection>, SqlError> {
     let any_size = PageBounds {
         max_bytes: u64::MAX,
         ..bounds
@@ -173,18 +173,18 @@ pub(super) fn read_whole_page(
     }
     let count = page.parts.iter().map(|part| part.count).sum();
     match page.bytes() {
-        bytes if bytes > bounds.max_bytes => Ok(Err(OversizedRead { bytes, count })),
+        bytes if bytes > bounds.max_bytes => Ok(Err(OversizedReadRejection { bytes, count })),
         _ => page.load(sql).map(Ok),
     }
 }
 
-/// Like [`read_whole_page`], but ends the page before the first envelope that would exceed
+/// Like [`read_page_unless_oversized`], but ends the page before the first envelope that would exceed
 /// `bounds.max_bytes`, instead of rejecting it.
 pub(super) fn read_page(
     sql: &impl Sql,
     positions: &[TopicPosition],
     bounds: PageBounds,
-) -> Result<Page, SqlError> {
+) -> Result<EnvelopePage, SqlError> {
     MeasuredPage::measure(sql, positions, bounds)?.load(sql)
 }
 
@@ -206,7 +206,7 @@ impl<'a> MeasuredPage<'a> {
             let bytes = size.unsigned(2)?;
             let count = eligible.min(room).min(fitting);
             if count > 0 {
-                page.parts.push(PagePart {
+                page.parts.push(PageSqlBatch {
                     positions,
                     list,
                     count,
@@ -227,7 +227,7 @@ impl<'a> MeasuredPage<'a> {
         self.parts.iter().map(|part| part.bytes).sum()
     }
 
-    fn load(self, sql: &impl Sql) -> Result<Page, SqlError> {
+    fn load(self, sql: &impl Sql) -> Result<EnvelopePage, SqlError> {
         let mut envelopes = Vec::new();
         for part in self.parts {
             let is_short =
@@ -242,7 +242,7 @@ impl<'a> MeasuredPage<'a> {
                 false => to_envelopes(sql.query(PAGE, &parameters)?, part.positions)?,
             });
         }
-        Ok(Page {
+        Ok(EnvelopePage {
             envelopes,
             has_more: self.has_more,
             cut_by_bytes: self.cut_by_bytes,
@@ -281,13 +281,13 @@ pub(super) fn to_envelopes(rows: Vec<Row>, chunk: &[TopicPosition]) -> Result<Ve
 }
 
 /// Returns the newest envelope of each topic that has one. If bodies are requested and exceed `max_bytes`,
-/// returns `OversizedRead` without loading any.
+/// returns `OversizedReadRejection` without loading any.
 pub(super) fn read_newest(
     sql: &impl Sql,
     topics: &[Bytes],
     include_full_envelope: bool,
     max_bytes: u64,
-) -> Result<Result<Vec<stored_newest::Result>, OversizedRead>, SqlError> {
+) -> Result<Result<Vec<stored_newest::Result>, OversizedReadRejection>, SqlError> {
     let chunks = topics.chunks(TOPICS_PER_STATEMENT);
     let lists = Vec::from_iter(chunks.clone().map(|chunk| Value::from(topics_to_json(chunk))));
     if include_full_envelope {
@@ -297,7 +297,7 @@ pub(super) fn read_newest(
             bytes += rows.first().map_or(Ok(0), |row| row.unsigned(0))?;
         }
         if bytes > max_bytes {
-            return Ok(Err(OversizedRead { bytes, count: 0 }));
+            return Ok(Err(OversizedReadRejection { bytes, count: 0 }));
         }
     }
     let mut results = Vec::new();

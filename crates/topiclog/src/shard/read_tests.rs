@@ -6,7 +6,7 @@ use conclave_sql::native::Database;
 use super::*;
 use crate::{
     migration,
-    shard::{envelope_rows, history_runs, schema},
+    shard::{envelope_rows, schema, stream_history_reads},
 };
 
 fn database() -> Database {
@@ -67,9 +67,13 @@ fn every_statement_of_a_hot_path_searches_by_index() {
             (NEWEST, vec![list()], 3),
             (NEWEST_FULL, vec![list()], 3),
             (NEWEST_BYTES, vec![list()], 3),
-            (history_runs::CANDIDATES, vec![list(), some(1), some(1)], 3),
-            (history_runs::CHOSEN, vec![list()], 1),
-            (history_runs::CHOSEN_CONCATENATED, vec![list()], 1),
+            (
+                stream_history_reads::CANDIDATES,
+                vec![list(), some(1), some(1)],
+                3,
+            ),
+            (stream_history_reads::CHOSEN, vec![list()], 1),
+            (stream_history_reads::CHOSEN_CONCATENATED, vec![list()], 1),
             (HEADS, vec![list()], 2),
             (PREVIOUS, vec![some(1), some(1)], 1),
             (envelope_rows::FIND, vec![blob(), blob()], 2),
@@ -166,12 +170,13 @@ fn a_whole_page_is_rejected_with_the_exact_size_of_its_bodies() {
         after: 0,
     }];
     let read = |limit, max_bytes| {
-        let page = read_whole_page(&database, &positions, PageBounds { limit, max_bytes }).expect("read");
+        let page =
+            read_page_unless_oversized(&database, &positions, PageBounds { limit, max_bytes }).expect("read");
         page.map(|page| (page.envelopes.len(), page.has_more))
     };
     assert_eq!(read(5, 5), Ok((5, true)));
-    assert_eq!(read(5, 4), Err(OversizedRead { bytes: 5, count: 5 }));
-    assert_eq!(read(99, 0), Err(OversizedRead { bytes: 10, count: 10 }));
+    assert_eq!(read(5, 4), Err(OversizedReadRejection { bytes: 5, count: 5 }));
+    assert_eq!(read(99, 0), Err(OversizedReadRejection { bytes: 10, count: 10 }));
 }
 
 // API-240
@@ -215,7 +220,7 @@ fn a_list_of_topics_longer_than_one_statement_takes_reads_as_one() {
     );
     assert_eq!(
         read_newest(&database, &topics, true, 19_999),
-        Ok(Err(OversizedRead {
+        Ok(Err(OversizedReadRejection {
             bytes: 20_000,
             count: 0
         }))
@@ -330,7 +335,7 @@ fn runs_read_together_equal_pages_read_topic_by_topic() {
             max_bytes,
             ..Read::default()
         };
-        let runs = history_runs::read(&database, &request).expect("runs");
+        let runs = stream_history_reads::read(&database, &request).expect("runs");
         assert_eq!(runs.len(), reached);
         for (run, position) in runs.into_iter().zip(request.positions) {
             let bounds = PageBounds {
@@ -366,7 +371,7 @@ fn runs_too_long_for_one_value_are_read_row_by_row() {
         max_bytes: 1 << 20,
         ..Read::default()
     };
-    let runs = history_runs::read(&database, &request).expect("runs");
+    let runs = stream_history_reads::read(&database, &request).expect("runs");
     let envelopes: Vec<_> = runs.into_iter().flat_map(|run| run.envelopes).collect();
     let bounds = PageBounds {
         limit: 2,

@@ -13,7 +13,7 @@ use conclave_sql::{Sql, SqlError};
 use super::{
     Shard, commit_decision,
     locks::{LockTable, Transaction},
-    prepared_tables::{self, PreparedPart},
+    prepared_publish_tables::{self, PreparedTransaction},
     retention::RetentionSchedule,
 };
 use crate::platform::ObjectPlatform;
@@ -25,7 +25,7 @@ pub(super) const NS_PER_MS: u64 = 1_000_000;
 
 /// In-memory state of the alarm.
 #[derive(Debug, Default)]
-pub(super) struct Alarm {
+pub(super) struct AlarmState {
     /// When the alarm fires, in milliseconds since the Unix epoch, if it was set since the last restart.
     due_ms: Cell<Option<u64>>,
     has_checked_recovery: Cell<bool>,
@@ -34,7 +34,7 @@ pub(super) struct Alarm {
 /// In-memory state rebuilt from the tables after a restart.
 #[derive(Debug)]
 pub(super) struct RecoveredState {
-    pub(super) prepared: BTreeMap<Transaction, PreparedPart>,
+    pub(super) prepared: BTreeMap<Transaction, PreparedTransaction>,
     pub(super) decisions: BTreeMap<Transaction, Decision>,
     pub(super) locks: LockTable,
     pub(super) open: BTreeMap<Transaction, IdRange>,
@@ -43,7 +43,7 @@ pub(super) struct RecoveredState {
 
 /// Loads the work that was unfinished before the restart.
 pub(super) fn load_unfinished(sql: &impl Sql) -> Result<RecoveredState, SqlError> {
-    let prepared = prepared_tables::load(sql)?;
+    let prepared = prepared_publish_tables::load(sql)?;
     let decisions = commit_decision::load(sql)?;
     let mut locks = LockTable::default();
     for (transaction, part) in &prepared {
@@ -118,7 +118,7 @@ impl<P: ObjectPlatform> Shard<P> {
             self.subscribers.reregister_all(&self.platform);
         }
         self.spawn_push_flush();
-        self.sweep_expired();
+        self.delete_expired_envelopes();
         self.retry_decisions().await;
         self.query_outcomes().await;
         // On failure, the next alarm or commit retries.

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use conclave_proto::conclave::internal::v1::{BackupPage, SqlValue, backup_page::Rows, sql_value::Kind};
-use conclave_push::event::Event;
+use conclave_push::event::PushEvent;
 use conclave_sql::{Sql, SqlError};
 use prost::Message as _;
 
-use crate::{reshard::Plan, routing::Routing};
+use crate::{reshard::Plan, routing::ShardRouting};
 
 /// Where a table's rows go when a reshard splits a parent shard into child shards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +80,7 @@ pub(crate) fn split_backup_page(
         .children(parent)
         .map(|child| (child, empty.clone()))
         .collect();
-    let routing = Routing::initial(plan.to);
+    let routing = ShardRouting::initial(plan.to);
     for rows in &page.rows {
         let known = DESTINATIONS.iter().find(|(table, _)| *table == rows.table);
         let shards = match known.map_or(RowDestination::Parent, |(_, destination)| *destination) {
@@ -92,7 +92,7 @@ pub(crate) fn split_backup_page(
                 Some(shards_by_blob(rows, name, &|key| Ok(routing.shard_for(key)))?)
             }
             RowDestination::ByEvent => Some(shards_by_blob(rows, "event", &|event| {
-                let event = Event::decode(event).map_err(|_| unexpected_value("a malformed event"))?;
+                let event = PushEvent::decode(event).map_err(|_| unexpected_value("a malformed event"))?;
                 Ok(routing.shard_for(event.topic()))
             })?),
             RowDestination::ByTopicId => {
@@ -133,7 +133,7 @@ pub(crate) fn stored_bytes(page: &BackupPage) -> u64 {
 pub(super) fn shards_by_topic_id(
     sql: &impl Sql,
     ids: &[i64],
-    routing: &Routing,
+    routing: &ShardRouting,
 ) -> Result<Vec<u32>, SqlError> {
     let statement = "SELECT id, topic FROM topic WHERE id IN (SELECT value FROM json_each(?))";
     let mut shards = BTreeMap::new();

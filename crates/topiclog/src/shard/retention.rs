@@ -1,10 +1,10 @@
 //! Deletes expired envelopes from the alarm handler, a limited number of rows at a time (OPS-001, OPS-002).
-//! Start at `sweep_expired`.
+//! Start at `delete_expired_envelopes`.
 //!
 //! An expired envelope stays readable until it is deleted, and publishing a deleted envelope again stores it
 //! as new. The newest envelope of a topic is kept if it is small, so that the topic keeps its head. Envelopes
 //! that are exempt from retention are also kept, and each conversation's latest post is *spared* (see
-//! [`Epoch`]), unless the operator has set a time limit for idle groups.
+//! [`RetentionEpoch`]), unless the operator has set a time limit for idle groups.
 //!
 //! There is no expiry index, because it would cost one more row write per envelope. Instead, a *pass* scans
 //! the table in id order and computes when the next pass is due. A pass runs about once a day if envelopes
@@ -23,13 +23,12 @@ use std::{
 use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::{
-    Shard,
-    batch::InsertedEnvelope,
-    envelope_rows,
-    epoch_scanner::{EpochScanner, RetentionVerdict},
+    Shard, envelope_rows,
     recover::NS_PER_MS,
+    retention_epoch_scanner::{EpochScanner, RetentionVerdict},
+    write_batch::InsertedEnvelope,
 };
-use crate::{Epoch, archive::catalog::only_row, platform::ObjectPlatform};
+use crate::{RetentionEpoch, archive::catalog::only_row, platform::ObjectPlatform};
 
 pub(super) const TABLE: &str =
     "CREATE TABLE retention (id INTEGER PRIMARY KEY CHECK (id = 1), due_ms INTEGER NOT NULL)";
@@ -113,8 +112,8 @@ struct RetentionPass {
     after: u64,
     /// The earliest expiry among rows that are not yet due for deletion, in nanoseconds since the Unix epoch.
     earliest_ns: Option<u64>,
-    /// The search for the highest `Epoch` on each topic. Envelopes with that epoch are kept even if they have
-    /// expired.
+    /// The search for the highest `RetentionEpoch` on each topic. Envelopes with that epoch are kept even if
+    /// they have expired.
     epoch_scanner: EpochScanner,
     /// The number of steps that have run since the pass or the shard started, whichever was later.
     steps: u64,
@@ -166,7 +165,7 @@ struct DeletionCandidate {
     topic_id: i64,
     server_ns: u64,
     is_commit_or_proposal: bool,
-    epoch: Epoch,
+    epoch: RetentionEpoch,
     body_bytes: u64,
 }
 
@@ -177,14 +176,14 @@ impl DeletionCandidate {
             topic_id: row.integer(1)?,
             server_ns: envelope_rows::read_timestamp_ns(row, 2)?,
             is_commit_or_proposal: row.unsigned(3)? != 0,
-            epoch: Epoch::from_column(row, 4)?,
+            epoch: RetentionEpoch::from_column(row, 4)?,
             body_bytes: row.unsigned(5)?,
         })
     }
 }
 
 /// The range of the envelope table that one step of a retention pass covers.
-struct SweepWindow {
+struct RetentionPassWindow {
     /// The deletion candidates in the window, in id order.
     candidates: Vec<DeletionCandidate>,
     /// The last sequence id that the window covers.
@@ -197,7 +196,7 @@ struct SweepWindow {
 }
 
 /// One step of a retention pass, which processes a bounded range of the envelope table.
-struct SweepStep<'a, S> {
+struct RetentionPassStep<'a, S> {
     sql: &'a S,
     /// The current time, in nanoseconds since the Unix epoch.
     now_ns: u64,
@@ -208,11 +207,11 @@ struct SweepStep<'a, S> {
     idle_ns: Option<u64>,
 }
 
-impl<S: Sql> SweepStep<'_, S> {
+impl<S: Sql> RetentionPassStep<'_, S> {
     /// Finds the next deletion candidates after the sequence id `after`. SQLite filters out all other rows,
     /// which is far cheaper than returning them, so spared envelopes scattered across the table do not slow
     /// the pass down.
-    fn next_window(&self, after: u64) -> Result<SweepWindow, SqlError> {
+    fn next_window(&self, after: u64) -> Result<RetentionPassWindow, SqlError> {
         let cutoff = Value::from(&self.cutoff_ns.to_be_bytes()[..]);
         let ends_idle_groups = Value::from(self.idle_ns.is_some());
         let parameters = [
@@ -222,7 +221,7 @@ impl<S: Sql> SweepStep<'_, S> {
             SKIP_ROWS.into(),
         ];
         let summary = only_row(self.sql.query(WINDOW, &parameters)?);
-        let mut window = SweepWindow {
+        let mut window = RetentionPassWindow {
             candidates: Vec::new(),
             last: summary.unsigned(1)?,
             is_final: summary.unsigned(0)? < u64::from(SKIP_ROWS),
@@ -251,9 +250,9 @@ impl<S: Sql> SweepStep<'_, S> {
         Ok(window)
     }
 
-    /// Deletes the candidates that no retention rule protects. If `epoch_scanner`, which scans a topic to
-    /// decide what to keep, reaches its row limit for this step, stops early and returns the sequence id of
-    /// the first candidate left for the next step.
+    /// Deletes the candidates that no retention rule protects. If `epoch_scanner`, which scans a
+    /// topic to decide what to keep, reaches its row limit for this step, stops early and returns the
+    /// sequence id of the first candidate left for the next step.
     fn delete_due(
         &self,
         candidates: &[DeletionCandidate],
@@ -363,8 +362,13 @@ impl RetentionSchedule {
     /// Runs one step of a retention pass, which deletes expired envelopes. Returns when the next step is due,
     /// in milliseconds since the Unix epoch. A group's commits and a conversation's latest post are kept
     /// until `idle_ns` after the last publish to their group.
-    fn sweep(&self, sql: &impl Sql, now_ns: u64, idle_ns: Option<u64>) -> Result<Option<u64>, SqlError> {
-        let step = SweepStep {
+    fn run_deletion_step(
+        &self,
+        sql: &impl Sql,
+        now_ns: u64,
+        idle_ns: Option<u64>,
+    ) -> Result<Option<u64>, SqlError> {
+        let step = RetentionPassStep {
             sql,
             now_ns,
             // At least 1, because an expiry of 0 means "never" and must not count as a future expiry.
@@ -414,47 +418,49 @@ fn deletable_at_ms(expiry_ns: u64) -> u64 {
 impl<P: ObjectPlatform> Shard<P> {
     /// Schedules a retention pass for the earliest expiry in `fresh`. Errors are ignored, because a later
     /// envelope will schedule the pass instead.
-    pub(super) fn schedule_expiry(&self, fresh: &[InsertedEnvelope]) {
+    pub(super) fn schedule_envelope_expiry(&self, fresh: &[InsertedEnvelope]) {
         if let Ok(true) = self.retention.schedule_for_envelopes(self.platform.sql(), fresh) {
             self.schedule_retention();
         }
     }
 
     /// Runs one step of a retention pass if one is due, and sets the alarm for the next step.
-    pub(super) fn sweep_expired(self: &Rc<Self>) {
+    pub(super) fn delete_expired_envelopes(self: &Rc<Self>) {
         let now_ns = self.platform.now_ns();
         let is_due = self
             .retention
             .due_ms()
             .is_some_and(|due| due <= now_ns / NS_PER_MS);
-        if !is_due || !self.may_clean_up() {
+        if !is_due || !self.may_expire_or_compact() {
             self.schedule_retention();
             return;
         }
         // Set the retry alarm first, in case the sweep fails.
         self.schedule_alarm_at(now_ns / NS_PER_MS + super::recover::RECOVERY_DELAY_MS);
-        if let Ok(Some(next)) = self
-            .retention
-            .sweep(self.platform.sql(), now_ns, self.idle_group_ns())
+        if let Ok(Some(next)) =
+            self.retention
+                .run_deletion_step(self.platform.sql(), now_ns, self.idle_group_timeout_ns())
         {
             self.schedule_alarm_at(next);
         }
         self.schedule_archiving();
     }
 
-    fn idle_group_ns(&self) -> Option<u64> {
+    fn idle_group_timeout_ns(&self) -> Option<u64> {
         let seconds = self.configuration.budgets.idle_group_seconds;
         (seconds > 0).then(|| u64::from(seconds) * 1_000 * NS_PER_MS)
     }
 
     pub(super) fn schedule_retention(&self) {
-        if !self.may_clean_up() {
+        if !self.may_expire_or_compact() {
             return;
         }
         // The time at which a group becomes idle is not stored, so a pass must run daily while an idle limit
         // is set.
         let tomorrow_ms = self.platform.now_ns() / NS_PER_MS + PASS_INTERVAL_MS;
-        if self.idle_group_ns().is_some() && self.retention.due_ms().is_none_or(|due| due > tomorrow_ms) {
+        if self.idle_group_timeout_ns().is_some()
+            && self.retention.due_ms().is_none_or(|due| due > tomorrow_ms)
+        {
             // On failure, the next restart or alarm retries.
             let _ = self.retention.set_due_ms(self.platform.sql(), tomorrow_ms);
         }

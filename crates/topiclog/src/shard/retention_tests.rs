@@ -6,7 +6,7 @@ use conclave_sql::native::Database;
 use super::*;
 use crate::{
     migration,
-    shard::{epoch_scanner::STEP_ROWS, schema},
+    shard::{retention_epoch_scanner::STEP_ROWS, schema},
 };
 
 const NOW_NS: u64 = 10 * EXPIRY_SLACK_MS * NS_PER_MS;
@@ -48,7 +48,12 @@ fn count(database: &Database) -> u64 {
 fn start_and_run(database: &Database, now_ns: u64, steps: u64) -> bool {
     let retention = RetentionSchedule::load(database).expect("the stored state");
     let next_step_ms = now_ns / NS_PER_MS + SWEEP_PAUSE_MS;
-    (0..steps).any(|_| retention.sweep(database, now_ns, None).expect("a step") != Some(next_step_ms))
+    (0..steps).any(|_| {
+        retention
+            .run_deletion_step(database, now_ns, None)
+            .expect("a step")
+            != Some(next_step_ms)
+    })
 }
 
 fn stored_due_ms(database: &Database) -> Option<u64> {
@@ -64,7 +69,9 @@ fn run_pass(database: &Database) -> Vec<u64> {
     let mut steps = Vec::new();
     loop {
         let before = database.instruction_count();
-        let due_ms = retention.sweep(database, NOW_NS, None).expect("a step");
+        let due_ms = retention
+            .run_deletion_step(database, NOW_NS, None)
+            .expect("a step");
         steps.push(database.instruction_count() - before);
         if due_ms != Some(next_step_ms) {
             return steps;
@@ -99,9 +106,13 @@ fn a_step_defers_an_envelope_whose_topic_it_cannot_scan_to_the_end() {
     let expiry = format!("iif(i = 1, {EXPIRED}, {UNEXPIRED})");
     let database = shard_with(total, "1", &format!("1 + (i = {total})"), &expiry);
     let retention = RetentionSchedule::default();
-    retention.sweep(&database, NOW_NS, None).expect("a step");
+    retention
+        .run_deletion_step(&database, NOW_NS, None)
+        .expect("a step");
     assert_eq!(count(&database), total);
-    retention.sweep(&database, NOW_NS, None).expect("a step");
+    retention
+        .run_deletion_step(&database, NOW_NS, None)
+        .expect("a step");
     assert_eq!(count(&database), total - 1);
 }
 
@@ -165,7 +176,9 @@ fn a_pass_writes_one_row_after_its_first_step_and_then_one_a_minute() {
     let mut writes = Vec::new();
     for step in 0..62 {
         let before = rows_written();
-        retention.sweep(&database, NOW_NS, None).expect("a step");
+        retention
+            .run_deletion_step(&database, NOW_NS, None)
+            .expect("a step");
         writes.extend((before..rows_written()).map(|_| step));
     }
     assert_eq!(writes, [0, 60]);

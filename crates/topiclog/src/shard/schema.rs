@@ -6,14 +6,14 @@
 //! big-endian blobs, because they exceed the SQL interface's integer range.
 
 use super::{
-    associations, borrowed_segments, commit_decision, conditions, id_tracker, prepared_tables, push,
-    retention, storage_usage, timestamps,
+    borrowed_segments, commit_decision, identity_associations, prepared_publish_tables,
+    publish_preconditions, push, retention, sequence_id_tracker, storage_usage, timestamps,
 };
 use crate::{archive::catalog, deployment_record, migration::Schema, sequencer::allocator};
 
 /// The envelope table. Archiving a body sets `segment`, `archived_start` and `archived_bytes` together, and
-/// empties `body`. `epoch` is the envelope's [`Epoch`](crate::Epoch), which has its own column because the
-/// retention sweep cannot read an archived body.
+/// empties `body`. `epoch` is the envelope's [`RetentionEpoch`](crate::RetentionEpoch), which has its own
+/// column because the retention sweep cannot read an archived body.
 const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
     seq INTEGER PRIMARY KEY,
     topic_id INTEGER NOT NULL,
@@ -34,19 +34,19 @@ pub(crate) const SCHEMA: Schema = Schema {
     tables: &[
         deployment_record::TABLE,
         allocator::TABLE,
-        id_tracker::TABLE,
+        sequence_id_tracker::TABLE,
         "CREATE TABLE topic (id INTEGER PRIMARY KEY, topic BLOB NOT NULL UNIQUE)",
         ENVELOPE_TABLE,
         "CREATE UNIQUE INDEX envelope_by_topic ON envelope (topic_id, seq)",
         "CREATE UNIQUE INDEX envelope_by_hash ON envelope (topic_id, hash)",
-        conditions::TABLE,
-        prepared_tables::TABLE,
-        prepared_tables::CLAIM_TABLE,
-        prepared_tables::ASSOCIATION_TABLE,
+        publish_preconditions::TABLE,
+        prepared_publish_tables::TABLE,
+        prepared_publish_tables::CLAIM_TABLE,
+        prepared_publish_tables::ASSOCIATION_TABLE,
         commit_decision::TABLE,
         retention::TABLE,
-        associations::TABLE,
-        associations::LIVE_INDEX,
+        identity_associations::TABLE,
+        identity_associations::LIVE_INDEX,
         storage_usage::TABLE,
         storage_usage::BLOCKED_INDEX,
         catalog::SEGMENT_TABLE,

@@ -12,9 +12,8 @@ use conclave_proto::conclave::internal::v1::{
 
 use super::{Shard, subscribers::send};
 use crate::{
-    call_result,
+    call_result, grpc_status,
     platform::{ObjectPlatform, SocketId},
-    status,
 };
 
 impl<P: ObjectPlatform> Shard<P> {
@@ -31,7 +30,7 @@ impl<P: ObjectPlatform> Shard<P> {
             Some(Incoming::Register(register)) => record.await.and_then(|record| {
                 self.subscribers
                     .register(&self.platform, socket, register, &record.router_instance)
-                    .map_err(status::from_sql_error)
+                    .map_err(grpc_status::from_sql_error)
             }),
             Some(Incoming::Read(read)) => match record.await {
                 Ok(_) => self.read_history_runs(&read).await.map(Outgoing::Page),

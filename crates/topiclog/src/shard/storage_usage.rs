@@ -20,8 +20,8 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{Shard, locks::Transaction, recover::NS_PER_MS, retention::KEPT_HEAD_BYTES};
 use crate::{
-    budgets::{DAY_MS, MIB, ROW_RETENTION_MS, budget_halving_count, charge_bucket},
     platform::ObjectPlatform,
+    resource_budgets::{DAY_MS, MIB, ROW_RETENTION_MS, budget_halving_count, charge_bucket},
 };
 
 /// The usage table, with one row per storage budget in use. An empty `topic` stands for all topics. `bytes`
@@ -119,7 +119,7 @@ impl StorageCharges {
 impl<P: ObjectPlatform> Shard<P> {
     /// Computes the storage charges for a publish. `fresh` yields each new envelope and whether its topic is
     /// also new.
-    pub(super) fn charges_for<'a>(
+    pub(super) fn compute_storage_charges<'a>(
         &self,
         callers: &[CallerId],
         fresh: impl Iterator<Item = (&'a NewEnvelope, bool)>,
@@ -190,7 +190,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Deducts `charges` from the payer's budgets. Must be called in the transaction that stores the
     /// envelopes.
-    pub(super) fn charge(&self, charges: &StorageCharges) -> Result<(), SqlError> {
+    pub(super) fn charge_storage(&self, charges: &StorageCharges) -> Result<(), SqlError> {
         self.usage.unmeasured_bytes.update(|bytes| bytes + charges.bytes);
         let Some(payer) = &charges.payer else {
             return Ok(());
@@ -219,12 +219,12 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Charges this shard's part of a cross-shard publish that has committed.
-    pub(super) fn charge_prepared(&self, transaction: Transaction) -> Result<(), SqlError> {
+    pub(super) fn charge_prepared_storage(&self, transaction: Transaction) -> Result<(), SqlError> {
         self.usage
             .prepared
             .borrow()
             .get(&transaction)
-            .map_or(Ok(()), |charges| self.charge(charges))
+            .map_or(Ok(()), |charges| self.charge_storage(charges))
     }
 
     /// Returns the fraction of a day's budget that `amount` consumes, by bytes or by envelope count,
@@ -305,7 +305,7 @@ impl<P: ObjectPlatform> Shard<P> {
             }
         };
         self.usage.size_bytes.set(Some(bytes));
-        Ok(bytes * 10 / self.configuration.budgets.shard_bytes())
+        Ok(bytes * 10 / self.configuration.budgets.shard_capacity_bytes())
     }
 }
 

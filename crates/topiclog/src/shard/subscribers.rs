@@ -21,8 +21,8 @@ use conclave_sql::SqlError;
 use prost::Message as _;
 
 use super::{
-    batch::InsertedEnvelope, filter_index::FilterIndex, read, subscription_index::SubscriptionIndex,
-    topic_filter::TopicFilter,
+    read, subscription_index::SubscriptionIndex, topic_filter::TopicFilter, topic_filter_index::FilterIndex,
+    write_batch::InsertedEnvelope,
 };
 use crate::{
     envelope_meta,

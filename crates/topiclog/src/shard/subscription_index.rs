@@ -9,26 +9,26 @@ use sha2::{Digest as _, Sha256};
 
 use crate::platform::SocketId;
 
-pub(super) type Fingerprint = [u8; 8];
+pub(super) type TopicFingerprint = [u8; 8];
 
 #[derive(Debug, Default)]
 pub(super) struct SubscriptionIndex {
     /// The subscriptions, as pairs of topic fingerprint and stream number. Includes pairs of closed streams
     /// that have not been purged yet.
-    pairs: BTreeSet<(Fingerprint, u32)>,
+    pairs: BTreeSet<(TopicFingerprint, u32)>,
     closed_pairs: usize,
-    streams: BTreeMap<SocketId, Stream>,
+    streams: BTreeMap<SocketId, SubscriberEntry>,
     sockets: BTreeMap<u32, SocketId>,
     last_number: u32,
 }
 
 #[derive(Debug)]
-struct Stream {
+struct SubscriberEntry {
     number: u32,
     topics: usize,
 }
 
-pub(super) fn fingerprint(topic: &[u8]) -> Fingerprint {
+pub(super) fn fingerprint(topic: &[u8]) -> TopicFingerprint {
     let hash = Sha256::digest(topic);
     // Skip the first eight bytes: they select the shard, so they vary less among one shard's topics.
     std::array::from_fn(|index| hash[8 + index])
@@ -55,7 +55,7 @@ impl SubscriptionIndex {
         self.sockets.insert(self.last_number, socket);
         self.streams.insert(
             socket,
-            Stream {
+            SubscriberEntry {
                 number: self.last_number,
                 topics: 0,
             },

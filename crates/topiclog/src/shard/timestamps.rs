@@ -12,7 +12,7 @@ use std::cell::Cell;
 
 use conclave_sql::{Sql, SqlError};
 
-use super::{batch::InsertedEnvelope, envelope_rows};
+use super::{envelope_rows, write_batch::InsertedEnvelope};
 use crate::hybrid_clock::HybridClock;
 
 pub(super) const TABLE: &str =

@@ -1,10 +1,10 @@
 //! Fuzzes the decoders of the closed values that conversation members send and store.
 
 use conclave_conversation::values::{
-    ActionCore, AnchorBody, CertifiedRecord, ClosedValue, Content, Plaintext, PostIntent, RecordCore,
+    ActionCore, AnchorBody, CertifiedRecord, ClosedSchemaValue, Content, Plaintext, PostIntent, RecordCore,
 };
 
-fn is_canonical<T: ClosedValue>(data: &[u8]) {
+fn is_canonical<T: ClosedSchemaValue>(data: &[u8]) {
     if let Ok(value) = T::decode(data) {
         assert_eq!(value.encode(), data, "{}", T::NAME);
     }

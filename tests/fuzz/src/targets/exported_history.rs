@@ -1,7 +1,7 @@
 //! Fuzzes the verifier of exported histories.
 
 use conclave_conversation::export::{ExportLine, ExportStart, ExportVerifier};
-use conclave_conversation::values::ClosedValue;
+use conclave_conversation::values::ClosedSchemaValue;
 use conclave_crypto::{PublicKey, WireVersions};
 
 /// The key of the tests' Registry, under which the corpus verifies.
@@ -16,7 +16,7 @@ pub fn run(data: &[u8]) {
         unreachable!("the key is a key")
     };
     for start in [ExportStart::Genesis, ExportStart::Anywhere] {
-        let mut verifier = ExportVerifier::new(registry, WireVersions::history(), start);
+        let mut verifier = ExportVerifier::new(registry, WireVersions::for_stored_history(), start);
         let mut parts: Vec<&[u8]> = data.split(|byte| *byte == b'\n').collect();
         let rest = parts.pop().unwrap_or_default();
         for line in parts {

@@ -1,8 +1,8 @@
 //! Fuzzes the parsers of accounts, handles, chains, node URLs and topics.
 
 use conclave_envelope::Topic;
-use conclave_identity::{AccountId, EthereumAddress, Handle, LookupKey};
-use conclave_topiclog::chain_routes::ChainRoutes;
+use conclave_identity::{AccountId, EthereumAddress, InboxHandle, LookupKey};
+use conclave_topiclog::chain_node_routes::ChainNodeRoutes;
 use conclave_url::HttpUrl;
 
 /// Checks that parsed values format to the input again, in lower case if they are case-insensitive.
@@ -20,18 +20,21 @@ pub fn run(data: &[u8]) {
         let again = format!("eip155:{}:{}", account.chain_id, account.address);
         assert_eq!(again, text.to_ascii_lowercase());
     }
-    if let Some(handle) = Handle::parse(text) {
+    if let Some(handle) = InboxHandle::parse(text) {
         assert_eq!(handle.as_str(), text);
-        assert_eq!(Handle::parse_any_case(&text.to_ascii_uppercase()), Some(handle));
+        assert_eq!(
+            InboxHandle::parse_any_case(&text.to_ascii_uppercase()),
+            Some(handle)
+        );
     }
     for kind in 0..5 {
         let _ = LookupKey::parse(text, kind);
     }
     let _ = Topic::from_inbox_id(text);
     if let Ok(url) = HttpUrl::parse_verbatim(text) {
-        assert_eq!(url.expose(), text);
+        assert_eq!(url.expose_full_url(), text);
     }
-    if let Some(chain) = ChainRoutes::parse_chain_id(text) {
+    if let Some(chain) = ChainNodeRoutes::parse_chain_id(text) {
         assert_eq!(format!("CHAIN_{chain}_RPC_URL"), text);
     }
 }

@@ -1,6 +1,6 @@
 //! Fuzzes the parsers of responses from EVM chain nodes.
 
-use conclave_topiclog::chain_verifier::BlockChoice;
+use conclave_topiclog::blockchain_verifier::BlockChoice;
 use conclave_topiclog::evm::rpc::{NodeFault, parse_block, parse_verdict};
 
 /// Checks that a response for one block or chain is rejected for another.

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use conclave_conversation::{
-    binding::{Epoch, HintedMessage, TopicContent, TopicKeys},
+    binding::{HintedMessage, RetentionEpoch, TopicContent, TopicKeys},
     test_support::{Conversation, history_versions},
 };
 
@@ -16,7 +16,7 @@ pub static KEYS: LazyLock<TopicKeys> = LazyLock::new(|| GROUP.keys());
 /// whatever decodes also encodes to the same bytes.
 pub fn run(data: &[u8]) {
     if let Ok(content) = KEYS.open(data) {
-        assert_eq!(KEYS.open(&KEYS.seal(Epoch::NONE, &content)), Ok(content));
+        assert_eq!(KEYS.open(&KEYS.seal(RetentionEpoch::NONE, &content)), Ok(content));
     }
     let encoded = match TopicContent::parse(data) {
         Ok(TopicContent::Messages(messages)) => {
@@ -40,5 +40,5 @@ pub fn run(data: &[u8]) {
         Err(_) => return,
     };
     assert_eq!(encoded, data);
-    assert_eq!(KEYS.open(&KEYS.seal(Epoch::NONE, data)), Ok(encoded));
+    assert_eq!(KEYS.open(&KEYS.seal(RetentionEpoch::NONE, data)), Ok(encoded));
 }

@@ -1,7 +1,7 @@
 //! Fuzzes Publish requests: the framing of every envelope kind, both editions, re-encoding and limits.
 
 use bytes::Bytes;
-use conclave_envelope::{Editions, Limits, PendingValidation, request::AdmittedPublish};
+use conclave_envelope::{Limits, PendingValidation, WireFormatEditions, request::AdmittedPublish};
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
 use prost::Message as _;
 
@@ -17,8 +17,8 @@ pub fn run(data: &[u8]) {
             },
         )
     };
-    let contract = decode(Editions::Contract);
-    let both = decode(Editions::Both);
+    let contract = decode(WireFormatEditions::Contract);
+    let both = decode(WireFormatEditions::Both);
     assert!(contract.is_err() || contract == both);
     let Ok(publish) = both else { return };
     for (_, admitted) in publish.distinct_envelopes() {

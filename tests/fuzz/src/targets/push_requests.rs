@@ -1,7 +1,7 @@
 //! Fuzzes the requests of the notification RPCs, with the URLs in them, and the operator's lists of hosts.
 
 use bytes::Bytes;
-use conclave_envelope::Editions;
+use conclave_envelope::WireFormatEditions;
 use conclave_push::{
     PushSettings,
     allowed_hosts::{AllowedDomains, LocalOrigins},
@@ -19,7 +19,8 @@ pub fn run(data: &[u8]) {
     let _ = request::parse_register(encoded.clone(), &settings);
     let _ = request::parse_register_web(encoded.clone(), &settings);
     let _ = request::parse_unregister(encoded.clone());
-    let _ = request::decode_update(encoded).map(|update| request::validate_update(update, Editions::Both));
+    let _ = request::decode_update(encoded)
+        .map(|update| request::validate_update(update, WireFormatEditions::Both));
     if let Ok(text) = str::from_utf8(data) {
         let _ = (text.parse::<AllowedDomains>(), text.parse::<LocalOrigins>());
     }

@@ -1,7 +1,7 @@
 //! Fuzzes what a short form says inside its encryption, which a fuzzer of envelopes cannot reach.
 
 use conclave_conversation::{
-    binding::{HintedMessage, MessageHint},
+    binding::{HintedMessage, MessageKindHint},
     compact,
     outer_message::seal_outer_message,
     test_support::{history_versions, wire},
@@ -22,7 +22,7 @@ pub fn run(summary: &[u8]) {
     let plaintext = compact::unpack(summary, membership).ok();
     let hint = plaintext
         .as_ref()
-        .map_or(MessageHint::Other, MessageHint::for_plaintext);
+        .map_or(MessageKindHint::Other, MessageKindHint::for_plaintext);
     let unsigned = wire::unsigned_short_form(membership, 1, summary, randomness);
     let length = unsigned.len();
     assert!(open(HintedMessage::new(hint, unsigned)).is_err());

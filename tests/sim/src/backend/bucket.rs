@@ -9,7 +9,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use conclave_topiclog::platform::{Bucket, CallError, ObjectName};
+use conclave_topiclog::platform::{BlobBucket, CallError, ObjectName};
 use futures_channel::oneshot;
 use futures_util::future::{Either, select};
 
@@ -71,7 +71,7 @@ impl Folder {
     }
 }
 
-impl Bucket for Folder {
+impl BlobBucket for Folder {
     async fn put(&self, name: &str, data: Bytes) -> Result<(), CallError> {
         let name = name.to_owned();
         self.request(move |files| drop(files.insert(name.clone(), data.clone())))

@@ -10,7 +10,7 @@ use std::{
 
 use conclave_topiclog::{
     Backend, ShardLinks,
-    platform::{CallError, ObjectName, Platform, SocketId, Upstream},
+    platform::{CallError, ObjectName, Platform, ShardStream, SocketId},
 };
 
 use super::{cancellation::CancellationToken, object::Object, pipe::Pipe, world::World};
@@ -146,7 +146,7 @@ impl Platform for Worker {
     }
 }
 
-impl Upstream for Connection {
+impl ShardStream for Connection {
     fn send(&self, message: Vec<u8>) {
         if !self.pipe.is_closed.get() {
             self.pipe

@@ -15,8 +15,8 @@ use conclave_proto::{
 use conclave_topiclog::{
     call_result,
     platform::{CallError, ObjectName},
-    redirect,
-    routing::Routing,
+    routing::ShardRouting,
+    shard_count_redirect,
     shard_placement::ShardPlacement,
 };
 use futures_util::future::join;
@@ -132,9 +132,9 @@ fn to_new_envelope(topic: Bytes, envelope: &ClientEnvelope, retention: Retention
 /// Sends the request once, to the lowest shard involved.
 async fn store(client: &Client, number: usize, request: &StoreRequest) -> Result<(), Status> {
     let world = &client.world;
-    let routing = Routing::initial(world.shard_count.get());
+    let routing = ShardRouting::initial(world.shard_count.get());
     let mut encoded = request.encode_to_vec();
-    redirect::append_shard_count(&mut encoded, &routing);
+    shard_count_redirect::append_shard_count(&mut encoded, &routing);
     let home = ShardPlacement::compute(request, &routing).coordinator_shard();
     let invoked_ns = world.executor.now_ns();
     let attempt = client.history.borrow_mut().record_request(
@@ -153,7 +153,11 @@ async fn store(client: &Client, number: usize, request: &StoreRequest) -> Result
         Err(CallError::DeadlineExceeded { .. }) => Err(Status::deadline_exceeded("no answer in time")),
         Err(lost) => Err(Status::unavailable(lost.to_string())),
     };
-    if let Some(count) = outcome.as_ref().err().and_then(redirect::shard_count_from_status) {
+    if let Some(count) = outcome
+        .as_ref()
+        .err()
+        .and_then(shard_count_redirect::shard_count_from_status)
+    {
         world.shard_count.set(count);
     }
     let came = match &outcome {

@@ -113,7 +113,7 @@ impl ObjectPlatform for ObjectRuntime {
         self.run.view.set_alarm(at_ms);
     }
 
-    async fn post(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
+    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
         self.run.wait_for_output_gate(&self.world).await.ok()?;
         receivers::post(&self.world, post, deadline_ms).await
     }

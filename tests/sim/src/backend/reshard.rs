@@ -6,7 +6,7 @@
 
 use std::{cell::Cell, rc::Rc};
 
-use conclave_topiclog::{command::Command, platform::ObjectName};
+use conclave_topiclog::{command::OperatorCommand, platform::ObjectName};
 use futures_util::future::join3;
 use serde_json::{Value, json};
 
@@ -73,7 +73,7 @@ async fn delete_and_publish_again(client: &Client, is_done: &Cell<bool>) {
         let group = Destination::Group([world.random.below(3) as u8; 16]);
         if world.random.chance(400) {
             let fields = json!({ "topic": hex::encode(group.topic()) });
-            let command = Command::parse("delete-topic", &fields.into()).expect("a command");
+            let command = OperatorCommand::parse("delete-topic", &fields.into()).expect("a command");
             send_command(world, &client.edges, command).await;
         }
         let envelopes = (0..world.random.between(1, 5)).map(|number| (group, group.envelope(number, false)));
@@ -84,7 +84,7 @@ async fn delete_and_publish_again(client: &Client, is_done: &Cell<bool>) {
 }
 
 async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
-    let reshard = Command::Reshard {
+    let reshard = OperatorCommand::Reshard {
         shards,
         id: None,
         accepts_pause: false,
@@ -107,7 +107,7 @@ async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
             wait_for_end(world, edges).await;
         } else if world.are_faults_on() && world.random.chance(200) {
             let command = match world.random.chance(200) {
-                true => Command::AbortReshard,
+                true => OperatorCommand::AbortReshard,
                 false => reshard.clone(),
             };
             let other = Rc::clone(world);
@@ -122,7 +122,7 @@ async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
 
 /// The state of shard 0, or null after any failure.
 async fn first_shard_state(world: &World, edges: &[Edge]) -> Value {
-    let status = send_command(world, edges, Command::Status).await;
+    let status = send_command(world, edges, OperatorCommand::Status).await;
     let mut objects = status["objects"].as_array().into_iter().flatten();
     objects
         .find(|object| object["name"] == "shard-0")
@@ -148,7 +148,7 @@ async fn wait_for_end(world: &Rc<World>, edges: &[Edge]) {
 }
 
 /// Returns the answer, or null after any failure.
-async fn send_command(world: &World, edges: &[Edge], command: Command) -> Value {
+async fn send_command(world: &World, edges: &[Edge], command: OperatorCommand) -> Value {
     let (cancellation, backend) = world.random.pick(edges).current();
     let Some(response) = cancellation
         .run_until_cancelled(backend.run_command(&command))

@@ -2,7 +2,7 @@
 //! client can notice, so these checks read the disks.
 
 use conclave_sql::Row;
-use conclave_topiclog::{platform::ObjectName, routing::Routing};
+use conclave_topiclog::{platform::ObjectName, routing::ShardRouting};
 use serde_json::Value;
 
 use super::world::World;
@@ -36,7 +36,7 @@ pub(super) fn check_before_switch(world: &World, plan: &Value) {
         return;
     }
     let [from, to] = ["from", "to"].map(|name| plan[name].as_u64().expect("a count") as u32);
-    let routing = Routing::initial(to);
+    let routing = ShardRouting::initial(to);
     for child in from..to {
         for statement in SPLIT.into_iter().chain(SHARED) {
             let mut share = read(child % from, statement);
@@ -54,7 +54,7 @@ pub(super) fn find_misplaced_rows(world: &World, shard_count: u32) -> Vec<String
     let keys = "SELECT topic FROM topic UNION ALL SELECT key FROM claim UNION ALL SELECT key FROM association \
          UNION ALL SELECT topic FROM push_topic";
     let orphans = "SELECT seq FROM envelope WHERE topic_id NOT IN (SELECT id FROM topic)";
-    let routing = Routing::initial(shard_count);
+    let routing = ShardRouting::initial(shard_count);
     let mut flaws = Vec::new();
     for shard in 0..shard_count {
         let disk = &world.object(ObjectName::Shard(shard)).disk;
@@ -68,6 +68,6 @@ pub(super) fn find_misplaced_rows(world: &World, shard_count: u32) -> Vec<String
     flaws
 }
 
-fn shard_for_row(row: &Row, routing: &Routing) -> u32 {
+fn shard_for_row(row: &Row, routing: &ShardRouting) -> u32 {
     routing.shard_for(&row.blob(0).expect("a key"))
 }

@@ -7,7 +7,7 @@ use std::{
     collections::BTreeMap,
 };
 
-use conclave_topiclog::command::Body;
+use conclave_topiclog::command::CommandMessageBody;
 
 use super::{
     reshard_checks,
@@ -30,7 +30,9 @@ impl ReshardFaults {
     /// Call it before an object receives a step.
     pub(super) fn before_step(&self, world: &World, request: &[u8]) {
         self.has_started.set(true);
-        let request = Body::decode(request.to_vec().into()).expect("a step").fields;
+        let request = CommandMessageBody::decode(request.to_vec().into())
+            .expect("a step")
+            .fields;
         if request["step"] == "Freeze" {
             self.pauses
                 .borrow_mut()

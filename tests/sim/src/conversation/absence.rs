@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::{
-    engine::{DeliveredEnvelope, Feed, Step, UnreadEnvelopes},
+    engine::{DeliveredEnvelope, EngineStep, Feed, UnreadEnvelopes},
     store::Transition,
 };
 
@@ -84,7 +84,7 @@ impl World {
     }
 
     /// Records the record that a step applied early, which is the first that it certifies.
-    pub(super) fn record_early_apply(&mut self, member: usize, step: &Step) {
+    pub(super) fn record_early_apply(&mut self, member: usize, step: &EngineStep) {
         let first = step.transitions.iter().find_map(|transition| match transition {
             Transition::CertifyRecord(certify) => Some(certify.record.record_hash),
             _ => None,

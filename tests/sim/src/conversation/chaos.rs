@@ -1,6 +1,6 @@
 //! Injects random background faults until it is stopped.
 
-use conclave_conversation::{binding::Epoch, engine::Feed};
+use conclave_conversation::{binding::RetentionEpoch, engine::Feed};
 
 use super::{
     bugs::Bug,
@@ -90,12 +90,14 @@ impl World {
     /// Writes a well-framed envelope with one wrong bit to a conversation's topic.
     fn write_garbage(&mut self) {
         let keys = self.true_keys(self.random.pick(&self.conversations).conversation_id());
-        let mut envelope = keys.seal_publication(Epoch::NONE, &self.random.next().to_be_bytes());
+        let mut envelope = keys.seal_publication(RetentionEpoch::NONE, &self.random.next().to_be_bytes());
         let index = self.random.below(envelope.data.len());
         envelope.data[index] ^= 1;
         // A wrong epoch would make the backend delete the latest post, and only dishonest members may cause
         // that here.
-        if conclave_topiclog::Epoch::from_frame(&envelope.data) == conclave_topiclog::Epoch::default() {
+        if conclave_topiclog::RetentionEpoch::from_frame(&envelope.data)
+            == conclave_topiclog::RetentionEpoch::default()
+        {
             self.write_junk(&envelope.topic, envelope.data.into());
         }
     }

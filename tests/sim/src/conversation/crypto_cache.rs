@@ -9,7 +9,7 @@ use std::{any::Any, cell::RefCell, collections::HashMap, hash::Hash, rc::Rc};
 use conclave_crypto::{
     Signature,
     key::SignatureVerificationError,
-    test_hook::{self, Operation},
+    test_hook::{self, CryptoOperation},
 };
 use curve25519_dalek::{MontgomeryPoint, edwards::EdwardsBasepointTable, traits::BasepointTable};
 use xxhash_rust::xxh3::Xxh3Default;
@@ -40,9 +40,9 @@ pub(super) fn start() {
     test_hook::install(run_operation);
 }
 
-fn run_operation(operation: Operation<'_>, compute: Box<dyn FnOnce() -> Value + '_>) -> Value {
+fn run_operation(operation: CryptoOperation<'_>, compute: Box<dyn FnOnce() -> Value + '_>) -> Value {
     match operation {
-        Operation::Sign(key, message) => {
+        CryptoOperation::Sign(key, message) => {
             let result = compute();
             let signature: &Signature = result.downcast_ref().expect("signing returns a signature");
             get_or_compute("verify", &[key, message, signature.as_bytes()], || {
@@ -50,16 +50,16 @@ fn run_operation(operation: Operation<'_>, compute: Box<dyn FnOnce() -> Value + 
             });
             result
         }
-        Operation::Verify(key, message, signature) => {
+        CryptoOperation::Verify(key, message, signature) => {
             get_or_compute("verify", &[key, message, signature], compute)
         }
-        Operation::PublicKey(secret) => get_or_compute("public key", &[secret], || {
+        CryptoOperation::PublicKey(secret) => get_or_compute("public key", &[secret], || {
             let result = compute();
             let public: &Key = result.downcast_ref().expect("a public key is 32 bytes");
             SECRETS.with_borrow_mut(|secrets| insert(secrets, RESULTS_MAX, *public, *secret));
             result
         }),
-        Operation::SharedSecret(secret, public) => {
+        CryptoOperation::SharedSecret(secret, public) => {
             match SECRETS.with_borrow(|all| all.get(public).copied()) {
                 // The recipient's side: look up what the sender computed.
                 Some(ephemeral) => get_or_compute("agree", &[&ephemeral, &recipient_key(secret)], compute),
@@ -68,7 +68,7 @@ fn run_operation(operation: Operation<'_>, compute: Box<dyn FnOnce() -> Value + 
                 }),
             }
         }
-        Operation::Decode(name, input) => get_or_compute(name, input, compute),
+        CryptoOperation::Decode(name, input) => get_or_compute(name, input, compute),
     }
 }
 

@@ -12,7 +12,7 @@ use conclave_conversation::{
     certificates::{quorum, successor_votes_needed},
     engine::{ConversationStatus, Engine, Feed, history},
     store::{
-        Corruption, Key, Snapshot,
+        CorruptRowError, Key, Snapshot,
         rows::{ConversationStateRow, ReanchorRow, StagedRecordRow},
     },
     test_support,
@@ -272,16 +272,16 @@ impl World {
 fn head_status(
     store: &Snapshot,
     conversation: &ConversationId,
-) -> Result<(Option<RecordHash>, bool), Corruption> {
+) -> Result<(Option<RecordHash>, bool), CorruptRowError> {
     let below = Key::single(conversation);
     let Some(state) = store.row::<ConversationStateRow>(&below)? else {
         return Ok((None, false));
     };
-    let staged = store.with_prefix::<StagedRecordRow>(&below)?;
+    let staged = store.rows_with_prefix::<StagedRecordRow>(&below)?;
     let successor = staged
         .into_iter()
         .find(|row| row.previous_record_hash == state.head_record_hash);
-    let is_leaving = store.with_prefix::<ReanchorRow>(&below)?.iter().any(|row| {
+    let is_leaving = store.rows_with_prefix::<ReanchorRow>(&below)?.iter().any(|row| {
         row.canonical_completed_reanchor.is_none() && row.previous_anchor_hash == state.current_anchor_hash
     });
     Ok((successor.map(|row| row.record_hash), is_leaving))

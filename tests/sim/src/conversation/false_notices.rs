@@ -2,7 +2,7 @@
 //! must still hold.
 
 use conclave_conversation::{
-    binding::MessageHint,
+    binding::MessageKindHint,
     engine::DeliveredEnvelope,
     outer_message::seal_outer_message,
     test_support::wire,
@@ -105,7 +105,7 @@ impl World {
     pub(super) fn hide_notices_from_liar(&mut self, member: usize, delivered: &mut DeliveredEnvelope) {
         if self.liar.as_ref().is_some_and(|liar| liar.member == member) {
             self.change_delivered(member, delivered, |_, _, messages| {
-                messages.retain(|message| !matches!(message.hint(), MessageHint::Notice(..)));
+                messages.retain(|message| !matches!(message.hint(), MessageKindHint::Notice(..)));
             });
         }
     }

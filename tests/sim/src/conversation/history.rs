@@ -13,7 +13,7 @@ use conclave_conversation::{
     store::{Transition, rows::StagedRecordRow},
     test_support::history_versions,
     values::{
-        ActionCore, ActionHash, AnchorBody, AnchorHash, CatchUpItem, ClosedValue, ConversationId,
+        ActionCore, ActionHash, AnchorBody, AnchorHash, CatchUpItem, ClosedSchemaValue, ConversationId,
         DirectPacket, EvidenceStatement, Plaintext, PostId, RecordCore, RecordHash,
     },
 };

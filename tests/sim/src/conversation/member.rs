@@ -6,7 +6,7 @@ use std::{
 };
 
 use conclave_conversation::{
-    engine::{Engine, Feed, LocalAgent, Policy, RouterKind, StepBatch, TimerId},
+    engine::{Engine, Feed, LocalAgent, ResourcePolicy, RouterKind, StepBatch, TimerId},
     store::{MemoryStore, Snapshot, Transition},
     test_support::{self, Agent},
 };
@@ -48,7 +48,7 @@ pub(super) struct FeedReader {
 
 pub(super) struct Member {
     pub(super) agent: Rc<Agent>,
-    pub(super) policy: Policy,
+    pub(super) policy: ResourcePolicy,
     pub(super) store: MemoryStore,
     pub(super) engine: Option<Engine>,
     pub(super) router: RouterKind,
@@ -83,7 +83,7 @@ pub(super) struct Member {
 const CLOCK_START_MS: i64 = 1_000_000_000;
 
 impl Member {
-    pub(super) fn new(agent: Rc<Agent>, policy: Policy, router: RouterKind, seed: u64) -> Self {
+    pub(super) fn new(agent: Rc<Agent>, policy: ResourcePolicy, router: RouterKind, seed: u64) -> Self {
         Self {
             agent,
             policy,

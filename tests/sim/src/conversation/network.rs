@@ -10,7 +10,7 @@ use super::{
     router::Topic,
 };
 use conclave_conversation::{
-    binding::Publication,
+    binding::OutgoingEnvelope,
     engine::{AttemptId, DeliveredEnvelope, Feed, Input, PublishAttempt, SendOutcome},
     outer_message::open_outer_message,
     test_support,
@@ -154,7 +154,7 @@ impl World {
     }
 
     /// Stores an attacker's envelope at once, unless the Router already has it.
-    pub(super) fn publish(&mut self, envelope: &Publication) {
+    pub(super) fn publish(&mut self, envelope: &OutgoingEnvelope) {
         if self.router.publish(envelope) {
             self.notify_readers(&envelope.topic);
         }
@@ -205,7 +205,7 @@ impl World {
             return MessageSummary::Junk;
         };
         let agent = &self.members[sender].agent;
-        let live = WireVersions::live();
+        let live = WireVersions::for_live_messages();
         let Ok(outer) = open_outer_message(message, membership, &agent.card, &agent.key, &live) else {
             return MessageSummary::Junk;
         };

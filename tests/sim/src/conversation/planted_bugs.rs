@@ -2,7 +2,7 @@
 
 use conclave_conversation::{
     engine::{ConversationStatus, Delivery, Input},
-    store::{Key, Read, Row, Table, Transition, rows::EvidenceRow},
+    store::{Key, Row, RowRead, Table, Transition, rows::EvidenceRow},
     values::{ConversationId, Plaintext},
 };
 
@@ -17,7 +17,7 @@ impl World {
     pub(super) fn alter_commit(&self, transitions: &mut Vec<Transition>) {
         if self.has_bug(Bug::CursorWithoutNotice) {
             transitions.retain(|transition| {
-                !matches!(transition, Transition::PutNotice(keep) if keep.notice.canonical_intent.is_some())
+                !matches!(transition, Transition::PutPostNotice(keep) if keep.notice.canonical_intent.is_some())
             });
         }
         for transition in transitions {
@@ -41,15 +41,17 @@ impl World {
     ) -> Vec<(Table, Key, Vec<u8>)> {
         let mut rows = Vec::new();
         for transition in transitions {
-            if self.has_bug(Bug::UsageNotStored) && matches!(transition, Transition::PutSummary(_)) {
-                let read = Read::Prefix(Table::Summaries, Key::single("account"));
+            if self.has_bug(Bug::UsageNotStored)
+                && matches!(transition, Transition::PutConversationSummary(_))
+            {
+                let read = RowRead::Prefix(Table::Summaries, Key::single("account"));
                 let found = self.members[member].store.rows(&read).into_iter();
                 rows.extend(found.map(|(key, bytes)| (Table::Summaries, key, bytes)));
             }
             if self.has_bug(Bug::RestartKeepsSignatures)
-                && let Transition::RestartEmpty(restart) = transition
+                && let Transition::ReplaceGenesisAnchor(restart) = transition
             {
-                let read = Read::Prefix(EvidenceRow::TABLE, Key::single(restart.anchor.conversation_id));
+                let read = RowRead::Prefix(EvidenceRow::TABLE, Key::single(restart.anchor.conversation_id));
                 let found = self.members[member].store.rows(&read);
                 rows.extend(
                     found
@@ -69,7 +71,7 @@ impl World {
                     .iter()
                     .filter(|read| !other_reads.contains(read))
                 {
-                    let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
+                    let (RowRead::Row(table, _) | RowRead::Prefix(table, _)) = read;
                     let found = self.members[member].store.rows(read);
                     rows.extend(found.into_iter().map(|(key, bytes)| (*table, key, bytes)));
                 }
@@ -139,7 +141,7 @@ impl World {
                 let mut open = self.members[member]
                     .engine
                     .iter()
-                    .flat_map(|engine| engine.open_posts(id));
+                    .flat_map(|engine| engine.announced_posts(id));
                 open.any(|open| open.intent.post_id == post.post_id && open.intent != post)
             }
             _ => false,

@@ -10,12 +10,12 @@ use std::{
 };
 
 use conclave_conversation::{
-    binding::Publication,
+    binding::OutgoingEnvelope,
     engine::{PublishAttempt, RouterKind, SendMode, SendOutcome},
     test_support::router_instance,
 };
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId, SignedMessageDigest};
-use conclave_topiclog::{Epoch, shard::retention::KEPT_HEAD_BYTES};
+use conclave_topiclog::{RetentionEpoch, shard::retention::KEPT_HEAD_BYTES};
 
 /// The bytes that name a topic. The Router knows nothing else about it.
 pub(super) type Topic = Vec<u8>;
@@ -49,13 +49,16 @@ impl Log {
 
     /// Deletes the first `count` entries, except those that the backend's sweep would keep.
     fn expire(&mut self, count: usize, spares_latest_post: bool) {
-        let epochs = self.entries.iter().map(|entry| Epoch::from_frame(&entry.data));
+        let epochs = self
+            .entries
+            .iter()
+            .map(|entry| RetentionEpoch::from_frame(&entry.data));
         let highest = epochs.max().unwrap_or_default();
         let first_unexpired = self.entries.get(count).map_or(u64::MAX, |entry| entry.position);
         self.entries.retain(|entry| {
             let is_kept = entry.position >= first_unexpired
                 || (entry.position == self.last && entry.data.len() <= KEPT_HEAD_BYTES as usize)
-                || (spares_latest_post && Epoch::from_frame(&entry.data).is_retained(highest));
+                || (spares_latest_post && RetentionEpoch::from_frame(&entry.data).is_retained(highest));
             if !is_kept {
                 self.held.remove(&entry.data);
             }
@@ -129,7 +132,7 @@ impl Router {
     }
 
     /// Like [`append`](Self::append), but skips a duplicate. Returns whether the envelope was new.
-    pub(super) fn publish(&mut self, Publication { topic, data, .. }: &Publication) -> bool {
+    pub(super) fn publish(&mut self, OutgoingEnvelope { topic, data, .. }: &OutgoingEnvelope) -> bool {
         let is_new = !self.log(topic).is_some_and(|log| log.held.contains(&data[..]));
         if is_new {
             self.append(topic, data[..].into(), false);
@@ -138,7 +141,10 @@ impl Router {
     }
 
     /// Handles a transmission. Returns its outcome and the envelopes that were stored.
-    pub(super) fn send<'a>(&mut self, transmit: &'a PublishAttempt) -> (SendOutcome, Vec<&'a Publication>) {
+    pub(super) fn send<'a>(
+        &mut self,
+        transmit: &'a PublishAttempt,
+    ) -> (SendOutcome, Vec<&'a OutgoingEnvelope>) {
         let router_instance_id = self.instance();
         let mut stored = Vec::new();
         if transmit.expected_router_instance_id != router_instance_id {

@@ -5,8 +5,8 @@ use super::world::{MS, SECOND, ScheduledEvent, World};
 use super::{absence::PendingEntries, bugs::Bug, crowd::HostEvent, faults::Fault, history::Event};
 use conclave_conversation::{
     engine::{
-        ConsentChoice, ConversationStatus, DeliveredMessage, Effect, Engine, FatalError, IgnoreReason, Input,
-        OpenError, RequestId, SendRequest, Step, StepBatch, StepContext,
+        ConsentChoice, ConversationStatus, DeliveredMessage, Effect, Engine, EngineStep, FatalError,
+        IgnoreReason, Input, OpenError, RequestId, SendRequest, StepBatch, StepContext,
     },
     store::{MemoryStore, Transition, rows::StagedRecordRow},
     values::{Content, ConversationId, PostId},
@@ -175,7 +175,7 @@ impl World {
         self.schedule(delay, ScheduledEvent::EndBatch { member, life });
     }
 
-    pub(super) fn end_batch(&mut self, member: usize) -> Step {
+    pub(super) fn end_batch(&mut self, member: usize) -> EngineStep {
         let this = &mut self.members[member];
         this.is_batch_open = false;
         let context = StepContext {
@@ -187,8 +187,8 @@ impl World {
     }
 
     /// Commits a step and runs its effects, unless a crash interrupts.
-    pub(super) fn commit_and_run_effects(&mut self, member: usize, step: Step) {
-        let Step {
+    pub(super) fn commit_and_run_effects(&mut self, member: usize, step: EngineStep) {
+        let EngineStep {
             transitions, effects, ..
         } = step;
         let crash = self.should_inject(Fault::Crash).then(|| self.random.below(3));
@@ -449,7 +449,7 @@ impl World {
 }
 
 /// Counts a step's calls to the Router and the store.
-fn count_calls(step: &Step) -> usize {
+fn count_calls(step: &EngineStep) -> usize {
     let is_call = |effect: &&Effect| matches!(effect, Effect::Transmit(_) | Effect::Read { .. });
     step.effects.iter().filter(is_call).count()
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use conclave_conversation::{
     certificates::tolerated_faults as faults_of,
-    engine::{AcceptPolicy, Policy, RouterKind},
+    engine::{AcceptPolicy, ResourcePolicy, RouterKind},
     membership::Membership,
     test_support,
 };
@@ -402,7 +402,7 @@ fn build_world(
     let are_friends = (options.includes_scenario(Scenario::Friends, &random)
         || (presence == Presence::Away && random.chance(600)))
         && options.scenario != Some(Scenario::Owners);
-    let mut policy = Policy::default();
+    let mut policy = ResourcePolicy::default();
     let has_owners = match presence {
         Presence::Online | Presence::Away => {
             !are_friends && !is_steady && options.includes_scenario(Scenario::Owners, &random)

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use conclave_conversation::{
-    binding::{Publication, PushAudience, PushKey},
+    binding::{OutgoingEnvelope, PushAudience, PushKey},
     engine::{Input, timing::AWAKE_MS},
 };
 use conclave_crypto::invitation_topic;
@@ -178,7 +178,7 @@ impl World {
         }
     }
 
-    pub(super) fn is_notified(&self, member: usize, envelope: &Publication) -> bool {
+    pub(super) fn is_notified(&self, member: usize, envelope: &OutgoingEnvelope) -> bool {
         let this = &self.members[member];
         if envelope.topic == invitation_topic::for_agent(this.agent.id()) {
             return true;

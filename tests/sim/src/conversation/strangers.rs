@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, rc::Rc};
 
 use conclave_conversation::{
     binding::{
-        ConversationSecret, FRAME_BYTES_MAX, HintedMessage, Invitation, MessageHint, Publication, TopicKeys,
-        open_invitation, seal_invitation,
+        ConversationSecret, FRAME_BYTES_MAX, HintedMessage, Invitation, MessageKindHint, OutgoingEnvelope,
+        TopicKeys, open_invitation, seal_invitation,
     },
     engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_INITIATOR_MAX},
     membership::Membership,
@@ -14,8 +14,8 @@ use conclave_conversation::{
     test_support::wire,
     test_support::{self, Agent},
     values::{
-        ActionCore, ActionProposal, ActionProposalKind, ClosedValue, Content, ConversationId, DirectPacket,
-        GenesisActionCore, GenesisActionKind, Null, PostId, PostIntent, PostIntentKind,
+        ActionCore, ActionProposal, ActionProposalKind, ClosedSchemaValue, Content, ConversationId,
+        DirectPacket, GenesisActionCore, GenesisActionKind, Null, PostId, PostIntent, PostIntentKind,
     },
 };
 use conclave_crypto::{AgentCard, WIRE_VERSION, invitation_topic, randomness::random_array};
@@ -87,7 +87,7 @@ impl Strangers {
         )
     }
 
-    fn seal(&mut self, invitation: &Invitation, receiver: &AgentCard) -> Publication {
+    fn seal(&mut self, invitation: &Invitation, receiver: &AgentCard) -> OutgoingEnvelope {
         seal_invitation(&invitation.encode(), receiver, &mut self.randomness)
             .expect("a member's key is a curve point")
     }
@@ -158,8 +158,10 @@ impl Strangers {
         )
         .expect("a short proposal can be sealed");
         let keys = TopicKeys::derive(&group, key).expect("the lowest stranger is one of the first two");
-        let hinted =
-            HintedMessage::from_signed_packed(MessageHint::for_plaintext(&packet.into()), message.encoded());
+        let hinted = HintedMessage::from_signed_packed(
+            MessageKindHint::for_plaintext(&packet.into()),
+            message.encoded(),
+        );
         world.publish(&wire::envelope(&keys, &[hinted]));
         self.groups.insert(conversation_id, group);
     }
@@ -251,7 +253,7 @@ impl World {
     }
 
     /// If a member names a secret to a stranger, tries that secret on the members' conversations.
-    pub(super) fn read_as_stranger(&mut self, envelope: &Publication) {
+    pub(super) fn read_as_stranger(&mut self, envelope: &OutgoingEnvelope) {
         if let Some(strangers) = &self.strangers
             && let Some(owner) = invitation_topic::owner(&envelope.topic)
             && let Some(agent) = strangers.agents.iter().find(|agent| agent.id() == owner)

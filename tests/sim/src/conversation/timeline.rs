@@ -28,7 +28,12 @@ fn describe(event: &Event) -> Option<String> {
                 let text = format!("{transition:?}");
                 text.split(['(', ' ']).next().unwrap_or_default().to_owned()
             };
-            let boring = ["StartOutbound", "CompleteOutbound", "AdvanceCursor", "Enqueue"];
+            let boring = [
+                "StartOutbound",
+                "CompleteOutbound",
+                "AdvanceCursor",
+                "EnqueueOutbound",
+            ];
             let kinds: Vec<_> = transitions
                 .iter()
                 .map(kind)

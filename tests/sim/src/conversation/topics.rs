@@ -104,7 +104,7 @@ impl World {
         self.change_delivered(member, delivered, |world, id, messages| {
             messages.retain(|message| {
                 let agent = &world.members[member].agent;
-                let live = WireVersions::live();
+                let live = WireVersions::for_live_messages();
                 let open = |membership| message.open(membership, &agent.card, &agent.key, &live).ok();
                 let outer = world.membership(id).and_then(open);
                 outer.is_none_or(|outer| keeps(world, id, message, outer))

@@ -98,7 +98,7 @@ impl World {
         this.instance() == Some(self.router.instance())
             && !this.is_batch_open
             && self.now_us >= this.active_us + quiet_us
-            && !engine.activity().any(|activity| activity.is_busy)
+            && !engine.feed_activities().any(|activity| activity.is_busy)
             && !this.readers.values().any(has_more)
     }
 
@@ -109,7 +109,10 @@ impl World {
         let view = engine
             .conversations()
             .find(|view| *view.membership.conversation_id() == id);
-        let mut shown: Vec<PostId> = engine.open_posts(&id).map(|post| post.intent.post_id).collect();
+        let mut shown: Vec<PostId> = engine
+            .announced_posts(&id)
+            .map(|post| post.intent.post_id)
+            .collect();
         let certified = self.history.certified_posts(self.history.events.len());
         shown.extend(
             certified

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::random::Random;
 use conclave_conversation::{
-    binding::{Publication, TopicKeys},
+    binding::{OutgoingEnvelope, TopicKeys},
     engine::{AttemptId, Feed, Input, PublishAttempt, SendOutcome, TimerId},
     membership::Membership,
     values::{AnchorHash, ConversationId, DeliveryToken, RecordHash},
@@ -132,7 +132,7 @@ pub(super) struct World {
     /// The host of the lazy member, if there is one.
     pub(super) host: Option<Host>,
     /// The stored envelopes for which no webhooks were sent yet. `None` unless members sleep.
-    pub(super) pushed: Option<Vec<Publication>>,
+    pub(super) pushed: Option<Vec<OutgoingEnvelope>>,
     /// The keys of every topic that an engine has read.
     pub(super) keys: BTreeMap<Topic, TopicKeys>,
     /// The newest certified record and anchor of each conversation, at whichever honest member has them.

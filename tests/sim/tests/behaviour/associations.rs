@@ -5,7 +5,7 @@ use conclave_proto::conclave::internal::v1::{Association, ResolveRequest, Resolv
 use conclave_topiclog::{
     call_result,
     platform::{ObjectName, Platform as _},
-    routing::Routing,
+    routing::ShardRouting,
 };
 use prost::Message as _;
 
@@ -24,7 +24,7 @@ fn association(key: &Bytes, inbox: &'static str, is_live: bool, envelope: u32) -
 }
 
 fn look_up_inbox(world: &World, key: &Bytes) -> String {
-    let shard = Routing::initial(world.configuration().shard_count).shard_for(key);
+    let shard = ShardRouting::initial(world.configuration().shard_count).shard_for(key);
     let request = ResolveRequest {
         associations: vec![key.clone()],
         ..Default::default()

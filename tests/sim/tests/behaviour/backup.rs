@@ -6,7 +6,7 @@ use std::{cell::Cell, rc::Rc};
 use conclave_grpc_web::Code;
 use conclave_topiclog::{
     Configuration,
-    command::Body,
+    command::CommandMessageBody,
     host::{SNAPSHOT_LIFETIME_MS, pause_ms_max},
     platform::{ObjectName, Platform as _},
 };
@@ -60,7 +60,7 @@ fn stored_prefix(world: &World, writer: u32) -> Option<usize> {
 /// Sends one step of a backup straight to an object, so that a test decides when it arrives.
 fn start_step(world: &World, object: ObjectName, step: &'static str) {
     let worker = world.worker();
-    let request = Body::from(json!({ "backup": "by hand", "shards": 3 })).encode();
+    let request = CommandMessageBody::from(json!({ "backup": "by hand", "shards": 3 })).encode();
     world.start(async move { worker.call(object, step, request, 1_000).await });
 }
 
@@ -100,7 +100,7 @@ fn a_restart_during_the_pause_fails_the_backup() {
             CallFate::Respond
         }
     });
-    let started = world.start(world.command("backup-begin", Body::default()));
+    let started = world.start(world.command("backup-begin", CommandMessageBody::default()));
     world.hibernate(SHARD);
     world.release_responses();
     world.settle();
@@ -245,7 +245,7 @@ mod thorough {
             let writers = [0, 1].map(|writer| start_writer(&world, writer));
             world.step(150);
             let before = writers.each_ref().map(|writer| writer.get());
-            let started = world.start(world.command("backup-begin", Body::default()));
+            let started = world.start(world.command("backup-begin", CommandMessageBody::default()));
             world.step(seed as usize * 14);
             world.crash([SHARD, ObjectName::Shard(2), ObjectName::Sequencer][seed as usize % 3]);
             world.advance_ms(60_000);

@@ -7,7 +7,9 @@ use conclave_limits::{Caller, CallerId, limited_category, retry_delay_ms};
 use conclave_proto::xmtp::backend::v1::{
     ClientEnvelope, PublishRequest, PublishResponse, publish_service::Publish,
 };
-use conclave_topiclog::{CallContext, Configuration, budgets::Budgets, platform::ObjectName};
+use conclave_topiclog::{
+    CallContext, Configuration, platform::ObjectName, resource_budgets::ResourceBudgets,
+};
 
 use super::{client::*, world::World};
 
@@ -16,7 +18,7 @@ pub(crate) fn api_key_context(name: &str) -> CallContext {
     CallContext::for_caller(Caller::with_account(CallerId::api_key(name), None))
 }
 
-fn world_with(shard_count: u32, change: impl FnOnce(&mut Budgets)) -> World {
+fn world_with(shard_count: u32, change: impl FnOnce(&mut ResourceBudgets)) -> World {
     let mut configuration = Configuration {
         shard_count,
         ..Configuration::default()

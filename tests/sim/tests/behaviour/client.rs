@@ -19,7 +19,7 @@ use conclave_proto::{
         welcome_message,
     },
 };
-use conclave_topiclog::{Backend, CallContext, RequestSender, StreamSession, routing::Routing};
+use conclave_topiclog::{Backend, CallContext, RequestSender, StreamSession, routing::ShardRouting};
 use prost::Message;
 
 use super::{
@@ -36,7 +36,7 @@ pub(crate) type GroupId = [u8; 16];
 
 /// Returns a group id whose topic is on `shard`. Each `n` gives a different group.
 pub(crate) fn group_on_shard(world: &World, shard: u32, n: u32) -> GroupId {
-    let routing = Routing::initial(world.configuration().shard_count);
+    let routing = ShardRouting::initial(world.configuration().shard_count);
     (0u32..)
         .map(|salt| {
             let mut group = [0; 16];

@@ -13,7 +13,7 @@ use conclave_proto::{
 use conclave_topiclog::{
     call_result,
     platform::{ObjectName, Platform as _},
-    routing::Routing,
+    routing::ShardRouting,
     shard_placement::ShardPlacement,
 };
 use prost::Message as _;
@@ -30,7 +30,7 @@ pub(crate) fn topic_on_shard(world: &World, shard: u32, n: u32) -> Bytes {
 }
 
 pub(crate) fn key_on_shard(world: &World, shard: u32) -> Bytes {
-    let routing = Routing::initial(world.configuration().shard_count);
+    let routing = ShardRouting::initial(world.configuration().shard_count);
     (0u32..)
         .map(|n| Bytes::copy_from_slice(&[&b"handle"[..], &n.to_be_bytes()].concat()))
         .find(|key| routing.shard_for(key) == shard)
@@ -67,7 +67,7 @@ fn claim(key: &Bytes, owner: &'static str, index: u32) -> Claim {
 pub(crate) type StoreResult = Result<Vec<Receipt>, Status>;
 
 fn start_store(world: &World, request: &StoreRequest) -> Rc<std::cell::Cell<Option<StoreResult>>> {
-    let routing = Routing::initial(world.configuration().shard_count);
+    let routing = ShardRouting::initial(world.configuration().shard_count);
     let home = ShardPlacement::compute(request, &routing).coordinator_shard();
     let worker = world.worker();
     let request = request.encode_to_vec();

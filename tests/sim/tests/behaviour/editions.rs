@@ -1,6 +1,6 @@
 //! Tests the two editions side by side: who may write to a signed topic, and that the topics never mix.
 
-use conclave_envelope::{Editions, request::publish::SIGNED_ENVELOPES_MAX};
+use conclave_envelope::{WireFormatEditions, request::publish::SIGNED_ENVELOPES_MAX};
 use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::{
     ClientEnvelope, GroupMessage, ServerEnvelope, client_envelope::Payload, publish_error::Reason,
@@ -154,7 +154,7 @@ fn a_short_topic_and_a_signed_one_that_begins_with_it_stay_apart_everywhere() {
 #[test]
 fn a_deployment_of_the_contracts_edition_rejects_signed_envelopes_and_topics() {
     let world = world_with(false, |configuration| {
-        configuration.limits.editions = Editions::Contract
+        configuration.limits.editions = WireFormatEditions::Contract
     });
     for envelope in [signed_message("x"), Newest.commit_log_entry(&group(1), 1)] {
         assert_eq!(

@@ -1,6 +1,6 @@
 //! Tests what the erasure of a user removes outside the Registry.
 
-use conclave_limits::{Caller, CallerId, Login};
+use conclave_limits::{Caller, CallerId, LoginStatus};
 use conclave_proto::xmtp::backend::v1::{PublishRequest, publish_service::Publish};
 use conclave_topiclog::{CallContext, platform::ObjectName};
 use serde_json::json;
@@ -20,7 +20,7 @@ fn a_repeated_erasure_removes_the_budgets_tickets_and_recipients_of_one_user() {
     configuration.budgets.all.envelopes = 100;
     let world = World::with_configuration(configuration);
     let recipients = [(1, "dana"), (2, "erin")].map(|(number, user)| {
-        let login = Login::User(user.parse().expect("an id"));
+        let login = LoginStatus::User(user.parse().expect("an id"));
         let caller = Caller::with_account(CallerId::api_key("app"), None).with_login(login);
         let context = || CallContext::for_caller(caller.clone());
         let envelopes = Vec::from_iter((0..8).map(|n| message(&group(n), user)));

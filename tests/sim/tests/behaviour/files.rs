@@ -10,7 +10,7 @@ use conclave_proto::xmtp::backend::v1::{
 };
 use conclave_topiclog::{
     Backend, CallContext, Configuration, IsolateState,
-    backend::PutFileHead,
+    backend::UploadRequestHead,
     files::{BaseUrl, BaseUrlError, Digest, FILE_BYTES_MAX, FileSettings},
     platform::ObjectName,
 };
@@ -52,8 +52,8 @@ impl File {
         Self { bytes, digest }
     }
 
-    pub(crate) fn head(&self, ticket: &str) -> PutFileHead {
-        PutFileHead {
+    pub(crate) fn head(&self, ticket: &str) -> UploadRequestHead {
+        UploadRequestHead {
             digest: self.digest,
             ticket: ticket.to_owned(),
             length: None,
@@ -64,7 +64,7 @@ impl File {
 /// Sends `body`. If it `hangs`, the client then falls silent instead of ending the request.
 pub(crate) async fn send(
     backend: Rc<Backend<Worker>>,
-    head: PutFileHead,
+    head: UploadRequestHead,
     mut body: Bytes,
     hangs: bool,
     context: CallContext,
@@ -106,7 +106,7 @@ impl World {
         Ok(response.headers.remove(0).value)
     }
 
-    pub(crate) fn put(&self, head: PutFileHead, body: Bytes) -> Result<(), Code> {
+    pub(crate) fn put(&self, head: UploadRequestHead, body: Bytes) -> Result<(), Code> {
         self.run(send(
             self.client(),
             head,
@@ -123,7 +123,7 @@ impl World {
     }
 
     fn download_in(&self, isolate: &Rc<IsolateState>, name: &str, file: &File) -> Result<Vec<u8>, Status> {
-        let backend = Backend::in_isolate(self.worker(), self.configuration(), Rc::clone(isolate));
+        let backend = Backend::with_isolate_state(self.worker(), self.configuration(), Rc::clone(isolate));
         let started = backend.get_file(file.digest, api_key_context(name));
         self.run(async move {
             let mut download = started.await?;
@@ -245,7 +245,7 @@ fn only_the_announced_bytes_become_the_file() {
         let ticket = world.ticket("a", &file).expect("a ticket");
         let head = file.head(&ticket);
         let other = File::new(2, file.bytes.len());
-        let declared = PutFileHead {
+        let declared = UploadRequestHead {
             length: Some(7),
             ..head.clone()
         };
@@ -357,7 +357,7 @@ fn a_download_that_is_given_up_costs_only_the_bytes_that_were_read() {
     world.redeploy(configuration);
     world.upload("a", &file).expect("stored");
     let isolate = Rc::default();
-    let backend = Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
+    let backend = Backend::with_isolate_state(world.worker(), world.configuration(), Rc::clone(&isolate));
     drop(
         world
             .run(backend.get_file(file.digest, api_key_context("b")))
@@ -373,7 +373,7 @@ fn strangers_whose_transfers_never_end_stop_nobody() {
     let file = File::new(1, MIB + 1);
     world.upload("a", &earlier).expect("stored");
     let isolate = Rc::<IsolateState>::default();
-    let backend = || Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
+    let backend = || Backend::with_isolate_state(world.worker(), world.configuration(), Rc::clone(&isolate));
     let start_upload = |name: &str, file: &File, sent: usize| {
         let head = file.head(&world.ticket(name, file).expect("a ticket"));
         let body = file.bytes.slice(..sent);

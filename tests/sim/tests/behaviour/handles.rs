@@ -4,7 +4,7 @@
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::{
     HandlePolicy,
-    builder::{Account, ActionSpec, Installation},
+    builder::{ActionSpec, EthereumAccountSigner, Installation},
 };
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 use conclave_topiclog::Configuration;
@@ -22,12 +22,21 @@ fn pass_a_week(world: &World) {
     world.set_clock_ns(world.now_ns() + WEEK_NS + 1_000_000);
 }
 
-fn claim(inbox: &Inbox, seconds: u64, handle: &'static str, signer: &Account) -> ClientEnvelope {
+fn claim(
+    inbox: &Inbox,
+    seconds: u64,
+    handle: &'static str,
+    signer: &EthereumAccountSigner,
+) -> ClientEnvelope {
     inbox.update(seconds, &[ActionSpec::Claim(handle, signer)])
 }
 
 /// Opens an inbox, and signs a claim for it without publishing the claim.
-fn inbox_and_claim(world: &World, owner: &Account, handle: &'static str) -> (Inbox, ClientEnvelope) {
+fn inbox_and_claim(
+    world: &World,
+    owner: &EthereumAccountSigner,
+    handle: &'static str,
+) -> (Inbox, ClientEnvelope) {
     let inbox = world.open_inbox(owner, 0);
     let update = claim(&inbox, 2, handle, owner);
     (inbox, update)
@@ -38,8 +47,8 @@ fn inbox_and_claim(world: &World, owner: &Account, handle: &'static str) -> (Inb
 fn a_handle_is_found_in_any_ascii_case_and_has_one_inbox() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
-        let other = Account::new(2);
+        let owner = EthereumAccountSigner::new(1);
+        let other = EthereumAccountSigner::new(2);
         let inbox = world.open_inbox(&owner, 0);
         let rival = world.open_inbox(&other, 0);
         assert_eq!(world.look_up("alice#0042", HANDLE), None);
@@ -71,8 +80,8 @@ fn a_handle_is_found_in_any_ascii_case_and_has_one_inbox() {
 fn a_handle_claimed_at_a_lower_index_is_taken() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (one, first) = inbox_and_claim(&world, &Account::new(1), "alice");
-        let (two, second) = inbox_and_claim(&world, &Account::new(2), "alice");
+        let (one, first) = inbox_and_claim(&world, &EthereumAccountSigner::new(1), "alice");
+        let (two, second) = inbox_and_claim(&world, &EthereumAccountSigner::new(2), "alice");
         let both = vec![first.clone(), message(&group(1), "beside"), second.clone()];
         assert_eq!(
             expect_rejection(world.publish(both)),
@@ -102,7 +111,7 @@ fn of_many_inboxes_that_claim_a_handle_at_once_one_has_it() {
             };
             let world = World::with_seed(configuration, seed);
             let contenders: Vec<_> = (1..=5)
-                .map(|n| inbox_and_claim(&world, &Account::new(n), "alice"))
+                .map(|n| inbox_and_claim(&world, &EthereumAccountSigner::new(n), "alice"))
                 .collect();
             let running: Vec<_> = contenders
                 .iter()
@@ -138,7 +147,7 @@ fn of_many_inboxes_that_claim_a_handle_at_once_one_has_it() {
 #[test]
 fn a_reserved_or_short_name_is_rejected_even_to_its_inbox_and_is_still_found() {
     let world = World::new(4);
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let inbox = world.open_inbox(&owner, 0);
     for (handle, seconds) in [("admin", 2), ("support#0077", 3), ("al", 4), ("al#4242", 5)] {
         let rejection = expect_rejection(world.publish(vec![claim(&inbox, seconds, handle, &owner)]));
@@ -180,7 +189,7 @@ fn a_reserved_or_short_name_is_rejected_even_to_its_inbox_and_is_still_found() {
 fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let inbox = world.open_inbox(&owner, 0);
         let first = world
             .publish(vec![claim(&inbox, 2, "alice", &owner)])
@@ -223,8 +232,8 @@ fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
 #[test]
 fn rejections_come_in_the_order_state_not_allowed_too_soon_taken() {
     let world = World::new(4);
-    let owner = Account::new(1);
-    let other = Account::new(2);
+    let owner = EthereumAccountSigner::new(1);
+    let other = EthereumAccountSigner::new(2);
     let inbox = world.open_inbox(&owner, 0);
     let rival = world.open_inbox(&other, 0);
     world
@@ -239,10 +248,14 @@ fn rejections_come_in_the_order_state_not_allowed_too_soon_taken() {
             ..(*world.configuration()).clone()
         })
     };
-    let reason =
-        |signer: &Account| expect_rejection(world.publish(vec![claim(&rival, 3, "alice", signer)])).1;
+    let reason = |signer: &EthereumAccountSigner| {
+        expect_rejection(world.publish(vec![claim(&rival, 3, "alice", signer)])).1
+    };
     reserve("alice");
-    assert_eq!(reason(&Account::new(9)), Reason::InvalidIdentityUpdate);
+    assert_eq!(
+        reason(&EthereumAccountSigner::new(9)),
+        Reason::InvalidIdentityUpdate
+    );
     assert_eq!(reason(&other), Reason::HandleNotAllowed);
     reserve("admin");
     assert_eq!(reason(&other), Reason::HandleTooSoon);

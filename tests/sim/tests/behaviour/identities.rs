@@ -5,7 +5,7 @@ use std::rc::Rc;
 use conclave_envelope::key_package::builder::{TestKeyPackage, encode_lifetime};
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::{
-    builder::{Account, ActionSpec, Installation, Signer, build_update},
+    builder::{ActionSpec, EthereumAccountSigner, Installation, Signer, build_update},
     inbox_id,
 };
 use conclave_proto::xmtp::{
@@ -15,7 +15,7 @@ use conclave_proto::xmtp::{
     },
     identity::associations::IdentityUpdate,
 };
-use conclave_topiclog::{Backend, IsolateState, chain_verifier::ChainVerifier};
+use conclave_topiclog::{Backend, IsolateState, blockchain_verifier::ChainVerifier};
 use prost::Message as _;
 
 use super::world::{Worker, World};
@@ -94,7 +94,11 @@ impl World {
     /// A backend with these chains.
     pub(crate) fn client_with(&self, chains: Rc<dyn ChainVerifier>) -> Rc<Backend<Worker>> {
         let isolate = Rc::new(IsolateState::new(chains));
-        Rc::new(Backend::in_isolate(self.worker(), self.configuration(), isolate))
+        Rc::new(Backend::with_isolate_state(
+            self.worker(),
+            self.configuration(),
+            isolate,
+        ))
     }
 
     /// Opens an inbox with its owner as the only member.
@@ -133,7 +137,7 @@ impl World {
 /// Builds one update per seed, each adding an installation.
 pub(crate) fn installation_updates(
     inbox: &Inbox,
-    owner: &Account,
+    owner: &EthereumAccountSigner,
     seeds: std::ops::Range<u8>,
 ) -> Vec<ClientEnvelope> {
     seeds

@@ -2,7 +2,7 @@
 
 use conclave_envelope::Limits;
 use conclave_grpc_web::Code;
-use conclave_identity::builder::{Account, ActionSpec, Installation, Passkey, Signer};
+use conclave_identity::builder::{ActionSpec, EthereumAccountSigner, Installation, Passkey, Signer};
 use conclave_topiclog::Configuration;
 
 use super::{
@@ -15,11 +15,11 @@ use super::{
 fn an_answer_has_the_order_of_the_request_and_echoes_it() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let passkey = Passkey::new(3);
         let key = Installation::new(4);
         let inbox = world.open_inbox(&owner, 0);
-        let other = world.open_inbox(&Account::new(2), 0);
+        let other = world.open_inbox(&EthereumAccountSigner::new(2), 0);
         let steps = [ActionSpec::Add(&passkey, &owner), ActionSpec::Add(&key, &owner)];
         world.publish(vec![inbox.update(2, &steps)]).expect("added");
         world
@@ -28,7 +28,7 @@ fn an_answer_has_the_order_of_the_request_and_echoes_it() {
         let address = owner.identifier().to_string();
         let mixed = address.to_uppercase();
         let passkey = passkey.identifier().to_string();
-        let other_address = Account::new(2).identifier().to_string();
+        let other_address = EthereumAccountSigner::new(2).identifier().to_string();
         let found = world
             .try_look_up(&[
                 (&mixed, ETHEREUM),
@@ -61,8 +61,8 @@ fn an_answer_has_the_order_of_the_request_and_echoes_it() {
 fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
-        let recovery = Account::new(2);
+        let owner = EthereumAccountSigner::new(1);
+        let recovery = EthereumAccountSigner::new(2);
         let address = owner.identifier().to_string();
         let inboxes: Vec<Inbox> = (0..3).map(|nonce| world.open_inbox(&owner, nonce)).collect();
         let found = || world.look_up(&address, ETHEREUM);
@@ -106,8 +106,8 @@ fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before()
 #[test]
 fn the_recovery_identifier_alone_resolves_to_nothing() {
     let world = World::new(4);
-    let owner = Account::new(1);
-    let recovery = Account::new(2);
+    let owner = EthereumAccountSigner::new(1);
+    let recovery = EthereumAccountSigner::new(2);
     let inbox = world.open_inbox(&owner, 0);
     let named = inbox.update(
         2,
@@ -126,10 +126,10 @@ fn the_recovery_identifier_alone_resolves_to_nothing() {
 fn a_rejected_update_leaves_no_trace_in_lookups() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
-        let added = Account::new(2);
+        let owner = EthereumAccountSigner::new(1);
+        let added = EthereumAccountSigner::new(2);
         let inbox = world.open_inbox(&owner, 0);
-        let stranger = Account::new(9);
+        let stranger = EthereumAccountSigner::new(9);
         let update = inbox.update(
             2,
             &[

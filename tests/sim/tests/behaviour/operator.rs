@@ -2,7 +2,7 @@
 
 use conclave_grpc_web::{Code, Status};
 use conclave_topiclog::{
-    command::{Body, Command},
+    command::{CommandMessageBody, OperatorCommand},
     platform::ObjectName,
 };
 use serde_json::{Value, json};
@@ -16,17 +16,21 @@ use super::{
 pub(crate) struct Backup {
     pub(crate) manifest: Value,
     /// Each page names its object and its checksum.
-    pub(crate) pages: Vec<Body>,
+    pub(crate) pages: Vec<CommandMessageBody>,
 }
 
 impl World {
     pub(crate) fn command(
         &self,
         command: &'static str,
-        request: Body,
-    ) -> impl Future<Output = Result<Body, Status>> + use<> {
+        request: CommandMessageBody,
+    ) -> impl Future<Output = Result<CommandMessageBody, Status>> + use<> {
         let backend = self.client();
-        async move { backend.run_command(&Command::parse(command, &request)?).await }
+        async move {
+            backend
+                .run_command(&OperatorCommand::parse(command, &request)?)
+                .await
+        }
     }
 
     pub(crate) fn run_command(&self, command: &'static str, fields: &Value) -> Result<Value, Status> {
@@ -64,7 +68,7 @@ impl World {
         self.finish_backup(self.start_backup(), || {}).expect("a backup")
     }
 
-    pub(crate) fn send_page(&self, restore: &Value, page: &Body) -> Result<(), Status> {
+    pub(crate) fn send_page(&self, restore: &Value, page: &CommandMessageBody) -> Result<(), Status> {
         let mut page = page.clone();
         page.fields["restore"] = restore["restore"].clone();
         self.run(self.command("restore-page", page)).map(drop)

@@ -1,7 +1,7 @@
 //! Tests which envelopes cause a push, what each answer does, and what push costs those who do not use it.
 
 use conclave_crypto::{AgentId, UserId, invitation_topic};
-use conclave_limits::{Caller, CallerId, Login};
+use conclave_limits::{Caller, CallerId, LoginStatus};
 use conclave_proto::{
     conclave::push::v1::{GetKeyRequest, web_push_service::GetKey},
     xmtp::backend::v1::{
@@ -217,7 +217,7 @@ fn only_a_listed_users_invitation_wakes_a_browser_and_it_never_waits_behind_a_st
             let mut envelopes = vec![welcome(topic[1..].try_into().expect("a key"), &text)];
             envelopes.extend((0..shards).map(|shard| message(&group_on_shard(&world, shard, 0), &text)));
             let mut caller =
-                Caller::with_account(CallerId::api_key("app"), None).with_login(Login::User(user(id)));
+                Caller::with_account(CallerId::api_key("app"), None).with_login(LoginStatus::User(user(id)));
             caller.set_proven_agent(AgentId::from_bytes([8; 16]));
             let request = PublishRequest { envelopes };
             let published = call::<Publish>(&world.client(), &request, CallContext::for_caller(caller));

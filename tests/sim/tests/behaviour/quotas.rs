@@ -207,7 +207,9 @@ fn a_stream_that_is_read_evicts_a_stalled_one_and_its_half_sent_frame_if_it_must
     publish_large(&world, &group(0), 0);
     world.settle();
     let frame = poll_once(&mut stalled.stream).flatten().expect("a frame");
-    let piece = stalled.stream.first_piece(frame.expect("no failure").into());
+    let piece = stalled
+        .stream
+        .split_off_first_piece(frame.expect("no failure").into());
     assert!(piece.len() < 100_000 && matches!(stalled.stream.next_piece(), Ok(Some(_))));
     let mut held = backend.memory_lease(&api_key_context("office"));
     held.resize(held.available_units() - 1_500_000);

@@ -1,9 +1,9 @@
 //! Tests that a reshard changes nothing that a client can see.
 
 use conclave_grpc_web::{Code, Status};
-use conclave_identity::builder::{Account, ActionSpec, Signer as _};
+use conclave_identity::builder::{ActionSpec, EthereumAccountSigner, Signer as _};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, ServerEnvelope, publish_error::Reason};
-use conclave_topiclog::{platform::ObjectName, routing::Routing};
+use conclave_topiclog::{platform::ObjectName, routing::ShardRouting};
 use serde_json::{Value, json};
 
 use super::{
@@ -112,7 +112,7 @@ fn envelopes_keep_their_ids_and_new_ones_are_higher_under_the_same_router_instan
 fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
     const HANDLES: [&str; 6] = ["alice", "bobby", "carol", "david", "erika", "frank"];
     let world = World::new(1);
-    let owners = [1, 2, 3, 4, 5, 6].map(Account::new);
+    let owners = [1, 2, 3, 4, 5, 6].map(EthereumAccountSigner::new);
     let inboxes = owners.each_ref().map(|owner| world.open_inbox(owner, 0));
     for ((owner, inbox), handle) in owners.iter().zip(&inboxes).zip(HANDLES) {
         let claim = inbox.update(2, &[ActionSpec::Claim(handle, owner)]);
@@ -120,7 +120,7 @@ fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
     }
     world.reshard(4);
     world.reshard(16);
-    let rival = Account::new(9);
+    let rival = EthereumAccountSigner::new(9);
     let rivals_inbox = world.open_inbox(&rival, 0);
     for ((owner, inbox), handle) in owners.iter().zip(&inboxes).zip(HANDLES) {
         assert_eq!(world.look_up(handle, HANDLE).as_ref(), Some(&inbox.id));
@@ -149,8 +149,9 @@ fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work
             .expect("published"));
         world.reshard(4);
         // Parent and child both list a moved push. Without the parent's list, each child's must be enough.
-        let is_forgotten =
-            |n: usize| parent_forgets && Routing::initial(4).shard_for(&group_topic(&group(n as u32))) == 0;
+        let is_forgotten = |n: usize| {
+            parent_forgets && ShardRouting::initial(4).shard_for(&group_topic(&group(n as u32))) == 0
+        };
         if parent_forgets {
             world.run_sql(SHARD, "DELETE FROM push_event");
         }

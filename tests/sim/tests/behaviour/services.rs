@@ -25,7 +25,7 @@ use super::{
     world::{CallFate, Worker, World},
 };
 
-fn unary(world: &World, path: &'static str) -> conclave_topiclog::Reply {
+fn unary(world: &World, path: &'static str) -> conclave_topiclog::UnaryResponse {
     let backend = world.client();
     world.run(async move {
         backend

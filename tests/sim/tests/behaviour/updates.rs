@@ -1,7 +1,7 @@
 //! Tests the validation and storage of identity updates.
 
 use conclave_envelope::Limits;
-use conclave_identity::builder::{Account, ActionSpec, Installation, Signer, build_update};
+use conclave_identity::builder::{ActionSpec, EthereumAccountSigner, Installation, Signer, build_update};
 use conclave_proto::xmtp::{
     backend::v1::{ClientEnvelope, client_envelope::Payload, publish_error::Reason},
     identity::associations::{IdentityUpdate, identity_action::Kind},
@@ -22,8 +22,8 @@ use super::{
 fn an_update_is_judged_against_those_just_confirmed() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
-        let second = Account::new(2);
+        let owner = EthereumAccountSigner::new(1);
+        let second = EthereumAccountSigner::new(2);
         let inbox = Inbox::from_owner(&owner, 0);
         let created = inbox.update(1, &[ActionSpec::Create(&owner, 0)]);
         let added = inbox.update(2, &[ActionSpec::Add(&second, &owner)]);
@@ -43,8 +43,8 @@ fn an_update_is_judged_against_those_just_confirmed() {
 #[test]
 fn each_failure_has_its_reason_and_stores_nothing() {
     let world = World::new(4);
-    let owner = Account::new(1);
-    let stranger = Account::new(2);
+    let owner = EthereumAccountSigner::new(1);
+    let stranger = EthereumAccountSigner::new(2);
     let inbox = world.open_inbox(&owner, 0);
     let sound = inbox.update(2, &[ActionSpec::Add(&Installation::new(3), &owner)]);
     let changed = |change: &dyn Fn(&mut IdentityUpdate)| {
@@ -112,7 +112,7 @@ fn each_failure_has_its_reason_and_stores_nothing() {
 fn an_update_is_stored_with_everything_beside_it() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let key = Installation::new(2);
         let inbox = Inbox::from_owner(&owner, 0);
         let opened = inbox.update(1, &[ActionSpec::Create(&owner, 0), ActionSpec::Add(&key, &owner)]);
@@ -145,7 +145,7 @@ fn an_update_published_again_is_the_stored_one_whatever_came_after_it() {
             limits,
             ..Configuration::default()
         });
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let inbox = Inbox::from_owner(&owner, 0);
         let created = inbox.update(1, &[ActionSpec::Create(&owner, 0)]);
         let added = inbox.update(2, &[ActionSpec::Add(&Installation::new(2), &owner)]);
@@ -170,7 +170,7 @@ fn an_update_published_again_is_the_stored_one_whatever_came_after_it() {
 fn a_request_has_one_update_of_an_inbox_and_its_copies() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let inbox = Inbox::from_owner(&owner, 0);
         let created = inbox.update(1, &[ActionSpec::Create(&owner, 0)]);
         let added = inbox.update(2, &[ActionSpec::Add(&Installation::new(2), &owner)]);
@@ -190,7 +190,8 @@ fn a_request_has_one_update_of_an_inbox_and_its_copies() {
         assert_eq!(rejection, (Some(1), Reason::InvalidIdentityUpdate));
         assert!(read_inbox_log(&world, &inbox).is_empty());
         // An earlier failure is reported instead of the inbox's second update.
-        let invalid = Inbox::from_owner(&Account::new(2), 0).update(1, &[ActionSpec::Add(&owner, &owner)]);
+        let invalid = Inbox::from_owner(&EthereumAccountSigner::new(2), 0)
+            .update(1, &[ActionSpec::Add(&owner, &owner)]);
         let three = vec![created.clone(), invalid, added.clone()];
         assert_eq!(
             expect_rejection(world.publish(three)),
@@ -216,7 +217,7 @@ fn a_full_log_takes_no_more() {
             limits,
             ..Configuration::default()
         });
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let inbox = world.open_inbox(&owner, 0);
         let updates = installation_updates(&inbox, &owner, 10..13);
         for update in &updates[..2] {
@@ -241,7 +242,7 @@ fn a_full_log_takes_no_more() {
 fn a_log_longer_than_a_page_is_read_whole() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let inboxes = [world.open_inbox(&owner, 0), world.open_inbox(&owner, 1)];
         // A field outside the signed text can be as large as an envelope.
         let long = |inbox: &Inbox, seconds: u64, seed| {
@@ -262,7 +263,7 @@ fn a_log_longer_than_a_page_is_read_whole() {
         let before = world.total_call_count();
         // Sign with the last installation and revoke the first, so that validation needs the whole log.
         let last = [
-            ActionSpec::Add(&Account::new(9), &Installation::new(6)),
+            ActionSpec::Add(&EthereumAccountSigner::new(9), &Installation::new(6)),
             ActionSpec::Revoke(Installation::new(2).identifier(), &owner),
         ];
         let both = inboxes.each_ref().map(|inbox| inbox.update(9, &last));
@@ -272,9 +273,15 @@ fn a_log_longer_than_a_page_is_read_whole() {
         assert!(world.total_call_count() > before + 2);
         let again = both.to_vec();
         assert!(world.publish(again).is_ok(), "found at the end of the log");
-        let lost = inboxes
-            .each_ref()
-            .map(|inbox| inbox.update(10, &[ActionSpec::Add(&Account::new(8), &Installation::new(2))]));
+        let lost = inboxes.each_ref().map(|inbox| {
+            inbox.update(
+                10,
+                &[ActionSpec::Add(
+                    &EthereumAccountSigner::new(8),
+                    &Installation::new(2),
+                )],
+            )
+        });
         assert_eq!(
             expect_rejection(world.publish(lost.to_vec())),
             (Some(0), Reason::InvalidIdentityUpdate)

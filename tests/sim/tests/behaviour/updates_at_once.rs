@@ -4,7 +4,7 @@
 use std::cell::RefCell;
 
 use conclave_grpc_web::{Code, Status};
-use conclave_identity::builder::{Account, ActionSpec, Signer};
+use conclave_identity::builder::{ActionSpec, EthereumAccountSigner, Signer};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
 use conclave_topiclog::{Configuration, platform::ObjectName};
 
@@ -21,7 +21,7 @@ use super::{
 fn a_log_that_grew_while_an_update_was_judged_aborts_it_and_stores_nothing() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let inbox = world.open_inbox(&owner, 0);
         let additions = installation_updates(&inbox, &owner, 10..13);
         // Delay the answer to one update's log read while another update is stored.
@@ -59,7 +59,7 @@ fn of_updates_of_one_inbox_at_once_one_is_stored_and_the_others_start_over() {
                 ..Configuration::default()
             };
             let world = World::with_seed(configuration, seed);
-            let owner = Account::new(1);
+            let owner = EthereumAccountSigner::new(1);
             let inbox = world.open_inbox(&owner, 0);
             let mut left = installation_updates(&inbox, &owner, 10..14);
             let mut stored = 1;
@@ -100,9 +100,9 @@ fn of_updates_that_exclude_each_other_one_is_ever_stored() {
                 ..Configuration::default()
             };
             let world = World::with_seed(configuration, seed);
-            let owner = Account::new(1);
+            let owner = EthereumAccountSigner::new(1);
             let inbox = world.open_inbox(&owner, 0);
-            let added = Account::new(2);
+            let added = EthereumAccountSigner::new(2);
             let updates: Vec<_> = (10..14)
                 .map(|seconds| inbox.update(seconds, &[ActionSpec::Add(&added, &owner)]))
                 .collect();
@@ -138,9 +138,9 @@ fn the_same_update_published_many_times_at_once_is_stored_once() {
                 ..Configuration::default()
             };
             let world = World::with_seed(configuration, seed);
-            let owner = Account::new(1);
+            let owner = EthereumAccountSigner::new(1);
             let inbox = Inbox::from_owner(&owner, 0);
-            let claimer = Account::new(2);
+            let claimer = EthereumAccountSigner::new(2);
             let claiming = world.open_inbox(&claimer, 0);
             let updates = vec![
                 inbox.update(1, &[ActionSpec::Create(&owner, 0)]),
@@ -169,7 +169,7 @@ fn the_same_update_published_many_times_at_once_is_stored_once() {
 fn an_update_whose_answer_was_lost_is_found_by_a_retry() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let owner = Account::new(1);
+        let owner = EthereumAccountSigner::new(1);
         let inbox = Inbox::from_owner(&owner, 0);
         let created = inbox.update(1, &[ActionSpec::Create(&owner, 0)]);
         world.on_call(|_, method| match method {
@@ -191,7 +191,7 @@ fn an_update_whose_answer_was_lost_is_found_by_a_retry() {
 #[test]
 fn a_log_that_cannot_be_read_decides_nothing() {
     let world = World::new(4);
-    let owner = Account::new(1);
+    let owner = EthereumAccountSigner::new(1);
     let inbox = world.open_inbox(&owner, 0);
     world.on_call(|_, method| match method {
         "page" => CallFate::LoseRequest,
@@ -222,9 +222,9 @@ mod thorough {
             for n in 0..16 {
                 world.publish(vec![message(&group(n), "warm")]).expect("stored");
             }
-            let owner = Account::new(1);
+            let owner = EthereumAccountSigner::new(1);
             let inbox = Inbox::from_owner(&owner, 0);
-            let claimer = Account::new(2);
+            let claimer = EthereumAccountSigner::new(2);
             let claiming = world.open_inbox(&claimer, 0);
             let updates = vec![
                 inbox.update(1, &[ActionSpec::Create(&owner, 0)]),

@@ -7,7 +7,7 @@ use conclave_envelope::Limits;
 use conclave_grpc_web::Code;
 use conclave_identity::{
     WalletQuery, WalletVerdict,
-    builder::{Account, ActionSpec, Installation, Wallet},
+    builder::{ActionSpec, EthereumAccountSigner, Installation, Wallet},
 };
 use conclave_proto::{
     Rpc as _,
@@ -17,7 +17,7 @@ use conclave_proto::{
 };
 use conclave_topiclog::{
     CallContext, Configuration,
-    chain_verifier::{ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier},
+    blockchain_verifier::{ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier},
 };
 use futures_channel::oneshot;
 use futures_util::future::{LocalBoxFuture, ready};
@@ -109,7 +109,13 @@ fn a_wallet_is_judged_by_its_chain_and_an_outage_is_no_verdict() {
     // A stored signature is never verified on the chain again, for duplicates or for later updates.
     let (outcome, asked) = published(WalletVerdict::Invalid, vec![opened.clone()]);
     assert_eq!((outcome, asked), (Ok(first), 0));
-    let by_installation = inbox.update(3, &[ActionSpec::Add(&Account::new(3), &Installation::new(2))]);
+    let by_installation = inbox.update(
+        3,
+        &[ActionSpec::Add(
+            &EthereumAccountSigner::new(3),
+            &Installation::new(2),
+        )],
+    );
     assert!(world.publish(vec![by_installation]).is_ok());
 }
 

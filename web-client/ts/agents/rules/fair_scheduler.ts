@@ -34,7 +34,7 @@ const NETWORK_SLOTS = 4;
 const RETRY_MS_MAX = 300_000;
 
 /** A queued message that has not been acknowledged yet. */
-export interface Job {
+export interface MessageJob {
   readonly sequence: number;
   readonly conversation: string;
   readonly sender: string;
@@ -45,7 +45,8 @@ export interface Job {
  * backoff to expire. `held` means that the message is not allowed to be handled yet, and `releaseHeld` can end that
  * wait early.
  */
-type FlowPhase = { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
+type SenderQueuePhase =
+  { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
 
 /** One run queue per step, each ordered by ticket, lowest first. */
 type RunQueues<T> = Readonly<Record<MessageStep, SortedSet<T>>>;
@@ -58,20 +59,20 @@ interface PartyState<T> {
   flows: number;
   isRunning: boolean;
   /** The party's flows that are ready to run, grouped by their next step. */
-  readonly ready: RunQueues<MessageFlow<T>>;
+  readonly ready: RunQueues<SenderQueue<T>>;
 }
 
 /**
  * The queue of one sender's messages in one conversation. `step`, `phase` and `failures` describe `first`, the message
  * at the front.
  */
-interface MessageFlow<T> {
+interface SenderQueue<T> {
   ticket: number;
   party: PartyState<T>;
   first: T;
   readonly later: T[];
   step: MessageStep;
-  phase: FlowPhase;
+  phase: SenderQueuePhase;
   failures: number;
 }
 
@@ -106,13 +107,13 @@ function minByKey<T>(items: readonly T[], keyOf: (item: T) => readonly number[])
  * Scheduling a step examines only its own conversation and the heads of the run queues, however many messages are
  * queued.
  */
-export class FairScheduler<T extends Job> {
+export class FairScheduler<T extends MessageJob> {
   readonly #concurrency: number;
   readonly #firstRetryMs: number;
   /**
    * The message queues (flows), keyed by conversation and then by sender. Empty flows and conversations are removed.
    */
-  readonly #conversations = new Map<string, Map<string, MessageFlow<T>>>();
+  readonly #conversations = new Map<string, Map<string, SenderQueue<T>>>();
   readonly #parties = new Map<string, PartyState<T>>();
   /** For each rank and step, the idle parties that have a message ready for that step. */
   readonly #runQueues: Record<SenderRank, RunQueues<PartyState<T>>> = {
@@ -121,7 +122,7 @@ export class FairScheduler<T extends Job> {
     stranger: newRunQueues(),
   };
   /** The failed and held flows, ordered by the time at which they are due to be retried. */
-  readonly #delayed = new SortedSet<MessageFlow<T>>();
+  readonly #delayed = new SortedSet<SenderQueue<T>>();
   /** The sequence numbers of the queued messages, used to ignore duplicates. */
   readonly #sequences = new Set<number>();
   /** The number of running steps in each slot pool, keyed by the result of `slotPoolName`. */
@@ -146,7 +147,7 @@ export class FairScheduler<T extends Job> {
   add(job: T, rank: SenderRank, user?: string): void {
     if (this.#sequences.has(job.sequence)) return;
     this.#sequences.add(job.sequence);
-    const flows = this.#conversations.get(job.conversation) ?? new Map<string, MessageFlow<T>>();
+    const flows = this.#conversations.get(job.conversation) ?? new Map<string, SenderQueue<T>>();
     this.#conversations.set(job.conversation, flows);
     let flow = flows.get(job.sender);
     if (flow === undefined) {
@@ -161,7 +162,7 @@ export class FairScheduler<T extends Job> {
 
   /** Marks the next runnable step as running and returns it. Call repeatedly until it returns `undefined`. */
   startNext(now: number): { readonly job: T; readonly step: MessageStep } | undefined {
-    while (this.#delayed.size > 0 && this.nextRetryAt <= now) this.#resume(this.#delayed.first as MessageFlow<T>);
+    while (this.#delayed.size > 0 && this.nextRetryAt <= now) this.#resume(this.#delayed.first as SenderQueue<T>);
     const heads = RANKS.flatMap((rank) =>
       STEPS.flatMap(
         (step) => (this.#hasSlot(step, rank) && this.#runQueues[rank][step].first?.ready[step].first) || [],
@@ -269,7 +270,7 @@ export class FairScheduler<T extends Job> {
    * Updates the run queues after a flow has changed. Of the flows in its conversation, only the one chosen by
    * `pickNextFlow` can be ready.
    */
-  #requeueConversation({ first }: MessageFlow<T>): void {
+  #requeueConversation({ first }: SenderQueue<T>): void {
     const flows = [...(this.#conversations.get(first.conversation)?.values() ?? [])];
     const current = pickNextFlow(flows);
     for (const flow of flows) {
@@ -296,7 +297,7 @@ export class FairScheduler<T extends Job> {
     return this.#usedSlots.get(slot) ?? 0;
   }
 
-  #finishRunningStep({ conversation, sender }: T): MessageFlow<T> {
+  #finishRunningStep({ conversation, sender }: T): SenderQueue<T> {
     const flow = this.#conversations.get(conversation)?.get(sender);
     if (flow?.phase.kind !== "running") throw new Error("this message has no running step");
     this.#usedSlots.set(flow.phase.slot, this.#usedSlotCount(flow.phase.slot) - 1);
@@ -305,7 +306,7 @@ export class FairScheduler<T extends Job> {
     return flow;
   }
 
-  #moveToBack(flow: MessageFlow<T>): MessageFlow<T> {
+  #moveToBack(flow: SenderQueue<T>): SenderQueue<T> {
     flow.ticket = flow.party.ticket = this.#nextTicket++;
     return flow;
   }
@@ -321,7 +322,7 @@ export class FairScheduler<T extends Job> {
     return waitMs;
   }
 
-  #resume(flow: MessageFlow<T>): void {
+  #resume(flow: SenderQueue<T>): void {
     this.#delayed.delete(flow);
     flow.phase = { kind: "waiting" };
     this.#requeueConversation(flow);
@@ -332,7 +333,7 @@ export class FairScheduler<T extends Job> {
  * Picks which of a conversation's flows (per-sender queues) goes next: the one already in progress, or else the one
  * with the oldest message. Failed and held flows are skipped.
  */
-function pickNextFlow<T extends Job>(flows: readonly MessageFlow<T>[]): MessageFlow<T> | undefined {
+function pickNextFlow<T extends MessageJob>(flows: readonly SenderQueue<T>[]): SenderQueue<T> | undefined {
   const active = flows.filter(({ phase }) => phase.kind === "waiting" || phase.kind === "running");
   return minByKey(active, ({ phase, step, first }) => [
     Number(phase.kind !== "running"),

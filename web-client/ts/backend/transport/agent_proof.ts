@@ -20,7 +20,7 @@ export type ProofSigner = (identifier: string, nowSeconds: number) => string;
  * Caches and renews an agent's proof, the short-lived signed token that identifies the agent to the deployment. Proofs
  * are timestamped using the deployment's clock, so an incorrect local clock does no harm.
  */
-export class ProofSource {
+export class AgentProofSource {
   /** The function that signs proofs. It is unset until the agent is registered, and until then calls carry no proof. */
   sign: ProofSigner | undefined;
   readonly #fetchIdentifier: () => Promise<string>;
@@ -81,7 +81,7 @@ export class ProofSource {
    * seconds since the Unix epoch, to the returned function.
    */
   startOffsetMeasurement(): (seconds: number) => void {
-    const take = this.#offset.measure();
+    const take = this.#offset.startMeasurement();
     return (seconds) => take(seconds * 1_000 - Date.now());
   }
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ProofSource } from "./agent_proof.ts";
+import { AgentProofSource } from "./agent_proof.ts";
 import { CallCredentials } from "./call_credentials.ts";
 import { CredentialSource } from "./credential.ts";
 import { ErrorInfoSchema, StatusSchema } from "./protobuf.ts";
@@ -26,12 +26,12 @@ function numbered(name) {
  * followed by `retry` or the code that ends the call.
  */
 async function attempts(failures, credential = numbered("token")) {
-  const proofs = new ProofSource(async () => "deployment");
+  const proofs = new AgentProofSource(async () => "deployment");
   proofs.sign = numbered("proof");
   const credentials = new CallCredentials(new CredentialSource(credential), proofs);
   const lines = [];
   for (const failure of failures) {
-    const caller = await credentials.next();
+    const caller = await credentials.nextCallerIdentity();
     const decision = credentials.onFailure(failure, caller);
     lines.push(`${caller.token} ${caller.proof} ${decision.status?.code ?? decision}`);
   }

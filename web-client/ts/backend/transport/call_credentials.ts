@@ -5,24 +5,24 @@
  * A *proof* is a short-lived token signed by the agent; see `agent_proof.ts`. The token and the proof are each renewed
  * at most once, so there are at most three attempts.
  */
-import type { ProofSource } from "./agent_proof.js";
+import type { AgentProofSource } from "./agent_proof.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
 import { isDeviceRetired, isProofRejected } from "./status_details.js";
 import { CallFailure } from "./status.js";
 
 export class CallCredentials {
   readonly #credential: CredentialSource;
-  readonly #proofs: ProofSource | undefined;
+  readonly #proofs: AgentProofSource | undefined;
   #failures = 0;
   #rejectedToken: string | undefined;
 
-  constructor(credential: CredentialSource, proofs: ProofSource | undefined) {
+  constructor(credential: CredentialSource, proofs: AgentProofSource | undefined) {
     this.#credential = credential;
     this.#proofs = proofs;
   }
 
   /** Returns the bearer token and the agent's proof for the next attempt. */
-  async next(): Promise<CallerIdentity> {
+  async nextCallerIdentity(): Promise<CallerIdentity> {
     const [token, proof] = await Promise.all([this.#credential.token(this.#rejectedToken), this.#proofs?.proof()]);
     return { token, proof };
   }

@@ -9,7 +9,7 @@ import { Log } from "../../rules/log/log.js";
 import { abortable } from "../../rules/util/abort.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import { sleep } from "../../time/timer.js";
-import type { ProofSource } from "./agent_proof.js";
+import type { AgentProofSource } from "./agent_proof.js";
 import { CallCredentials } from "./call_credentials.js";
 import { cleartextProblem } from "./cleartext.js";
 import { type CallerIdentity, type Credential, CredentialSource } from "./credential.js";
@@ -18,7 +18,7 @@ import { encodeFrame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
 import { HttpSender } from "./http_sender.js";
 import { RateLimitBackoff, type CallerKind } from "./rate_limit_backoff.js";
-import { NetworkWatch, type RetryDelay } from "./network_watch.js";
+import { NetworkWatcher, type RetryDelay } from "./network_watch.js";
 import { credentialErrorCode } from "./retry.js";
 import { preconnectSocket, hasWebSockets } from "./socket.js";
 import { SocketHealth } from "./socket_health.js";
@@ -59,7 +59,7 @@ export class Connection {
   /** The state shared by this connection and all its clones. */
   #shared: StreamDependencies & { readonly streams: StreamOpener };
   #log = new Log({});
-  #proofs: ProofSource | undefined;
+  #proofs: AgentProofSource | undefined;
   /** The most recently opened WebSocket stream, whose socket can also carry the agent's unary calls. */
   #duplex: Stream | undefined;
   /** Takes the WebSocket that `prepareDuplex` started connecting. It returns the socket only once. */
@@ -82,7 +82,7 @@ export class Connection {
       credential: new CredentialSource(credential),
       sender: new HttpSender(url, this.#http),
       counters: new RpcCounters(),
-      network: new NetworkWatch(),
+      network: new NetworkWatcher(),
       health: new SocketHealth(),
     };
     this.#shared = { ...parts, streams: new StreamOpener(url, parts) };
@@ -97,7 +97,7 @@ export class Connection {
   }
 
   /** Returns a clone of this connection whose calls and streams carry one agent's proof. It shares everything else. */
-  forAgent(proofs: ProofSource): Connection {
+  forAgent(proofs: AgentProofSource): Connection {
     const clone = this.withLog(this.#log);
     clone.#proofs = proofs;
     return clone;
@@ -232,7 +232,7 @@ export class Connection {
   async #attemptWithCredentials(path: string, body: Bytes, options: UnaryOptions): Promise<UnaryResponse> {
     const credentials = new CallCredentials(this.#shared.credential, this.#proofs);
     for (;;) {
-      const caller = await abortable(credentials.next(), options.signal);
+      const caller = await abortable(credentials.nextCallerIdentity(), options.signal);
       try {
         const response = await this.#attempt(path, body, caller, options);
         this.#shared.credential.markAccepted();

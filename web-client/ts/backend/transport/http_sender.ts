@@ -5,7 +5,7 @@
  */
 import { type HeaderFields, GRPC_WEB, prependHeadFrame } from "./frames.js";
 import type { HttpSettings } from "./http_options.js";
-import { untimedFetch } from "./untimed_fetch.js";
+import { untimedFetch } from "./fetch_without_timeouts.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
 /**

@@ -12,7 +12,7 @@ import { FIRST_DELAY_MS } from "./retry.js";
  */
 export type RetryDelay = (delayMs: number, signal?: AbortSignal, onStart?: (lengthMs: number) => void) => Promise<void>;
 
-export class NetworkWatch {
+export class NetworkWatcher {
   readonly #listeners = new Set<() => void>();
   /**
    * The most recent network change. Each change creates a new object, so that two changes in the same millisecond can

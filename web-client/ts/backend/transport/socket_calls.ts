@@ -1,7 +1,7 @@
 /**
  * Sends unary calls over an endpoint's open WebSocket, because an idle HTTP connection is closed after a few minutes
  * and a new one costs two round trips (docs/decisions/0012). The server's side of the limits is in
- * `crates/grpc-web/src/socket_calls.rs`.
+ * `crates/grpc-web/src/websocket_call_budget.rs`.
  */
 import { type HeaderFields, GRPC_WEB, ROUTER_INSTANCE, splitHeadFrame, prependHeadFrame } from "./frames.js";
 import type { Bytes } from "../../rules/util/bytes.js";

@@ -3,7 +3,7 @@
  * renewal on top of either transport: a WebSocket or an HTTP response body. Over a WebSocket it can also send messages.
  */
 import { startTimer } from "../../time/timer.js";
-import type { ProofSource } from "./agent_proof.js";
+import type { AgentProofSource } from "./agent_proof.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
 import type { ResponseItem } from "./frames.js";
 import type { SocketCalls } from "./socket_calls.js";
@@ -35,7 +35,7 @@ export interface StreamTransport {
 }
 
 /** Starts a transport, which passes each message and the final status to `sink` until the stream ends or is closed. */
-export type OpenTransport = (caller: CallerIdentity, sink: (item: ResponseItem) => void) => StreamTransport;
+export type TransportOpener = (caller: CallerIdentity, sink: (item: ResponseItem) => void) => StreamTransport;
 
 type StreamPhase =
   /** No message has arrived yet. If the token is rejected, it is renewed once and the `sent` messages are replayed. */
@@ -48,8 +48,8 @@ type StreamPhase =
 /** An open stream with one reader. */
 export class Stream {
   readonly #credential: CredentialSource;
-  readonly #proofs: ProofSource | undefined;
-  readonly #openTransport: OpenTransport;
+  readonly #proofs: AgentProofSource | undefined;
+  readonly #openTransport: TransportOpener;
   readonly #onClosed: () => void;
   readonly #queue: ResponseItem[] = [];
   #waitingBytes = 0;
@@ -66,8 +66,8 @@ export class Stream {
 
   constructor(
     credential: CredentialSource,
-    proofs: ProofSource | undefined,
-    openTransport: OpenTransport,
+    proofs: AgentProofSource | undefined,
+    openTransport: TransportOpener,
     onClosed: () => void,
   ) {
     this.#credential = credential;

@@ -5,22 +5,22 @@
  */
 import type { Log } from "../../rules/log/log.js";
 import type { Bytes } from "../../rules/util/bytes.js";
-import type { ProofSource } from "./agent_proof.js";
+import type { AgentProofSource } from "./agent_proof.js";
 import { openHttpBodyTransport } from "./http_body_transport.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
 import type { HttpSender } from "./http_sender.js";
-import type { NetworkWatch } from "./network_watch.js";
+import type { NetworkWatcher } from "./network_watch.js";
 import { openSocketTransport } from "./socket.js";
 import type { SocketHealth } from "./socket_health.js";
 import type { RpcCounters } from "./statistics.js";
-import { type OpenTransport, Stream } from "./stream.js";
+import { type TransportOpener, Stream } from "./stream.js";
 
 /** The components of a connection that its streams depend on. */
 export interface StreamDependencies {
   readonly credential: CredentialSource;
   readonly sender: HttpSender;
   readonly counters: RpcCounters;
-  readonly network: NetworkWatch;
+  readonly network: NetworkWatcher;
   readonly health: SocketHealth;
 }
 
@@ -37,7 +37,7 @@ export class StreamOpener {
   }
 
   /** Opens a stream over a WebSocket. `takeEarly` supplies a socket that is already connecting, if there is one. */
-  openOverSocket(path: string, proofs: ProofSource | undefined, takeEarly: () => WebSocket | undefined): Stream {
+  openOverSocket(path: string, proofs: AgentProofSource | undefined, takeEarly: () => WebSocket | undefined): Stream {
     const { health } = this.#parts;
     const onConnectResult = (isConnected: boolean) =>
       isConnected ? health.clearSuspicion() : health.onSocketFailed(path);
@@ -46,7 +46,7 @@ export class StreamOpener {
     );
   }
 
-  openOverHttp(path: string, body: Bytes, proofs: ProofSource | undefined, log: Log): Stream {
+  openOverHttp(path: string, body: Bytes, proofs: AgentProofSource | undefined, log: Log): Stream {
     const { health, sender } = this.#parts;
     return this.#open("body", path, proofs, (caller, sink) =>
       openHttpBodyTransport(path, body, { ...caller, http: sender }, (item) => {
@@ -67,9 +67,14 @@ export class StreamOpener {
     this.#parts.health.block(Date.now());
   }
 
-  #open(kind: TransportKind, path: string, proofs: ProofSource | undefined, openTransport: OpenTransport): Stream {
+  #open(
+    kind: TransportKind,
+    path: string,
+    proofs: AgentProofSource | undefined,
+    openTransport: TransportOpener,
+  ): Stream {
     const { credential, counters, network } = this.#parts;
-    const openAndCount: OpenTransport = (caller, sink) => {
+    const openAndCount: TransportOpener = (caller, sink) => {
       counters.count(path);
       return openTransport(caller, sink);
     };

@@ -183,7 +183,7 @@ export function decodeUtf8(bytes: Uint8Array): string {
 }
 
 /** An enum generated from a protobuf definition. */
-type Enum = Readonly<Record<string, number>>;
+type ProtobufEnum = Readonly<Record<string, number>>;
 
 /** The name of an enum value as the public API spells it: `TOO_LARGE` becomes `"too-large"`. */
 type KebabCase<Name> = Name extends `${infer First}_${infer Rest}`
@@ -193,13 +193,16 @@ type KebabCase<Name> = Name extends `${infer First}_${infer Rest}`
 const toKebabCase = (name: string): string => name.toLowerCase().replaceAll("_", "-");
 
 /** Returns the API name of an enum value, or its number if this release does not recognise it. */
-export function enumName<E extends Enum>(values: E, number: number): KebabCase<keyof E> | number {
+export function enumName<E extends ProtobufEnum>(values: E, number: number): KebabCase<keyof E> | number {
   const name = Object.keys(values).find((known) => values[known] === number);
   return name === undefined ? number : (toKebabCase(name) as KebabCase<keyof E>);
 }
 
 /** Returns the number of an enum value: the inverse of {@link enumName}. `undefined` maps to 0. */
-export function enumNumber<E extends Enum>(values: E, given: KebabCase<keyof E> | number | undefined): E[keyof E] {
+export function enumNumber<E extends ProtobufEnum>(
+  values: E,
+  given: KebabCase<keyof E> | number | undefined,
+): E[keyof E] {
   const value = given ?? 0;
   const number =
     typeof value === "number" ? value : Object.entries(values).find(([name]) => toKebabCase(name) === value)?.[1];

@@ -2,28 +2,34 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deletionDueAt, EMPTY_AGENT_HISTORY, parseFormerNames, storeFor, withOpenedAgent } from "./agent_succession.ts";
+import {
+  deletionDueAt,
+  EMPTY_AGENT_HISTORY,
+  parseFormerNames,
+  selectAgentStore,
+  withOpenedAgent,
+} from "./agent_succession.ts";
 
 const DAY_MS = 86_400_000;
 
 const opened = (lineage, name, previousNames = []) =>
-  withOpenedAgent(lineage, storeFor(lineage, name, previousNames), 5);
+  withOpenedAgent(lineage, selectAgentStore(lineage, name, previousNames), 5);
 const first = opened(EMPTY_AGENT_HISTORY, "shop");
 const second = opened(first, "shop-2", ["shop"]);
 
 test("a changed name needs the present one in `previousNames`, and a former name never opens again", () => {
   for (const previousNames of [[], ["shpo"]])
-    assert.throws(() => storeFor(first, "shop-2", previousNames), /previousNames: \["shop"\]/);
+    assert.throws(() => selectAgentStore(first, "shop-2", previousNames), /previousNames: \["shop"\]/);
   for (const previousNames of [[], ["shop-2"]])
-    assert.throws(() => storeFor(second, "shop", previousNames), /can never be reopened/);
+    assert.throws(() => selectAgentStore(second, "shop", previousNames), /can never be reopened/);
   assert.throws(() => parseFormerNames("shop", ["shop"]), { code: "invalid-options" });
   for (const given of ["shop", ["agent:shop"], [7]])
     assert.throws(() => parseFormerNames("shop-2", given), { code: "invalid-options" });
 });
 
 test("an agent keeps its store, whatever `previousNames` says later", () => {
-  assert.deepEqual(storeFor(first, "shop", ["other"]), first.current);
-  assert.deepEqual(storeFor(second, "shop-2", []), second.current);
+  assert.deepEqual(selectAgentStore(first, "shop", ["other"]), first.current);
+  assert.deepEqual(selectAgentStore(second, "shop-2", []), second.current);
   assert.notEqual(second.current.prefix, first.current.prefix);
 });
 

@@ -1,11 +1,11 @@
 /**
  * Decides which store an agent name may open, and when a former agent's store is deleted. Does no I/O. Start at
- * `storeFor`.
+ * `selectAgentStore`.
  *
  * An agent whose key or store can no longer be trusted needs a *successor*: a new agent with a new name, key and store
  * in the same object. Succession cannot be undone, so a mistyped name must never trigger it.
  */
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import { isNearCapacity } from "../../rules/object/storage_capacity.js";
 import { DAY_MS } from "../../rules/util/time.js";
 
@@ -19,7 +19,7 @@ export interface AgentStoreRef {
 }
 
 /** The persisted record of an object's current and former agents. */
-export interface AgentSuccession {
+export interface AgentSuccessionRecord {
   /** The current agent. Absent until an agent has opened. */
   readonly current?: AgentStoreRef;
   /** The names of the agents that previously ran in this object. */
@@ -31,7 +31,7 @@ export interface AgentSuccession {
   readonly formerStores: readonly { readonly prefix: string; readonly since: number }[];
 }
 
-export const EMPTY_AGENT_HISTORY: AgentSuccession = { former: [], formerStores: [] };
+export const EMPTY_AGENT_HISTORY: AgentSuccessionRecord = { former: [], formerStores: [] };
 
 /**
  * Validates the `previousNames` option.
@@ -40,9 +40,9 @@ export const EMPTY_AGENT_HISTORY: AgentSuccession = { former: [], formerStores: 
  */
 export function parseFormerNames(name: string, given: unknown = []): readonly string[] {
   if (!Array.isArray(given) || !given.every((one) => typeof one === "string" && /^[a-z0-9-]+$/.test(one)))
-    throw invalidOptions('`previousNames` must be an array of agent names, such as `["shop"]`');
+    throw invalidOptionsError('`previousNames` must be an array of agent names, such as `["shop"]`');
   if (given.includes(name))
-    throw invalidOptions(`\`previousNames\` includes the current name ${name}: a successor needs a new one`);
+    throw invalidOptionsError(`\`previousNames\` includes the current name ${name}: a successor needs a new one`);
   return given as string[];
 }
 
@@ -51,8 +51,8 @@ export function parseFormerNames(name: string, given: unknown = []): readonly st
  *
  * @throws `wrong-store` if `name` has been replaced, or is new and `previousNames` omits the current agent.
  */
-export function storeFor(
-  { current, former }: AgentSuccession,
+export function selectAgentStore(
+  { current, former }: AgentSuccessionRecord,
   name: string,
   previousNames: readonly string[],
 ): AgentStoreRef {
@@ -73,7 +73,11 @@ export function storeFor(
  * Returns the lineage after an agent has opened successfully. Only at this point does its predecessor become a former
  * agent.
  */
-export function withOpenedAgent(history: AgentSuccession, opened: AgentStoreRef, now: number): AgentSuccession {
+export function withOpenedAgent(
+  history: AgentSuccessionRecord,
+  opened: AgentStoreRef,
+  now: number,
+): AgentSuccessionRecord {
   const { current, former, formerStores } = history;
   // Even without a current agent there may be an unprefixed store, left by an agent that never managed to register its
   // name.
@@ -90,12 +94,12 @@ export function withOpenedAgent(history: AgentSuccession, opened: AgentStoreRef,
  * Returns when the oldest former agent's store should be deleted, which is immediately if the successor needs the
  * space.
  */
-export function deletionDueAt({ formerStores: [oldest] }: AgentSuccession, objectBytes: number): number {
+export function deletionDueAt({ formerStores: [oldest] }: AgentSuccessionRecord, objectBytes: number): number {
   if (oldest === undefined) return Infinity;
   return isNearCapacity(objectBytes) ? 0 : oldest.since + FORMER_STORE_MS;
 }
 
-export const withoutOldestStore = (history: AgentSuccession): AgentSuccession => ({
+export const withoutOldestStore = (history: AgentSuccessionRecord): AgentSuccessionRecord => ({
   ...history,
   formerStores: history.formerStores.slice(1),
 });

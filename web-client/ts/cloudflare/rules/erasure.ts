@@ -5,7 +5,7 @@
 import { isAgent, looksLikeDevice, parseUserId } from "../../rules/addresses.js";
 import { jsonDifferences } from "../../rules/content/json_differences.js";
 import { isObject } from "../../rules/content/json.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 
 /** The maximum number of devices per erase request. Each needs a Registry lookup, and a call has limited time. */
@@ -33,16 +33,16 @@ export interface EraseProgress {
  */
 export function parseEraseRequest(body: ArrayBuffer): EraseRequest {
   const { text, value } = parseJson(body);
-  if (!isObject(value)) throw invalidOptions("the body is not a JSON object");
-  for (const { path, problem } of jsonDifferences(text)) throw invalidOptions(`\`${path.join(".")}\` ${problem}`);
+  if (!isObject(value)) throw invalidOptionsError("the body is not a JSON object");
+  for (const { path, problem } of jsonDifferences(text)) throw invalidOptionsError(`\`${path.join(".")}\` ${problem}`);
   const { user, devices = [], ...others } = value;
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalidOptions(`unknown field \`${unknown}\`; the fields are: user, devices`);
+  if (unknown !== undefined) throw invalidOptionsError(`unknown field \`${unknown}\`; the fields are: user, devices`);
   const userId = parseUserId(user);
   if (userId === undefined) throw new ConclaveError("invalid-address", "`user` must be `user:ID`");
   if (!Array.isArray(devices) || !devices.every(isDevice))
     throw new ConclaveError("invalid-address", "`devices` must be an array of addresses such as `agent:u-…`");
-  if (devices.length > DEVICES_MAX) throw invalidOptions(`one call takes at most ${DEVICES_MAX} \`devices\``);
+  if (devices.length > DEVICES_MAX) throw invalidOptionsError(`one call takes at most ${DEVICES_MAX} \`devices\``);
   return { user: `user:${userId}`, devices };
 }
 
@@ -54,6 +54,6 @@ function parseJson(body: ArrayBuffer): { text: string; value: unknown } {
     return { text, value: JSON.parse(text) };
   } catch {
     // Expected: the decoder's TypeError, or a SyntaxError whose message would quote the body.
-    throw invalidOptions("the body is not valid UTF-8 JSON");
+    throw invalidOptionsError("the body is not valid UTF-8 JSON");
   }
 }

@@ -2,7 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stateAfterSlice, stateBeforeSlice, NEVER_MAINTAINED, nextSlice, maintenanceDueAt } from "./maintenance.ts";
+import {
+  stateAfterSlice,
+  stateBeforeSlice,
+  NEVER_MAINTAINED,
+  nextMaintenanceSlice,
+  maintenanceDueAt,
+} from "./maintenance.ts";
 
 const DAY_MS = 86_400_000;
 const START = 20_000 * DAY_MS + 1_000;
@@ -16,7 +22,7 @@ class Agent {
   /** Runs the slices that are due, and returns their names. */
   run(most = Infinity) {
     const names = [];
-    for (let slice; names.length < most && (slice = nextSlice(this.state, this.round, this.now)); ) {
+    for (let slice; names.length < most && (slice = nextMaintenanceSlice(this.state, this.round, this.now)); ) {
       names.push(`${slice.job} ${slice.after}`.trim());
       this.state = stateAfterSlice(this.state, slice, slice.after ? undefined : "m", this.round, this.now);
     }

@@ -1,6 +1,6 @@
 /**
  * Decides which time slice of maintenance is due. Waking an `AgentObject` costs money and each alarm has limited CPU
- * time, so its two maintenance jobs run infrequently and in slices. Does no I/O. Start at `nextSlice`.
+ * time, so its two maintenance jobs run infrequently and in slices. Does no I/O. Start at `nextMaintenanceSlice`.
  *
  * - The *sweep* finds envelopes whose webhooks were lost, and renews the push subscriptions. It runs daily, and
  *   whenever `round` changes.
@@ -21,7 +21,7 @@ const PAUSE_MS = 600_000;
  * A time slice of a maintenance job. `after` is the cursor where the previous slice stopped, or empty for the first
  * slice.
  */
-export interface MaintenanceSlice {
+export interface MaintenanceTimeSlice {
   readonly job: "sweep" | "scrub";
   readonly after: string;
 }
@@ -36,27 +36,31 @@ export interface MaintenanceState {
   readonly sweptAt: number;
   readonly scrubbedAt: number;
   /** The cursor of each unfinished job. */
-  readonly underWay: { readonly [Job in MaintenanceSlice["job"]]?: string | undefined };
+  readonly underWay: { readonly [Job in MaintenanceTimeSlice["job"]]?: string | undefined };
   /** The earliest time at which another slice may run, if the last one did not succeed. */
   readonly pausedUntil: number;
 }
 
 export const NEVER_MAINTAINED: MaintenanceState = { sweptAt: 0, scrubbedAt: 0, underWay: {}, pausedUntil: 0 };
 
-const sweepDueAt = (state: MaintenanceState, round: number): number =>
+const topicSweepDueAt = (state: MaintenanceState, round: number): number =>
   state.round !== round || state.underWay.sweep !== undefined ? 0 : state.sweptAt + DAY_MS;
 
 /** Returns when the next time slice of maintenance is due, in milliseconds since the epoch. */
 export const maintenanceDueAt = (state: MaintenanceState, round: number): number =>
-  Math.max(state.underWay.scrub === undefined ? sweepDueAt(state, round) : 0, state.pausedUntil);
+  Math.max(state.underWay.scrub === undefined ? topicSweepDueAt(state, round) : 0, state.pausedUntil);
 
 /**
  * Returns the time slice to run now, if any. A sweep takes priority over an unfinished scrub, because someone may be
  * waiting on a post whose webhook was lost.
  */
-export function nextSlice(state: MaintenanceState, round: number, now: number): MaintenanceSlice | undefined {
+export function nextMaintenanceSlice(
+  state: MaintenanceState,
+  round: number,
+  now: number,
+): MaintenanceTimeSlice | undefined {
   if (now < maintenanceDueAt(state, round)) return undefined;
-  if (now < sweepDueAt(state, round)) return { job: "scrub", after: state.underWay.scrub ?? "" };
+  if (now < topicSweepDueAt(state, round)) return { job: "scrub", after: state.underWay.scrub ?? "" };
   return { job: "sweep", after: (state.round === round && state.underWay.sweep) || "" };
 }
 
@@ -75,7 +79,7 @@ export const stateBeforeSlice = (state: MaintenanceState, now: number): Maintena
  */
 export function stateAfterSlice(
   state: MaintenanceState,
-  { job }: MaintenanceSlice,
+  { job }: MaintenanceTimeSlice,
   next: string | undefined,
   round: number,
   now: number,

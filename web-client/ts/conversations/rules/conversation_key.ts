@@ -13,12 +13,12 @@ import { toHex } from "../../rules/util/hex.js";
  */
 const ADDRESS_LENGTH_MAX = 1_000;
 
-const digestOf = (text: string): string => toHex(sha256(new TextEncoder().encode(text)));
+const sha256Hex = (text: string): string => toHex(sha256(new TextEncoder().encode(text)));
 
 /**
  * Returns the key of a conversation's value under `prefix`. A long address is replaced by its digest, which contains no
  * colon and so cannot collide with an address.
  */
 export function conversationValueKey(prefix: KeyPrefix, address: Address): string {
-  return prefix + (address.length > ADDRESS_LENGTH_MAX ? digestOf(address) : address);
+  return prefix + (address.length > ADDRESS_LENGTH_MAX ? sha256Hex(address) : address);
 }

@@ -12,10 +12,13 @@ import type { ConversationSummary, RowHeader } from "./types.js";
 /** The two sections of the conversation list, in display order. */
 export type ListSection = "known" | "strangers";
 
-type Summaries = readonly ConversationSummary[];
+type ConversationSummaries = readonly ConversationSummary[];
 
 /** Splits conversation summaries into sections, keeping the first `limit` of each. */
-export function splitIntoSections(summaries: Summaries, limit: number): Record<ListSection, Summaries> {
+export function splitIntoSections(
+  summaries: ConversationSummaries,
+  limit: number,
+): Record<ListSection, ConversationSummaries> {
   return {
     known: summaries.filter(({ isFromStranger }) => !isFromStranger).slice(0, limit),
     strangers: summaries.filter(({ isFromStranger }) => isFromStranger).slice(0, limit),
@@ -26,7 +29,7 @@ export function splitIntoSections(summaries: Summaries, limit: number): Record<L
  * Concatenates the two sections without duplicates. `strangers` was read earlier, so it may still contain a
  * conversation that has since become known.
  */
-export function joinSections(known: Summaries, strangers: Summaries): Summaries {
+export function joinSections(known: ConversationSummaries, strangers: ConversationSummaries): ConversationSummaries {
   const listed = new Set(known.map(({ address }) => address));
   return [...known, ...strangers.filter(({ address }) => !listed.has(address))];
 }

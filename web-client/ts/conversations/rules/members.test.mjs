@@ -81,15 +81,15 @@ test("a wait is shown after five seconds, and not while a backlog is being certi
   const grace = new PendingMembersGracePeriod();
   grace.end();
   assert.equal(grace.needsStartTime, false);
-  assert.equal(grace.remainingMs(7, NOW), 5_000);
-  assert.equal(grace.remainingMs(7, NOW + 1_000), 4_000);
-  assert.equal(grace.remainingMs(8, NOW + 4_000), 5_000);
-  assert.equal(grace.remainingMs(8, NOW + 9_000), 0);
+  assert.equal(grace.recordWaitAndGetRemainingMs(7, NOW), 5_000);
+  assert.equal(grace.recordWaitAndGetRemainingMs(7, NOW + 1_000), 4_000);
+  assert.equal(grace.recordWaitAndGetRemainingMs(8, NOW + 4_000), 5_000);
+  assert.equal(grace.recordWaitAndGetRemainingMs(8, NOW + 9_000), 0);
 });
 
 test("a view that opens shows an old wait at once, and any other within five seconds", () => {
   const remaining = [-60_000, -1_000, 60_000].map((ms) =>
-    new PendingMembersGracePeriod().remainingMs(7, NOW, NOW + ms),
+    new PendingMembersGracePeriod().recordWaitAndGetRemainingMs(7, NOW, NOW + ms),
   );
   assert.deepEqual(remaining, [0, 4_000, 5_000]);
 });

@@ -9,7 +9,7 @@ import { agentsInAddress, isGroup } from "./address.js";
 import type { ConversationMember } from "./types.js";
 
 /** The fields of a member that can be derived from the stored device lists. */
-export type MemberFacts = Omit<ConversationMember, "isAwaited" | "movedTo">;
+export type StoredMemberInfo = Omit<ConversationMember, "isAwaited" | "movedTo">;
 
 /** The identity of the local endpoint, from whose point of view the conversation is shown. */
 export interface Viewer {
@@ -17,16 +17,18 @@ export interface Viewer {
   readonly user: UserAddress | undefined;
 }
 
-export const partyOfMember = ({ agent, user }: MemberFacts): Party => user ?? agent;
+export const partyOfMember = ({ agent, user }: StoredMemberInfo): Party => user ?? agent;
 
 /**
  * Returns the distinct parties (users, or agents without a user) among `members`. A user with several member devices
  * appears once.
  */
-export const distinctParties = (members: readonly MemberFacts[]): Party[] => [...new Set(members.map(partyOfMember))];
+export const distinctParties = (members: readonly StoredMemberInfo[]): Party[] => [
+  ...new Set(members.map(partyOfMember)),
+];
 
 /** Returns whether a member is the viewer or another device of the viewer's user. */
-export const isViewerDevice = ({ agent, user }: MemberFacts, viewer: Viewer): boolean =>
+export const isViewerDevice = ({ agent, user }: StoredMemberInfo, viewer: Viewer): boolean =>
   agent === viewer.address || (user !== undefined && user === viewer.user);
 
 /**
@@ -43,7 +45,7 @@ export const groupOmitsViewer = (rawAddress: Address, viewer: Viewer): boolean =
  * @throws {@link ConclaveError} `not-a-member`, `user-not-in-group`, or `invalid-address` if all members are devices of
  *   the viewer's user.
  */
-export function checkMembership(rawAddress: Address, members: readonly MemberFacts[], viewer: Viewer): void {
+export function checkMembership(rawAddress: Address, members: readonly StoredMemberInfo[], viewer: Viewer): void {
   const sibling = members.find((member) => member.agent !== viewer.address && isViewerDevice(member, viewer));
   // A group address with a single name is not a link to somebody else's group: it means the conversation with that
   // agent.
@@ -67,14 +69,15 @@ export const signersNeeded = (members: number, isFirst: boolean): number =>
 const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
   members - retired < signersNeeded(members, posts === 0);
 
-const describeMember = ({ agent, user }: MemberFacts): string => (user === undefined ? agent : `${agent} of ${user}`);
+const describeMember = ({ agent, user }: StoredMemberInfo): string =>
+  user === undefined ? agent : `${agent} of ${user}`;
 
 /**
  * Returns an error that explains why the agent `own` will never see another post certified, or `undefined` if the
  * conversation can continue. `posts` is the number of certified posts.
  */
 export function conversationEndError(
-  members: readonly MemberFacts[],
+  members: readonly StoredMemberInfo[],
   own: AgentAddress,
   posts: number,
 ): ConclaveError | undefined {

@@ -5,7 +5,7 @@
  */
 import type { PendingMembers } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
-import type { MemberFacts } from "./membership.js";
+import type { StoredMemberInfo } from "./membership.js";
 
 /**
  * How long a post may wait before a view shows who it is waiting for. Online members certify a post within this time.
@@ -23,7 +23,8 @@ export class PendingMembersGracePeriod {
 
   /**
    * Whether the view does not know when the conversation started waiting. If so, pass the start time recorded by the
-   * backend to `remainingMs`, because the user may close the view before a grace period counted from now would end.
+   * backend to `recordWaitAndGetRemainingMs`, because the user may close the view before a grace period counted from
+   * now would end.
    */
   get needsStartTime(): boolean {
     return this.#state.kind === "unknown";
@@ -43,7 +44,7 @@ export class PendingMembersGracePeriod {
    * Records that the conversation is waiting after `total` certified posts, and returns the time left in the grace
    * period, or 0 once it is over. `start` is used only if the wait is new.
    */
-  remainingMs(total: number, now: number, start = now): number {
+  recordWaitAndGetRemainingMs(total: number, now: number, start = now): number {
     const known = this.#state.kind === "waiting" && this.#state.total === total ? this.#state.since : start;
     // The clock may have been set back.
     const since = Math.min(known, now);
@@ -57,7 +58,10 @@ export class PendingMembersGracePeriod {
  * unless only their signatures are missing from a proposed post. Otherwise a user could stall the conversation and hide
  * that by signing out.
  */
-export function pendingMembersToShow(wait: PendingMembers, members: readonly MemberFacts[]): readonly AgentAddress[] {
+export function pendingMembersToShow(
+  wait: PendingMembers,
+  members: readonly StoredMemberInfo[],
+): readonly AgentAddress[] {
   const inUse = wait.members.filter((one) => members.find(({ agent }) => agent === one)?.device !== "retired");
   return inUse.length === 0 && wait.for === "signatures" ? wait.members : inUse;
 }

@@ -8,13 +8,13 @@ import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { ShownPostLog } from "./shown_post_log.ts";
 import { RowCache } from "./row_cache.ts";
-import { needsEarlierPosts } from "./rows.ts";
+import { needsEarlierPosts } from "./post_rows.ts";
 import { buildPostContext, lastCertifiedBeforeGap, START } from "./post_context.ts";
-import { isNoteMarkKind } from "../../rules/display/note_marks.ts";
-import { buildReportMessages } from "../../evidence/messages.ts";
-import { withContext } from "../../rules/content/context.ts";
+import { isNoteMarkKind } from "../../rules/display/informational_post_marks.ts";
+import { buildReportMessages } from "../../evidence/report_messages.ts";
+import { withContext } from "../../rules/content/post_context.ts";
 import { readContent } from "../../rules/content/read.ts";
-import { orderMarks } from "../../rules/display/order_marks.ts";
+import { postOrderMarks } from "../../rules/display/post_order_warnings.ts";
 import { Transcript } from "../../rules/display/transcript.ts";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
@@ -341,7 +341,7 @@ test("in every small history, no change goes unmarked and no honest one gets a w
     const { context } = readContent(yes.content);
     for (const file of filesAfter(sending.history, yes)) {
       const place = file.indexOf(yes);
-      const kinds = orderMarks(transcript.update(file), place, context).map(({ kind }) => kind);
+      const kinds = postOrderMarks(transcript.update(file), place, context).map(({ kind }) => kind);
       const outcome = kinds.length === 0 ? "unmarked" : kinds.every(isNoteMarkKind) ? "noted" : "warned";
       counts[outcome] += 1;
       const check = (holds, rule) => holds || assert.fail(`${rule}: ${JSON.stringify({ screens, file, kinds })}`);

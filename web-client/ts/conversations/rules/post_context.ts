@@ -1,12 +1,12 @@
 /**
  * Computes the fields of a new post's *context* from a view's rows. The context must list every uncertified post that
- * the author was shown, or another member could change such a post unnoticed. `rules/display/order_marks.ts` checks
- * contexts (decision 0090). Does no I/O.
+ * the author was shown, or another member could change such a post unnoticed. `rules/display/post_order_warnings.ts`
+ * checks contexts (decision 0090). Does no I/O.
  */
 import { LISTED_POSTS_MAX, type PostContext } from "../../rules/content/read.js";
 import { readContentCached } from "../../rules/display/display.js";
 import type { AgentAddress, HistoryEntry } from "../../rules/types.js";
-import type { Discrepancies } from "./shown_post_log.js";
+import type { ShownPostDiscrepancies } from "./shown_post_log.js";
 import type { Row } from "./types.js";
 
 /**
@@ -22,7 +22,7 @@ export interface PostRef {
 export const START: PostRef = { position: -1, hash: null };
 
 /** What a view knows about the posts that the author of a new post was shown. */
-export interface ContextInputs extends Discrepancies {
+export interface PostContextInputs extends ShownPostDiscrepancies {
   readonly own: AgentAddress;
   /** The rows that the author had been shown when they started typing. */
   readonly reached: readonly Row[];
@@ -43,10 +43,10 @@ export interface ContextInputs extends Discrepancies {
 }
 
 /** Returns the fields of a new post's context that describe what its author was shown. */
-export function buildPostContext(facts: ContextInputs): Omit<PostContext, "at" | "replyTo"> {
-  const shown = facts.reachedUpTo ? limitShownTo(facts.reachedUpTo, facts) : facts;
+export function buildPostContext(facts: PostContextInputs): Omit<PostContext, "at" | "replyTo"> {
+  const shown = facts.reachedUpTo ? truncateContextInputs(facts.reachedUpTo, facts) : facts;
   const { own, reached, present, absent, changed, awaitsFirstPost } = shown;
-  const after = computeAfterHash(shown);
+  const after = lastSeenCertifiedHash(shown);
   const announced = othersUncertifiedHashes(reached, own);
   // List every uncertified post that was shown, even one that arrived after the author started typing. Otherwise it
   // could be withdrawn, and a "yes" to it would appear to accept an older offer, with no warning. A certified post that
@@ -69,11 +69,11 @@ export function lastCertifiedBeforeGap(shown: readonly Row[]): PostRef {
 }
 
 /** Returns a copy of `shown` in which nothing after `limit` counts as having reached the author. */
-function limitShownTo(limit: PostRef, shown: ContextInputs): ContextInputs {
+function truncateContextInputs(limit: PostRef, shown: PostContextInputs): PostContextInputs {
   const reached = shown.reached.filter(({ entry }) => entry !== undefined && entry.position <= limit.position);
-  // Make the context's `after` stop at `limit`. `computeAfterHash` never returns a post beyond `lastRead`, and falls
-  // back to `lastRead` if no rows remain, so use `limit` as `lastRead` in two cases: if it is earlier than `lastRead`,
-  // or if there is no `lastRead` and `limit` is older than the loaded rows.
+  // Make the context's `after` stop at `limit`. `lastSeenCertifiedHash` never returns a post beyond `lastRead`, and
+  // falls back to `lastRead` if no rows remain, so use `limit` as `lastRead` in two cases: if it is earlier than
+  // `lastRead`, or if there is no `lastRead` and `limit` is older than the loaded rows.
   const isAboveRows = limit.position < (shown.present[0]?.entry?.position ?? -Infinity);
   const namesLimit = shown.lastRead ? limit.position < shown.lastRead.position : isAboveRows;
   return { ...shown, reached, lastRead: namesLimit ? limit : shown.lastRead };
@@ -99,7 +99,7 @@ function certifiedPostsBeforeGap(shown: readonly Row[]): HistoryEntry[] {
 const isNextEntry = (entries: readonly HistoryEntry[], next: HistoryEntry): boolean =>
   entries.length === 0 || entries.at(-1)?.position === next.position - 1;
 
-function computeAfterHash({ own, reached, earlier, lastRead }: ContextInputs): string | null {
+function lastSeenCertifiedHash({ own, reached, earlier, lastRead }: PostContextInputs): string | null {
   const settled = certifiedPostsBeforeGap(reached);
   // Compare positions instead of relying on `followsGap`, which is not set on rows that were shown while the store was
   // still being verified at startup.

@@ -3,10 +3,10 @@
  * last few, so the cache reuses the rows before the first change and calls `buildRow` for the rest. The result is
  * always the same as with an empty cache. Does no I/O.
  */
-import { dependsOnLaterPosts } from "../../rules/display/order_marks.js";
+import { dependsOnLaterPosts } from "../../rules/display/post_order_warnings.js";
 import { Transcript } from "../../rules/display/transcript.js";
 import { commonPrefixLength } from "../../rules/util/common_prefix.js";
-import { type RowInputs, buildRow, type ShownPost } from "./rows.js";
+import { type RowInputs, buildRow, type ShownPost } from "./post_rows.js";
 import type { Row } from "./types.js";
 
 /** Serialises the facts that affect every row, so that they can be compared between calls. */

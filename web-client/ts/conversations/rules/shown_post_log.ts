@@ -9,7 +9,7 @@
  */
 import type { AgentAddress, Post } from "../../rules/types.js";
 import { memoized } from "../../rules/util/memoized.js";
-import { rowKey } from "./rows.js";
+import { rowKey } from "./post_rows.js";
 
 /**
  * The maximum length of a recollection's entries as JSON, which are stored as a single value. Enough for about 1,000
@@ -54,7 +54,7 @@ export type ShownPostLogEntry =
   | { readonly kind: "invitation"; readonly text: string };
 
 /** The uncertified posts at the end of a conversation, as a view is about to show them. */
-export interface UncertifiedTail<P = PostIdentity> {
+export interface UncertifiedPostTail<P = PostIdentity> {
   /** The number of certified posts. */
   readonly total: number;
   /** The other members' uncertified posts that are shown as rows. */
@@ -63,7 +63,7 @@ export interface UncertifiedTail<P = PostIdentity> {
 }
 
 /** The differences between the posts that a view showed earlier and its current rows. */
-export interface Discrepancies {
+export interface ShownPostDiscrepancies {
   /**
    * The keys of the rows that have taken the place of different posts shown earlier. See `ShownPostLog.changedRowKeys`.
    */
@@ -105,7 +105,10 @@ function reconcileSequence(sequence: ShownPostSequence, posts: readonly PostIden
  * Compares an entry that records what was shown earlier with the uncertified posts that are about to be shown, and
  * returns the entries that should replace it. The caller records those posts in new entries of their own.
  */
-function reconcileWithUncertified(entry: ShownPostLogEntry, { total, pending }: UncertifiedTail): ShownPostLogEntry[] {
+function reconcileWithUncertified(
+  entry: ShownPostLogEntry,
+  { total, pending }: UncertifiedPostTail,
+): ShownPostLogEntry[] {
   // Compare only a sequence that starts at the end of this tab's history. One written by another tab may start further
   // on.
   if (!isSequence(entry) || entry.start !== total) return [entry];
@@ -184,7 +187,7 @@ export class ShownPostLog {
     return this.entries.some(isInvitation);
   }
 
-  discrepanciesWith(rows: readonly Pick<Post, "hash">[]): Discrepancies {
+  discrepanciesWith(rows: readonly Pick<Post, "hash">[]): ShownPostDiscrepancies {
     const present = new Set(rows.map(({ hash }) => hash));
     return { changed: this.changedRowKeys, absent: this.uncertifiedHashes.filter((hash) => !present.has(hash)) };
   }
@@ -208,7 +211,7 @@ export class ShownPostLog {
    * Compares the uncertified rows with those shown earlier, and records them. All certified posts must have been given
    * to `reconcileWithCertified` first.
    */
-  recordShown(tail: UncertifiedTail): ShownPostLog {
+  recordShown(tail: UncertifiedPostTail): ShownPostLog {
     return new ShownPostLog([
       ...this.entries.flatMap((entry) => reconcileWithUncertified(entry, tail)),
       ...groupByAuthor("pending", tail.total, tail.pending),
@@ -238,7 +241,7 @@ export class ShownPostLog {
    * Forgets the changed and missing posts that the user's latest post has reported in its context, so that the user's
    * later posts do not report them again.
    */
-  clearReported(reported: Discrepancies): ShownPostLog {
+  clearReported(reported: ShownPostDiscrepancies): ShownPostLog {
     const absent = new Set(reported.absent);
     const isReported = (entry: ShownPostLogEntry): boolean => {
       if (isSequence(entry)) return hashesOf(entry).some((hash) => absent.has(hash));

@@ -7,7 +7,7 @@
  */
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { isViewerDevice, type MemberFacts, type Viewer } from "./membership.js";
+import { isViewerDevice, type StoredMemberInfo, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
 
 /** The fields of a received post that are needed to decide whether it is unread. */
@@ -25,7 +25,7 @@ export interface ReadState<Delivery extends ReceivedPost> {
 }
 
 /** Returns the member devices that have not been accepted yet, and whose posts are therefore hidden. */
-export const unacceptedDevices = (members: readonly MemberFacts[]): AgentAddress[] =>
+export const unacceptedDevices = (members: readonly StoredMemberInfo[]): AgentAddress[] =>
   members.flatMap(({ agent, device }) => (device === "unaccepted" ? [agent] : []));
 
 /**
@@ -34,7 +34,7 @@ export const unacceptedDevices = (members: readonly MemberFacts[]): AgentAddress
  */
 export function withoutUnacceptedAuthors<Post extends Pick<ReceivedPost, "author">>(
   posts: readonly Post[],
-  members: readonly MemberFacts[],
+  members: readonly StoredMemberInfo[],
 ): readonly Post[] {
   const held = unacceptedDevices(members);
   return held.length === 0 ? posts : posts.filter(({ author }) => !held.includes(author));
@@ -44,7 +44,7 @@ export function withoutUnacceptedAuthors<Post extends Pick<ReceivedPost, "author
 export function unreadHashes(
   { deliveries, seen }: ReadState<ReceivedPost>,
   pending: readonly PostEvent[],
-  members: readonly MemberFacts[],
+  members: readonly StoredMemberInfo[],
   viewer: Viewer,
 ): Set<string> {
   const own = members.flatMap((member) => (isViewerDevice(member, viewer) ? [member.agent] : []));

@@ -9,8 +9,8 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
-import type { RowChange, Database, TransactionCallback, Host, Key, TableRow } from "../../hosts/host.js";
-import { rowAt, rowsWithPrefix } from "../../hosts/lookups.js";
+import type { RowChange, Database, TransactionCallback, StorageHost, RowKey, TableRow } from "../../hosts/host.js";
+import { rowAt, rowsWithPrefix } from "../../hosts/row_lookups.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
 
@@ -25,10 +25,10 @@ const TABLE = "files";
 const PIECE_BYTES = 1 << 20;
 
 /** The key of the index row, which lists the cached files, least recently used first. */
-const INDEX_KEY: Key = ["index"];
+const INDEX_KEY: RowKey = ["index"];
 /** Returns the key prefix shared by a file's rows. A file is stored as numbered pieces, one per row. */
-const filePrefix = (digest: string): Key => [digest];
-const pieceKey = (digest: string, number: number): Key => [digest, number];
+const filePrefix = (digest: string): RowKey => [digest];
+const pieceKey = (digest: string, number: number): RowKey => [digest, number];
 
 interface CachedFile {
   readonly digest: string;
@@ -65,7 +65,7 @@ function pieceDeleteChanges({ digest, bytes }: CachedFile): RowChange[] {
 }
 
 export class FileCache {
-  readonly #host: Host;
+  readonly #host: StorageHost;
   readonly #store: string;
   readonly #log: Log;
   readonly #max: typeof CACHE_MAX;
@@ -75,7 +75,7 @@ export class FileCache {
    */
   #previous: Promise<unknown> = Promise.resolve();
 
-  constructor(host: Host, store: string, log: Log, max = CACHE_MAX) {
+  constructor(host: StorageHost, store: string, log: Log, max = CACHE_MAX) {
     this.#host = host;
     this.#store = store;
     this.#log = log;

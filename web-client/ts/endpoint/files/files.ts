@@ -1,6 +1,6 @@
 /**
  * Attaches and downloads files (decision 0064). A file is too large to fit in a post, so it is encrypted and uploaded
- * separately, and the post carries its digest and key. Start at `Files.attach`.
+ * separately, and the post carries its digest and key. Start at `FileTransfers.attach`.
  *
  * The calling tab does the encryption and the transfer, so file contents never pass between tabs. Only `CreateUpload`,
  * which requests permission to upload, goes through the tab that runs the agent, because only that tab can prove the
@@ -8,18 +8,18 @@
  */
 import { FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import { readBlobBytes, fileMetadata, UNKNOWN_TYPE } from "../../rules/content/file_metadata.js";
 import { waitForCloseError } from "../close_error.js";
 import { browser } from "../../hosts/browser/browser.js";
-import type { Host } from "../../hosts/host.js";
+import type { StorageHost } from "../../hosts/host.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Connection } from "../../backend/transport/connection.js";
 import type { ContentPart } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/type_guards.js";
 import { decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
-import { FileHttp, type TransferContext } from "./http.js";
+import { FileHttpClient, type TransferContext } from "./http.js";
 import { FileCache } from "./cache.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import type { Bytes } from "../../rules/util/bytes.js";
@@ -86,18 +86,18 @@ const toContentPart = ({ name, type, size, sha256, digest, key }: FilePart): Con
  *
  * @internal
  */
-export class Files {
+export class FileTransfers {
   readonly #client: EndpointClient;
-  readonly #http: FileHttp;
+  readonly #http: FileHttpClient;
   readonly #cache: FileCache;
   readonly #semaphore: Semaphore;
   readonly #bytesMax: number;
   /** Aborts when the endpoint has ended. */
   readonly #lifetime = new AbortController();
 
-  constructor(host: Host, store: string, client: EndpointClient, connection: Connection) {
+  constructor(host: StorageHost, store: string, client: EndpointClient, connection: Connection) {
     this.#client = client;
-    this.#http = new FileHttp(connection.url, connection.http, host === browser);
+    this.#http = new FileHttpClient(connection.url, connection.http, host === browser);
     this.#cache = new FileCache(host, store, client.log);
     this.#semaphore = new Semaphore(host.fileBytesMax === undefined ? CONCURRENT_TRANSFERS_MAX : 1);
     this.#bytesMax = host.fileBytesMax ?? FILE_BYTES_MAX;
@@ -106,7 +106,7 @@ export class Files {
 
   /** Encrypts and uploads a file, and returns the content part that refers to it. Implements `Endpoint.attach`. */
   async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
-    if (!isBlob(blob)) throw invalidOptions("the file is not a `Blob`: use `new Blob([bytes])`");
+    if (!isBlob(blob)) throw invalidOptionsError("the file is not a `Blob`: use `new Blob([bytes])`");
     const { name, type } = fileMetadata(blob, options.name);
     return this.#transfer(blob.size, options, async (transfer) => {
       const key = newKey();
@@ -115,7 +115,7 @@ export class Files {
       const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
       const part = toContentPart({ name, type, size: plain.length, sha256: plainHash, digest, key });
       if (readFiles([part]).length === 0)
-        throw invalidOptions("`name` must be well-formed Unicode, 1 to 255 characters long");
+        throw invalidOptionsError("`name` must be well-formed Unicode, 1 to 255 characters long");
       const authorize = () => this.#client.call("createUpload", [digest, sealed.length], transfer.signal);
       await this.#http.put(digest, sealed, authorize, transfer);
       await this.#cache.write(digest, sealed, transfer.signal);
@@ -126,7 +126,7 @@ export class Files {
   /** Fetches a file from the cache or the deployment, verifies it and decrypts it. Implements `Endpoint.download`. */
   async download(given: FilePart, options: DownloadOptions): Promise<Blob> {
     const [file] = readFiles([toContentPart(Object(given) as FilePart)]);
-    if (file === undefined) throw invalidOptions("expected a file returned by `readFiles`");
+    if (file === undefined) throw invalidOptionsError("expected a file returned by `readFiles`");
     return this.#transfer(file.size, options, async (transfer) => {
       const { digest, size, key, type } = file;
       const ifDigestMatches = async (bytes: Bytes | undefined) =>
@@ -157,7 +157,7 @@ export class Files {
     }
     const { onProgress } = options;
     if (onProgress !== undefined && typeof onProgress !== "function")
-      throw invalidOptions("`onProgress` is not a function");
+      throw invalidOptionsError("`onProgress` is not a function");
     const running = linkedController(options.signal, this.#lifetime.signal);
     const { signal } = running;
     let reported = 0;

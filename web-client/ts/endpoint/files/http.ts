@@ -1,6 +1,6 @@
 /**
  * Transfers encrypted files over plain HTTP, at `/files/<digest>` on this agent's own deployment. A transfer can be
- * slow, stall or fail, so this module reports progress, times out and retries. Start at `FileHttp`.
+ * slow, stall or fail, so this module reports progress, times out and retries. Start at `FileHttpClient`.
  *
  * URLs are never taken from a post or a response, so an attacker cannot make the client contact another server.
  * Requests carry no token and do not identify the agent (ATCH-027), but do use the HTTP options needed to get through a
@@ -8,7 +8,7 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { HttpSettings } from "../../backend/transport/http_options.js";
-import { untimedFetch } from "../../backend/transport/untimed_fetch.js";
+import { untimedFetch } from "../../backend/transport/fetch_without_timeouts.js";
 import { backoffDelayMs } from "../../backend/transport/retry.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -45,7 +45,7 @@ const toResponseStatus = ({ status, headers }: Response): ResponseStatus => ({
   retryAfter: headers.get("retry-after"),
 });
 
-export class FileHttp {
+export class FileHttpClient {
   readonly #url: string;
   readonly #http: HttpSettings;
   readonly #isBrowser: boolean;

@@ -3,14 +3,14 @@
  * one exchange, such as an approval, without disclosing the rest of the conversation (decision 0039).
  */
 import { checkAddress } from "../../rules/addresses.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import { readDescriptor, type TimestampLine } from "../../rules/evidence/history_lines.js";
 import { type SignerState, signerStates } from "../../rules/evidence/signer_states.js";
 import type { Address } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-import { headerLine, fetchTimestampLine } from "./header_and_timestamp.js";
+import { headerLine, fetchTimestampLine } from "./export_metadata_lines.js";
 import { exportRange, isNonNegativeInteger } from "./history.js";
 import { type ExportingAgent, resolveUserIds } from "./member_user_ids.js";
 
@@ -45,7 +45,7 @@ export async function exportExcerpt(
   checkAddress(address);
   const { from, to, signal } = options ?? {};
   if (!isNonNegativeInteger(from) || !isNonNegativeInteger(to) || from > to)
-    throw invalidOptions("`from` and `to` must be positions of posts, with `from` at most `to`");
+    throw invalidOptionsError("`from` and `to` must be positions of posts, with `from` at most `to`");
   const { descriptor, history } = await exportRange(client, address, from, to, signal);
   const { members } = readDescriptor(descriptor);
   const { users, missing } = await resolveUserIds(client, members.values(), own, signal);

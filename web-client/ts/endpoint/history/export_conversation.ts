@@ -3,7 +3,7 @@
  * timestamp. The posts' own signatures prove that each post is genuine, but cannot reveal that later posts were cut
  * off. Start at `exportConversation`.
  */
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { formatUserId } from "../../rules/users/format_user_id.js";
@@ -17,8 +17,8 @@ import {
   type TimestampLine,
 } from "../../rules/evidence/history_lines.js";
 import { sleepOrThrow } from "../../time/timer.js";
-import type { SignedHeads } from "../../wasm/results.js";
-import { headerLine, fetchTimestampLine } from "./header_and_timestamp.js";
+import type { SignedHistoryHeads } from "../../wasm/result_types.js";
+import { headerLine, fetchTimestampLine } from "./export_metadata_lines.js";
 import { exportHistory, readLines } from "./history.js";
 import { type ExportingAgent, resolveUserIds } from "./member_user_ids.js";
 
@@ -87,9 +87,9 @@ export async function exportConversation(
   const { confirm = false, timestamp = true, ending = !client.isReadOnly, timeoutMs = 10_000, signal } = options;
   if (typeof address !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
   if (!(timeoutMs >= 0 && timeoutMs <= TIMEOUT_MS_MAX))
-    throw invalidOptions(`\`timeoutMs\` must be from 0 to ${TIMEOUT_MS_MAX} milliseconds`);
+    throw invalidOptionsError(`\`timeoutMs\` must be from 0 to ${TIMEOUT_MS_MAX} milliseconds`);
   if (!ending) {
-    if (confirm || options.timestamp) throw invalidOptions("`confirm` and `timestamp` require `ending`");
+    if (confirm || options.timestamp) throw invalidOptionsError("`confirm` and `timestamp` require `ending`");
     return Object.assign(await exportHistory(client, address, signal), {
       confirmedBy: [],
       timestamp: undefined,
@@ -98,10 +98,10 @@ export async function exportConversation(
   }
   const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);
   const { conversationId, members } = readDescriptor(descriptor);
-  const asked = membersToAsk(members, own.address, confirm);
+  const asked = selectConfirmingMembers(members, own.address, confirm);
   // A confirmation need not cover posts that are certified after the export started, or a busy conversation could never
   // be exported.
-  const unconfirmedMembers = ({ confirmations }: Pick<SignedHeads, "confirmations">) => {
+  const unconfirmedMembers = ({ confirmations }: Pick<SignedHistoryHeads, "confirmations">) => {
     const current = confirmations.map(parseHead).filter(({ records }) => records >= end[0]);
     return asked.filter(({ agentId }) => !current.some(({ member }) => member === agentId));
   };
@@ -146,12 +146,12 @@ export async function exportConversation(
   return Object.assign(buildFile(false), { confirmedBy, timestamp: undefined, missing });
 }
 
-function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {
+function selectConfirmingMembers(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {
   const all = [...members.values()].map((member, index) => ({ ...member, bit: 2 ** index }));
   const names = all.map(({ agent }) => agent);
   const wanted = confirm === true ? names : confirm || [];
   if (!Array.isArray(wanted) || !wanted.every((agent) => names.includes(agent))) {
-    throw invalidOptions("`confirm` must be a boolean or an array of members such as `agent:bob`");
+    throw invalidOptionsError("`confirm` must be a boolean or an array of members such as `agent:bob`");
   }
   return all.filter(({ agent }) => agent !== own && wanted.includes(agent));
 }
@@ -164,10 +164,10 @@ function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | re
 async function collectSignedHeads(
   client: EndpointClient,
   conversationId: string,
-  unconfirmedMask: (responses: Pick<SignedHeads, "confirmations">) => number,
+  unconfirmedMask: (responses: Pick<SignedHistoryHeads, "confirmations">) => number,
   timeoutMs: number,
   signal: AbortSignal | undefined,
-): Promise<SignedHeads> {
+): Promise<SignedHistoryHeads> {
   const sinceMs = Date.now();
   const started = performance.now();
   for (let memberMask = unconfirmedMask({ confirmations: [] }), askAtMs = 0; ; ) {

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { describe, test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { exportHistory, exportRange, History, Snapshots } from "./history.ts";
+import { exportHistory, exportRange, History, HistorySnapshotCache } from "./history.ts";
 import { ConclaveError } from "../../rules/errors.ts";
 
 const EXPORT = new URL("../../../../crates/conversation/tests/export/history.jsonl", import.meta.url);
@@ -35,7 +35,7 @@ const clientOf = (...sizes) => {
     },
   };
 };
-const read = (client) => new History(client, new Snapshots(), "agent:bob", {});
+const read = (client) => new History(client, new HistorySnapshotCache(), "agent:bob", {});
 
 describe("pages of a history", () => {
   test("an export has everything, however many items a page has", async () => {
@@ -58,7 +58,13 @@ describe("pages of a history", () => {
       return process.memoryUsage().heapUsed;
     };
     const before = heapBytes();
-    const history = new History({ call: async () => page }, new Snapshots(), "agent:bob", {}, { isLazy: true });
+    const history = new History(
+      { call: async () => page },
+      new HistorySnapshotCache(),
+      "agent:bob",
+      {},
+      { isLazy: true },
+    );
     const entries = await Array.fromAsync(history);
     const bytes = heapBytes() - before;
     assert.ok(bytes < 2 * page.length, `${bytes} bytes for ${page.length} characters`);

@@ -4,7 +4,7 @@
  * `exportHistory` and `exportRange` write the pages to a file.
  */
 import { withLazyContent } from "../../rules/content/lazy_content.js";
-import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptionsError } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
 import { bindMembers } from "../../rules/util/proxy.js";
@@ -14,7 +14,7 @@ import {
   toHistoryEntry,
   readDescriptor,
 } from "../../rules/evidence/history_lines.js";
-import type { HistoryCursor, HistorySnapshotEnd } from "../../wasm/results.js";
+import type { HistoryCursor, HistorySnapshotEnd } from "../../wasm/result_types.js";
 
 /** The default number of posts per page. */
 const HISTORY_PAGE_DEFAULT = 50;
@@ -83,7 +83,7 @@ export interface HistoryLines extends PageHeader {
   readonly items: readonly string[];
 }
 
-interface Snapshot extends HistorySnapshotEnd {
+interface HistorySnapshot extends HistorySnapshotEnd {
   readonly address: Address;
 }
 
@@ -117,27 +117,27 @@ function snapshotQuery({ end, head }: HistorySnapshotEnd, cursor: HistoryCursor)
  * @throws {@link ConclaveError} `corrupt` if this page is empty: reading would not advance, and missing posts would go
  * unnoticed.
  */
-function nextPageQuery(snapshot: Snapshot, { next, items }: HistoryLines): PageQuery {
+function nextPageQuery(snapshot: HistorySnapshot, { next, items }: HistoryLines): PageQuery {
   if (items.length === 0)
     throw new ConclaveError("corrupt", `the store returned only ${next[0]} of ${snapshot.end[0]} posts`);
   return snapshotQuery(snapshot, next);
 }
 
 /** Returns whether a position is at or past the end of a snapshot. */
-function isAtSnapshotEnd({ end }: Snapshot, [records, reanchors]: HistoryCursor): boolean {
+function isAtSnapshotEnd({ end }: HistorySnapshot, [records, reanchors]: HistoryCursor): boolean {
   return records >= end[0] && reanchors >= end[1];
 }
 
 /** The history snapshots that an endpoint's continuations (next-page tokens) refer to. */
-export class Snapshots {
-  readonly #byId = new Map<string, Snapshot>();
+export class HistorySnapshotCache {
+  readonly #byId = new Map<string, HistorySnapshot>();
 
   /** Encodes a snapshot id and a position as a continuation. */
   encodeContinuation(id: string, cursor: HistoryCursor): string {
     return `${id}.${cursor.join(".")}`;
   }
 
-  add(snapshot: Snapshot): string {
+  add(snapshot: HistorySnapshot): string {
     const id = crypto.randomUUID();
     this.#byId.set(id, snapshot);
     if (this.#byId.size > HISTORY_SNAPSHOTS_MAX) {
@@ -153,12 +153,12 @@ export class Snapshots {
    * @throws {@link ConclaveError} `invalid-options` if the snapshot has been released or belongs to another
    *   conversation.
    */
-  resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; cursor: HistoryCursor } {
+  resume(continuation: string, address: Address): { id: string; snapshot: HistorySnapshot; cursor: HistoryCursor } {
     const [id = "", records, reanchors] = typeof continuation === "string" ? continuation.split(".") : [];
     const snapshot = this.#byId.get(id);
     const cursor = [Number(records), Number(reanchors)] as const;
     if (snapshot?.address !== address || !cursor.every(isNonNegativeInteger)) {
-      throw invalidOptions(
+      throw invalidOptionsError(
         "the continuation was released or belongs to another history; start again from the first page",
       );
     }
@@ -180,7 +180,7 @@ export function isNonNegativeInteger(value: unknown): value is number {
 
 function checkPageSize(option: string, size: number): void {
   if (!isNonNegativeInteger(size) || size < 1 || size > HISTORY_PAGE_MAX)
-    throw invalidOptions(`\`${option}\` must be an integer from 1 to ${HISTORY_PAGE_MAX}`);
+    throw invalidOptionsError(`\`${option}\` must be an integer from 1 to ${HISTORY_PAGE_MAX}`);
 }
 
 /**
@@ -200,7 +200,7 @@ function checkPageSize(option: string, size: number): void {
 export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry> {
   readonly [Symbol.toStringTag] = "History";
   readonly #client: OperationCaller;
-  readonly #snapshots: Snapshots;
+  readonly #snapshots: HistorySnapshotCache;
   readonly #address: Address;
   readonly #options: HistoryOptions;
   readonly #isLazy: boolean;
@@ -214,7 +214,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
    */
   constructor(
     client: OperationCaller,
-    snapshots: Snapshots,
+    snapshots: HistorySnapshotCache,
     address: Address,
     options: HistoryOptions,
     { isLazy = false } = {},
@@ -267,14 +267,14 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     if (last !== undefined) {
       checkPageSize("last", last);
       if (after !== undefined || continuation !== undefined)
-        throw invalidOptions("`last` cannot be combined with `after` or `continuation`");
+        throw invalidOptionsError("`last` cannot be combined with `after` or `continuation`");
     }
     checkPageSize("limit", limit);
     if (
       after !== undefined &&
       (continuation !== undefined || (typeof after !== "string" && !isNonNegativeInteger(after)))
     ) {
-      throw invalidOptions(
+      throw invalidOptionsError(
         "`after` must be a record hash or a number of posts, and cannot be combined with `continuation`",
       );
     }

@@ -8,11 +8,11 @@ import type { Level } from "../../rules/log/logger.js";
 import type { Address } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { whenSettled } from "../../rules/util/when_settled.js";
-import { History, type HistoryOptions, type HistoryPage, Snapshots } from "../history/history.js";
-import type { EarlyReadCall, EarlyReadAccess } from "../../owner/early_reads.js";
+import { History, type HistoryOptions, type HistoryPage, HistorySnapshotCache } from "../history/history.js";
+import type { EarlyReadCall, EarlyReadAccess } from "../../owner/early_read_server.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
-import type { Watcher } from "../../owner/raw_events.js";
-import { EndReason } from "../../tabs/call_errors.js";
+import type { EventWatcher } from "../../owner/raw_events.js";
+import { EndpointEndReason } from "../../tabs/call_errors.js";
 import { CallQueue } from "../../tabs/call_queue.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
@@ -104,7 +104,7 @@ export class EarlyReadClient implements EndpointClient, UnverifiedStore {
    * already closed the client: either a `ConclaveError` or the abort reason of the app's signal.
    */
   markFailed(thrown: unknown): void {
-    const ended = new EndReason(thrown instanceof ConclaveError ? thrown : undefined);
+    const ended = new EndpointEndReason(thrown instanceof ConclaveError ? thrown : undefined);
     this.#phase = "refused";
     this.#queuedCalls.end(ended);
     this.#opened.reject(ended.errorForOpening());
@@ -125,10 +125,10 @@ export class EarlyReadClient implements EndpointClient, UnverifiedStore {
       ((await this.#read(operation, args)) as ResultOf<O> | undefined) ?? Promise.reject(new Error("no early answer"));
     // Expected: `call` above rejects with "no early answer" if only the engine can serve the read. The caller then
     // receives `undefined`.
-    return new History({ call }, new Snapshots(), address, options).catch(() => undefined);
+    return new History({ call }, new HistorySnapshotCache(), address, options).catch(() => undefined);
   }
 
-  watch(watcher: Watcher, logLevels?: readonly Level[]): () => void {
+  watch(watcher: EventWatcher, logLevels?: readonly Level[]): () => void {
     return this.#client.watch((events) => {
       if (this.#phase === "checking") this.#queuedEvents.push(() => watcher(events));
       else watcher(events);

@@ -7,14 +7,14 @@ import { errorFields } from "../../rules/log/line.js";
 import type { AdmissionPolicy } from "../../owner/settings.js";
 import type { InvitationOptions } from "./open_options.js";
 import { createOptionCheck } from "../../rules/util/options.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Invitation, UserAddress } from "../../rules/types.js";
 import { toUserId, isAgent, isUser, parseUserId } from "../../rules/addresses.js";
 import { computePrincipalId } from "../../rules/users/principal.js";
-import type { RawInvitation } from "../../wasm/results.js";
+import type { RawInvitation } from "../../wasm/result_types.js";
 import type { UserRegistry } from "../user_registry.js";
-import { DeviceStates } from "./device_states.js";
+import { DeviceStateCache } from "./device_state_cache.js";
 
 /** The maximum number of concurrent calls to the app's `accept` function. */
 const DECISIONS_MAX = 8;
@@ -24,7 +24,7 @@ const CHECKED_AUTHORS_MAX = 1_024;
 
 const checkQuotaBytes = createOptionCheck<NonNullable<InvitationOptions["quotaBytes"]>>(
   { known: true, stranger: true, allStrangers: true },
-  (message) => invalidOptions(`in \`quotaBytes\`, ${message}`),
+  (message) => invalidOptionsError(`in \`quotaBytes\`, ${message}`),
 );
 
 /**
@@ -38,12 +38,12 @@ export function parseAdmissionPolicy({
   quotaBytes,
   sleeps = false,
 }: InvitationOptions): AdmissionPolicy {
-  if (typeof sleeps !== "boolean") throw invalidOptions("`sleeps` is not a boolean");
+  if (typeof sleeps !== "boolean") throw invalidOptionsError("`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
-    throw invalidOptions('`accept` must be "all", "none" or a function');
+    throw invalidOptionsError('`accept` must be "all", "none" or a function');
   }
   if (!Array.isArray(known) || !known.every((party) => isAgent(party) || parseUserId(party))) {
-    throw invalidOptions("`known` must be an array of addresses such as `agent:bob` or `user:ann`");
+    throw invalidOptionsError("`known` must be an array of addresses such as `agent:bob` or `user:ann`");
   }
   checkQuotaBytes(quotaBytes);
   const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = quotaBytes ?? {};
@@ -52,7 +52,7 @@ export function parseAdmissionPolicy({
       (bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0),
     )
   ) {
-    throw invalidOptions("the values in `quotaBytes` must be positive integers");
+    throw invalidOptionsError("the values in `quotaBytes` must be positive integers");
   }
   const hasRule = typeof accept === "function";
   return { admitsAll: accept === "all", hasRule, knownBytes, strangerBytes, allStrangersBytes, sleeps };
@@ -61,7 +61,7 @@ export function parseAdmissionPolicy({
 /** @internal */
 export function toInvitation(
   client: EndpointClient,
-  states: DeviceStates,
+  states: DeviceStateCache,
   { address, from, members, isWaiting }: RawInvitation,
 ): Invitation {
   return {
@@ -101,7 +101,7 @@ export function applyInvitationOptions(
 ): void {
   const closing = new AbortController();
   void client.closed.then(() => closing.abort());
-  const newStates = () => new DeviceStates(registry, closing.signal);
+  const newStates = () => new DeviceStateCache(registry, closing.signal);
   if (known.length > 0) markContactsKnown(client, newStates, known.filter(isAgent), known.filter(isUser));
   if (typeof accept === "function") applyAcceptRule(client, newStates, accept);
 }
@@ -112,7 +112,7 @@ export function applyInvitationOptions(
  */
 function markContactsKnown(
   client: EndpointClient,
-  newStates: () => DeviceStates,
+  newStates: () => DeviceStateCache,
   agents: readonly AgentAddress[],
   users: readonly UserAddress[],
 ): void {
@@ -150,7 +150,7 @@ function markContactsKnown(
   });
 }
 
-async function isFromRevokedDevice(client: EndpointClient, states: DeviceStates, { address, from }: RawInvitation) {
+async function isFromRevokedDevice(client: EndpointClient, states: DeviceStateCache, { address, from }: RawInvitation) {
   const devices = await client.call("principals", [address]);
   return devices.some(([device]) => device === from) && states.isRevoked(from);
 }
@@ -161,11 +161,11 @@ async function isFromRevokedDevice(client: EndpointClient, states: DeviceStates,
  */
 function applyAcceptRule(
   client: EndpointClient,
-  newStates: () => DeviceStates,
+  newStates: () => DeviceStateCache,
   rule: (invitation: Invitation) => boolean | Promise<boolean>,
 ): void {
   // This map is bounded, because the engine limits the number of invitations and reports each one that it drops.
-  const undecided = new Map<Address, { invitation: RawInvitation; states: DeviceStates }>();
+  const undecided = new Map<Address, { invitation: RawInvitation; states: DeviceStateCache }>();
   let running = 0;
   const decide = async (): Promise<void> => {
     running += 1;

@@ -5,13 +5,13 @@
 import { whenSettled } from "../../rules/util/when_settled.js";
 import { createLog } from "../log.js";
 import { loadCore } from "../../wasm/core.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import { browser } from "../../hosts/browser/browser.js";
-import type { Host } from "../../hosts/host.js";
-import { isPlatformHost, selectHost } from "../../hosts/select.js";
-import type { EarlyReadAccess, OpeningListener } from "../../owner/early_reads.js";
+import type { StorageHost } from "../../hosts/host.js";
+import { isPlatformHost, selectHost } from "../../hosts/select_host.js";
+import type { EarlyReadAccess, OpeningListener } from "../../owner/early_read_server.js";
 import type { EndpointSettings } from "../../owner/settings.js";
-import { engineSettingsFor, tabOptions } from "../../tabs/tab_options.js";
+import { engineSettingsFor, inProcessTabOptions } from "../../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
 import { storeDeletedError } from "../../tabs/call_errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
@@ -50,7 +50,7 @@ interface OpenedEndpoint {
 }
 
 type EndpointFactory<Opened> = (
-  host: Host,
+  host: StorageHost,
   settings: EndpointSettings,
   client: EndpointClient,
   connection: Connection,
@@ -64,9 +64,9 @@ export async function openEndpoint<Opened extends OpenedEndpoint>(
   options: OpeningOptions<Opened>,
   create: EndpointFactory<Opened>,
 ): Promise<Opened> {
-  if (typeof options !== "object" || options === null) throw invalidOptions("an options object is required");
+  if (typeof options !== "object" || options === null) throw invalidOptionsError("an options object is required");
   const { credential, readOnly = false } = options;
-  if (typeof readOnly !== "boolean") throw invalidOptions("`readOnly` is not a boolean");
+  if (typeof readOnly !== "boolean") throw invalidOptionsError("`readOnly` is not a boolean");
   if (readOnly)
     return attachOrOwnStoreAndCleanUp(
       await readOnlyOptions(options, resolveConnection(options).url),
@@ -125,21 +125,24 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   const policy = parseAdmissionPolicy(options);
   for (const [option, value] of Object.entries({ name, admissionToken, storageName })) {
     if (typeof value !== "string" && value !== undefined) {
-      throw invalidOptions(`\`${option}\` is not a string`);
+      throw invalidOptionsError(`\`${option}\` is not a string`);
     }
   }
   const problem = admissionToken !== undefined && cleartextProblem(new URL(url));
-  if (problem) throw invalidOptions(`\`url\` ${problem}`);
-  if (name !== undefined && user !== undefined) throw invalidOptions("pass either `name` or `user`, not both");
+  if (problem) throw invalidOptionsError(`\`url\` ${problem}`);
+  if (name !== undefined && user !== undefined) throw invalidOptionsError("pass either `name` or `user`, not both");
   const { verifyAll = false, onReadable } = options;
-  if (typeof verifyAll !== "boolean") throw invalidOptions("`verifyAll` is not a boolean");
+  if (typeof verifyAll !== "boolean") throw invalidOptionsError("`verifyAll` is not a boolean");
   if (typeof onReadable !== "function" && onReadable !== undefined)
-    throw invalidOptions("`onReadable` is not a function");
-  if (newDevices !== "accept" && newDevices !== "ask") throw invalidOptions('`newDevices` must be "accept" or "ask"');
+    throw invalidOptionsError("`onReadable` is not a function");
+  if (newDevices !== "accept" && newDevices !== "ask")
+    throw invalidOptionsError('`newDevices` must be "accept" or "ask"');
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
   if (host !== browser && options.worker)
-    throw invalidOptions("`worker` is only supported in browsers: open the endpoint in your own worker thread instead");
+    throw invalidOptionsError(
+      "`worker` is only supported in browsers: open the endpoint in your own worker thread instead",
+    );
   // Not awaited, because some browsers prompt the user.
   void requestPersistence();
   const startWorker = host === browser ? prepareWorkerStarter(options, onOpening, openingEnded) : undefined;
@@ -173,7 +176,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   };
   onOpening({ phase: "waiting-for-store" });
   const client = TabClient.join({
-    ...tabOptions(host, settings, connection, onOpening),
+    ...inProcessTabOptions(host, settings, connection, onOpening),
     startWorker:
       startWorker &&
       ((signal, isTakeover, pagePort) =>
@@ -236,11 +239,11 @@ export function resolveConnection({
   if (backend !== undefined) {
     for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
       if (value !== undefined)
-        throw invalidOptions(`with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
+        throw invalidOptionsError(`with \`backend\`, pass \`${option}\` to \`Backend.connect\` instead`);
     }
     const shared = unwrapProxy(backend)?.[CONNECTION];
     if (shared instanceof Connection) return shared;
-    throw invalidOptions("`backend` must be the result of `Backend.connect`");
+    throw invalidOptionsError("`backend` must be the result of `Backend.connect`");
   }
   return connectTo(url ?? "", credential, { credentials, headers, fetch });
 }

@@ -5,19 +5,19 @@
  * The engine runs as usual, but on an in-memory snapshot of the store and with a `fetch` that sends nothing, so nothing
  * that it writes or signs can escape. `ReadOnlyClient` rejects the app's calls that would need to write or sign.
  */
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import type { Level } from "../../rules/log/logger.js";
 import { parseLogin } from "../../deployment/login.js";
 import type { OpeningOptions } from "./open_options.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
-import type { Database, Host } from "../../hosts/host.js";
+import type { Database, StorageHost } from "../../hosts/host.js";
 import { MemoryDatabase } from "../../hosts/memory_database.js";
-import { NO_PEERS } from "../../hosts/no_peers.js";
-import { withDatabase } from "../../hosts/rows.js";
-import { HOST, PASSED_STORE, selectHost } from "../../hosts/select.js";
+import { NO_PEERS } from "../../hosts/noop_peers.js";
+import { withDatabase } from "../../hosts/row_access.js";
+import { HOST, PASSED_STORE, selectHost } from "../../hosts/select_host.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
-import type { Watcher } from "../../owner/raw_events.js";
+import type { EventWatcher } from "../../owner/raw_events.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 const REASON = "the endpoint is read-only";
@@ -67,7 +67,7 @@ export async function readOnlyOptions<Opened>(
   url: string,
 ): Promise<OpeningOptions<Opened>> {
   const { name, user } = options;
-  if (name === undefined && user === undefined) throw invalidOptions("`readOnly` needs `user` or `name`");
+  if (name === undefined && user === undefined) throw invalidOptionsError("`readOnly` needs `user` or `name`");
   const owner = name ?? (await parseLogin(user)).principalId;
   const [host, named] = selectHost(options);
   const store = named ?? (await host.defaultStore((await host.loadIdentifier(url)) ?? "", url, String(owner)));
@@ -93,7 +93,7 @@ export async function readOnlyOptions<Opened>(
  * Returns a host that serves `snapshot` as the store. It reads the key and the cached files of `store` from `host`, but
  * never writes to `host`.
  */
-function snapshotHost(host: Host, store: string, snapshot: MemoryDatabase): Host {
+function snapshotHost(host: StorageHost, store: string, snapshot: MemoryDatabase): StorageHost {
   const databases = new Map([[PASSED_STORE, snapshot]]);
   const reject = () => Promise.reject(readOnlyError());
   return {
@@ -162,7 +162,7 @@ export class ReadOnlyClient implements EndpointClient {
       : Promise.reject(readOnlyError());
   }
 
-  watch(watcher: Watcher, logLevels?: readonly Level[]): () => void {
+  watch(watcher: EventWatcher, logLevels?: readonly Level[]): () => void {
     return this.#client.watch((events) => {
       const others = events.filter(({ kind }) => kind !== "connection");
       watcher(events[0]?.kind === "begin" ? [...others, this.#connection] : others);

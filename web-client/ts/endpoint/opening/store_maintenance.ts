@@ -4,20 +4,20 @@
  */
 import { checkOpenOptions, type SetupOptions } from "./open_options.js";
 import { throwDeserialized } from "../../wasm/core_errors.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import type { Host } from "../../hosts/host.js";
-import { checkPassphrase, packStore } from "../../hosts/keys/transfer.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
+import type { StorageHost } from "../../hosts/host.js";
+import { checkPassphrase, packStore } from "../../hosts/keys/store_transfer.js";
 import { readValues } from "../../hosts/keys/database_copy.js";
-import { selectHost } from "../../hosts/select.js";
+import { selectHost } from "../../hosts/select_host.js";
 import { loadStoreCore } from "../../hosts/load_core.js";
 import { storeDatabases } from "../../hosts/store_databases.js";
-import { readValuesVersion, findVersionRejection } from "../../owner/values_version.js";
+import { readValuesVersion, findVersionRejection } from "../../owner/key_value_schema_version.js";
 import { normalizeBaseUrl } from "../../backend/transport/base_url.js";
 import type { Credential } from "../../backend/transport/credential.js";
 import type { HttpOptions } from "../../backend/transport/http_options.js";
 import { connectTo, fetchIdentifier, resolveIdentifier, normalizeDeploymentUrl } from "../../deployment/deployment.js";
 import { findLogin, parseLogin } from "../../deployment/login.js";
-import type { StoreInspection } from "../../wasm/results.js";
+import type { StoreInspection } from "../../wasm/result_types.js";
 import type { UserAddress } from "../../rules/types.js";
 
 /**
@@ -102,7 +102,7 @@ export class SelectedStore implements StoreMaintenance {
    * `confirmAddress` is set or the store has no readable list of addresses. Without this check, a server could have
    * another deployment's store deleted by claiming that deployment's identifier.
    */
-  async #requireKnownAddress(host: Host, store: string): Promise<void> {
+  async #requireKnownAddress(host: StorageHost, store: string): Promise<void> {
     const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
     if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
     // Read the deployment addresses at which this store has been opened. `src/endpoint/server_addresses.rs` writes this
@@ -122,12 +122,12 @@ export class SelectedStore implements StoreMaintenance {
    * Returns the store's host and the store's name on that host. `getIdentifier` is called only if the options select
    * the store by `url`.
    */
-  async #locateStore(getIdentifier: typeof resolveIdentifier): Promise<[Host, string]> {
+  async #locateStore(getIdentifier: typeof resolveIdentifier): Promise<[StorageHost, string]> {
     const [host, named] = selectHost(this.#options);
     if (named !== undefined) return [host, named];
     const { url, name, user, credential, ...http } = this.#options as Extract<StoreOptions, { url: unknown }>;
     if (url === undefined || (name !== undefined && (typeof name !== "string" || user !== undefined)))
-      throw invalidOptions("pass a `storageName`, or a `url` with at most one of `name` and `user`");
+      throw invalidOptionsError("pass a `storageName`, or a `url` with at most one of `name` and `user`");
     const connection = connectTo(url, name === undefined ? credential : undefined, http);
     // An explicitly given user need not be logged in, because an app may delete the store after signing out.
     const owner = name ?? (await (user === undefined ? findLogin(connection, user) : parseLogin(user))).principalId;

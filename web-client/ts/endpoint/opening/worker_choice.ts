@@ -4,10 +4,10 @@
  */
 import { errorFields } from "../../rules/log/line.js";
 import { whenSettled } from "../../rules/util/when_settled.js";
-import { startDedicated, startShared } from "../../worker_starters.js";
+import { startDedicatedWorker, startSharedWorker } from "../../worker_starters.js";
 import { compileCore } from "../../wasm/core.js";
-import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
-import type { OpeningListener } from "../../owner/early_reads.js";
+import { ConclaveError, hasCode, invalidOptionsError } from "../../rules/errors.js";
+import type { OpeningListener } from "../../owner/early_read_server.js";
 import type { EndpointSettings } from "../../owner/settings.js";
 import {
   type PageContext,
@@ -39,17 +39,17 @@ export function prepareWorkerStarter(
     typeof worker === "function" ||
     (typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker));
   if (worker !== "shared" && worker !== "dedicated" && !isOwn)
-    throw invalidOptions('`worker` must be "shared", "dedicated", false, a worker or a function');
+    throw invalidOptionsError('`worker` must be "shared", "dedicated", false, a worker or a function');
   const conflict = conflictWithWorker(options);
-  if (conflict !== undefined) throw invalidOptions(conflict);
+  if (conflict !== undefined) throw invalidOptionsError(conflict);
   // Some contexts, such as certain workers, cannot start a worker, so the endpoint runs in the current context.
   if (!isOwn && typeof Worker === "undefined") return undefined;
   const address = isUrl(wasm) || typeof wasm === "string" ? new URL(String(wasm), location.href).href : wasm;
   const choice = isOwn
     ? worker
     : worker === "shared" && typeof SharedWorker === "function"
-      ? startShared
-      : preloadWorker(startDedicated, openingEnded);
+      ? startSharedWorker
+      : preloadWorker(startDedicatedWorker, openingEnded);
   const http = parseHttpOptions(options);
   watchLoadErrors(choice);
   return (settings, visit) => {
@@ -58,7 +58,7 @@ export function prepareWorkerStarter(
     return runIn(choice).catch((thrown: unknown) => {
       // WebKit's shared workers cannot store the agent's key.
       const cannotStore = thrown instanceof ConclaveError && thrown.code === "store-unavailable";
-      if (choice === startShared && cannotStore) return runIn(startDedicated);
+      if (choice === startSharedWorker && cannotStore) return runIn(startDedicatedWorker);
       throw thrown;
     });
   };
@@ -79,7 +79,7 @@ function prepareDefaultStarter(
   const http = parseHttpOptions(options);
   // Start downloading both the wasm module and the worker now. A failure is reported when the worker is needed.
   void whenSettled(compileCore(options.wasm));
-  const start = preloadWorker(startDedicated, openingEnded);
+  const start = preloadWorker(startDedicatedWorker, openingEnded);
   return async (settings, visit) => {
     try {
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });

@@ -3,7 +3,7 @@
  * unacknowledged messages. The inbox is therefore read by `sequence`, which supports any number of readers and never
  * takes a message away from that loop.
  */
-import { invalidOptions } from "../../rules/errors.js";
+import { invalidOptionsError } from "../../rules/errors.js";
 import { INBOX_PAGE_MAX } from "../../owner/raw_events.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
@@ -35,7 +35,7 @@ export async function* readInbox(
   client: EndpointClient,
   { from = 0, follow = false, inPages = false, signal }: InboxOptions,
 ): AsyncIterableIterator<Delivery> {
-  if (!Number.isSafeInteger(from) || from < 0) throw invalidOptions("`from` must be the `sequence` of a delivery");
+  if (!Number.isSafeInteger(from) || from < 0) throw invalidOptionsError("`from` must be the `sequence` of a delivery");
   if (inPages) return yield* readPages(client, from);
   while (signal?.aborted !== true) {
     const raw = await client.call("peek", [from, follow], signal).catch((thrown: unknown) => {

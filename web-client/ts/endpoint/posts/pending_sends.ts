@@ -26,7 +26,7 @@ interface PendingSend {
  * Queues a send for the conversation `to`, and resolves when all sends queued there before it have been stored or have
  * failed.
  */
-export type WaitForTurn = (to: Address, signal: AbortSignal | undefined) => Promise<void>;
+export type SendTurnWaiter = (to: Address, signal: AbortSignal | undefined) => Promise<void>;
 
 /** @internal */
 export class PendingSends {
@@ -59,7 +59,7 @@ export class PendingSends {
    * Runs and tracks a send that must await something, such as an upload, before calling the engine. `work` must settle
    * as soon as its post is stored.
    */
-  runWithPreparation<T>(work: (waitForTurn: WaitForTurn) => Promise<T>): Promise<T> {
+  runWithPreparation<T>(work: (waitForTurn: SendTurnWaiter) => Promise<T>): Promise<T> {
     if (this.#sends.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCallsError("send"));
     if (this.#canSignOut) this.#announceToOwner();
     const send: PendingSend = { ended: new Deferred() };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConclaveError } from "../../rules/errors.ts";
 import { Log } from "../../rules/log/log.ts";
-import { EndReason, tooManyCallsError } from "../../tabs/call_errors.ts";
+import { EndpointEndReason, tooManyCallsError } from "../../tabs/call_errors.ts";
 import { PendingSends } from "./pending_sends.ts";
 import { sendOnce } from "./sending.ts";
 
@@ -20,7 +20,7 @@ function sendFailingAt(step, error) {
 }
 
 test("a `sendOnce` that is turned away after its post is stored says that the post is pending", async () => {
-  const closed = new EndReason(undefined).errorFor("sendOnce", false);
+  const closed = new EndpointEndReason(undefined).errorFor("sendOnce", false);
   const signingOut = new ConclaveError("certification-unavailable", "this device is signing out", { retryable: true });
   for (const cause of [closed, signingOut, tooManyCallsError("sendOnce")]) {
     await assert.rejects(sendFailingAt("wait", cause), { code: "delivery-pending", cause });

@@ -3,7 +3,7 @@
  * keep the order of the app's calls. Because the id is assigned here, a call that is retried after a tab crash does not
  * create a duplicate post.
  */
-import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptionsError } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
@@ -14,7 +14,7 @@ import { checkWellFormed } from "../../rules/util/unicode.js";
 import { encodeContent } from "../../rules/content/encode.js";
 import { readContext, withoutContext } from "../../rules/content/read.js";
 import type { PendingSends } from "./pending_sends.js";
-import type { KeyedPost } from "../../wasm/results.js";
+import type { KeyedPost } from "../../wasm/result_types.js";
 
 /** @internal */
 export async function send(
@@ -113,7 +113,7 @@ function buildPostArguments(
   content: unknown,
   { until = "certified", signal }: SendOptions,
 ): PostArguments {
-  if (until !== "stored" && until !== "certified") throw invalidOptions('`until` must be "stored" or "certified"');
+  if (until !== "stored" && until !== "certified") throw invalidOptionsError('`until` must be "stored" or "certified"');
   signal?.throwIfAborted();
   const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
   // Generate the id here, so that a call that is retried on a new owning tab still refers to the same post.
@@ -128,7 +128,7 @@ function validateAddress(to: unknown): string {
 
 /** Validates the idempotency key of `sendOnce`, except for its length, which the wasm module checks. */
 function validateIdempotencyKey(key: unknown): string {
-  if (typeof key !== "string") throw invalidOptions("a post's key must be a string");
+  if (typeof key !== "string") throw invalidOptionsError("a post's key must be a string");
   checkWellFormed(key, "a post's key");
   return key;
 }

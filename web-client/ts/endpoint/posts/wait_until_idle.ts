@@ -3,7 +3,7 @@
  * file waits for this tab's sends. The owning tab or process waits for everything else, in
  * `owner/wait_until_settled.ts`.
  */
-import { invalidOptions } from "../../rules/errors.js";
+import { invalidOptionsError } from "../../rules/errors.js";
 import type { EndpointState } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 import {
@@ -13,7 +13,7 @@ import {
   conversationsWithUnsent,
 } from "../../rules/unsent_posts.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-import type { Values } from "../values.js";
+import type { Values } from "../key_value_store.js";
 import type { PendingSends } from "./pending_sends.js";
 
 const QUIET_MS_DEFAULT = 1_000;
@@ -34,7 +34,7 @@ export async function waitUntilIdle(
   pending: PendingSends,
   { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
 ): Promise<void> {
-  if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptions("`quietMs` must be a non-negative number");
+  if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptionsError("`quietMs` must be a non-negative number");
   // Loop, because a new send may start during the quiet period.
   do {
     await pending.waitUntilEmpty(signal);

@@ -17,7 +17,7 @@ type PushSettings = Pick<BrowserTarget, "title" | "navigate" | "requests">;
  * The facts about an agent that determine what happens to its push subscription. `isRetired` means that the agent is a
  * device that its user has removed. `isServed` means that this registration's service worker opens this agent.
  */
-type AgentStatus = Pick<PushSubscriptionState, "isRetired" | "isServed">;
+type AgentPushStatus = Pick<PushSubscriptionState, "isRetired" | "isServed">;
 
 export class BrowserSubscription {
   readonly #client: EndpointClient;
@@ -44,7 +44,7 @@ export class BrowserSubscription {
    * Replaces or cancels the browser's subscription if it no longer matches the store. Never prompts the user for
    * permission.
    */
-  async sync(facts: AgentStatus): Promise<void> {
+  async sync(facts: AgentPushStatus): Promise<void> {
     // In Safari on iOS, an ordinary tab supports service workers but not push.
     if (this.#registration.pushManager === undefined) return;
     return withPushLock(async () => {
@@ -61,7 +61,7 @@ export class BrowserSubscription {
     });
   }
 
-  async #compareWithStore(facts: AgentStatus) {
+  async #compareWithStore(facts: AgentPushStatus) {
     const { target: any, isGone } = await this.#client.call("pushTarget", []);
     const target = any?.kind === "browser" && any.scope === this.#registration.scope ? any : undefined;
     const current = await this.#registration.pushManager.getSubscription().catch(throwSubscribeError);

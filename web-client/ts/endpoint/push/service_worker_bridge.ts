@@ -19,7 +19,7 @@ interface PageEndpoint {
  * Responds to the service worker's messages, and keeps the browser's push subscription in sync with the agent. Settles
  * when the endpoint closes.
  */
-export async function servePushInPage(endpoint: PageEndpoint): Promise<void> {
+export async function runServiceWorkerBridge(endpoint: PageEndpoint): Promise<void> {
   const workers = "document" in globalThis ? navigator.serviceWorker : undefined;
   if (workers === undefined) return;
   const onWorkerMessage = ({ data, ports }: MessageEvent): void => {

@@ -3,7 +3,7 @@
  * validates a target in the caller's context. The rest is in `owner/push/`.
  */
 import { createOptionCheck } from "../../rules/util/options.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import { BrowserSubscription } from "./browser_subscription.js";
 import type { PushTarget } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
@@ -66,17 +66,17 @@ export async function enablePush(
   target: BrowserTarget | WebhookTarget,
   { invitations = false }: PushOptions,
 ): Promise<void> {
-  if (typeof invitations !== "boolean") throw invalidOptions("`invitations` is not a boolean");
+  if (typeof invitations !== "boolean") throw invalidOptionsError("`invitations` is not a boolean");
   if (!("registration" in Object(target)))
     return client.call("choosePush", [JSON.stringify(parseWebhookTarget(target as WebhookTarget))]);
   checkBrowserTarget(target);
   const { registration, title, navigate: relative } = target as BrowserTarget;
   if (typeof registration?.scope !== "string")
-    throw invalidOptions("`registration` is not a ServiceWorkerRegistration");
-  if (typeof title !== "string") throw invalidOptions("`title` is not a string");
+    throw invalidOptionsError("`registration` is not a ServiceWorkerRegistration");
+  if (typeof title !== "string") throw invalidOptionsError("`title` is not a string");
   const navigate = parseUrlOption("navigate", relative, registration.scope);
   if (!navigate.startsWith(parseUrlOption("registration", "/", registration.scope)))
-    throw invalidOptions("`navigate` is not in the service worker's origin");
+    throw invalidOptionsError("`navigate` is not in the service worker's origin");
   if (!registration.pushManager)
     throw new ConclaveError(
       "unimplemented",
@@ -89,7 +89,7 @@ function parseWebhookTarget(target: WebhookTarget): PushTarget {
   checkWebhookTarget(target);
   const { url, signingKey } = target ?? {};
   if (signingKey !== undefined && !(isBytes(signingKey) && signingKey.length >= 16 && signingKey.length <= 64))
-    throw invalidOptions("`signingKey` is not a Uint8Array of 16 to 64 bytes");
+    throw invalidOptionsError("`signingKey` is not a Uint8Array of 16 to 64 bytes");
   return { kind: "webhook", url: parseUrlOption("url", url), signingKey: signingKey && toBase64url(signingKey) };
 }
 
@@ -100,5 +100,5 @@ function parseUrlOption(option: string, address: unknown, base?: string): string
     // Expected: a TypeError from `URL`. It is not rethrown, because it includes the address, which may contain a
     // secret.
   }
-  throw invalidOptions(`\`${option}\` is not a valid URL`);
+  throw invalidOptionsError(`\`${option}\` is not a valid URL`);
 }

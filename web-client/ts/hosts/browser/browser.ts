@@ -1,20 +1,20 @@
 /**
- * The `Host` for a page or a worker, built on IndexedDB, Web Locks and broadcast channels. A `Host` abstracts how a
- * platform stores data and takes locks.
+ * The `StorageHost` for a page or a worker, built on IndexedDB, Web Locks and broadcast channels. A `StorageHost`
+ * abstracts how a platform stores data and takes locks.
  */
 import { acquireLock, onReleased, storeLockName, withStoreLock } from "./web_locks.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
-import type { PlatformHost } from "../host.js";
+import type { PlatformStorageHost } from "../host.js";
 import { abortConnections, list, onFault, open, remove, withRetries } from "./indexed_db.js";
 import { seedVault } from "./seed_vault.js";
-import { singleRow, withDatabase } from "../rows.js";
+import { singleRowAccessor, withDatabase } from "../row_access.js";
 
 /**
  * Returns the row that records the identifier of the deployment that an address or a store belongs to. It is kept in
  * IndexedDB, because workers have no `localStorage`.
  */
-const deploymentIdentifierRow = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
+const deploymentIdentifierRow = (url: string) => singleRowAccessor(browser, "conclave addresses", "identifiers", [url]);
 
 /**
  * Returns whether a database exists, and throws if that cannot be determined. Treating a failure as "absent" would give
@@ -37,7 +37,7 @@ async function listAgentDatabases(agent: string): Promise<string[] | undefined> 
   return names?.filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
 }
 
-export const browser: PlatformHost = {
+export const browser: PlatformStorageHost = {
   checkSupport: requireStorage,
   existing: open,
   upgrade: open,

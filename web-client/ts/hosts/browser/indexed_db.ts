@@ -14,7 +14,7 @@ import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import { sleep } from "../../time/timer.js";
 import { storageDeniedError } from "./environment.js";
-import type { RowChange, Database, TransactionCallback, Key, RowLookup, TableRow } from "../host.js";
+import type { RowChange, Database, TransactionCallback, RowKey, RowLookup, TableRow } from "../host.js";
 
 /** How long an upgrade waits for other pages to close the database. Pages running this package close it immediately. */
 const BLOCKED_WAIT_MS = 5_000;
@@ -42,7 +42,7 @@ const faultListeners = new Map<string, (reason: string) => void>();
  * Returns whether the database `name` is part of `store`. A store's auxiliary databases are named after it, followed by
  * a space and a suffix such as `key` or `files`.
  */
-const belongsTo = (store: string, name: string): boolean => `${name} `.startsWith(`${store} `);
+const isDatabaseOfStore = (store: string, name: string): boolean => `${name} `.startsWith(`${store} `);
 
 /**
  * Returns whether `thrown` is an `UnknownError`. Safari fails every request with this error once it has lost its
@@ -62,8 +62,8 @@ const isStorageDenied = (): Promise<boolean> =>
   );
 
 /**
- * Implements `Peers.onFault`, which reports database failures that reconnecting may fix. The caller must hold the
- * store's lock.
+ * Implements `PeerConnector.onFault`, which reports database failures that reconnecting may fix. The caller must hold
+ * the store's lock.
  */
 export function onFault(store: string, signal: AbortSignal, callback: (reason: string) => boolean): void {
   if (signal.aborted) return;
@@ -72,7 +72,7 @@ export function onFault(store: string, signal: AbortSignal, callback: (reason: s
 }
 
 function reportFault(name: string, reason: string): void {
-  for (const [store, listener] of [...faultListeners]) if (belongsTo(store, name)) listener(reason);
+  for (const [store, listener] of [...faultListeners]) if (isDatabaseOfStore(store, name)) listener(reason);
 }
 
 /**
@@ -100,7 +100,7 @@ export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
  * the old endpoint write again when the page resumes.
  */
 export function abortConnections(store: string): void {
-  for (const [{ name }, interrupt] of connections) if (belongsTo(store, name)) interrupt();
+  for (const [{ name }, interrupt] of connections) if (isDatabaseOfStore(store, name)) interrupt();
 }
 
 /** Returns whether the browser can store `value` in IndexedDB from this context. Nothing is actually stored. */
@@ -183,7 +183,7 @@ export async function list(): Promise<string[] | undefined> {
   return all?.map(({ name = "" }) => name);
 }
 
-/** Deletes a database, if it exists. Implements `Host.remove`. */
+/** Deletes a database, if it exists. Implements `StorageHost.remove`. */
 export function remove(name: string): Promise<void> {
   return new Promise<void>((resolve, reject) => {
     const request = indexedDB.deleteDatabase(name);
@@ -278,7 +278,7 @@ function read(
   const values = store.getAll(range, limit);
   const keys = store.getAllKeys(range, limit);
   const pair = (found: readonly unknown[]): TableRow[] =>
-    keys.result.map((rowKey, index) => [rowKey as Key, found[index]]);
+    keys.result.map((rowKey, index) => [rowKey as RowKey, found[index]]);
   return { request: keys, rows: () => pair(values.result) };
 }
 

@@ -5,9 +5,9 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
-import type { Host, SeedVault } from "../host.js";
+import type { StorageHost, SeedVault } from "../host.js";
 import { canStore } from "./indexed_db.js";
-import { singleRow } from "../rows.js";
+import { singleRowAccessor } from "../row_access.js";
 
 const NONCE_BYTES = 12;
 /** The name of the only table, and the key of its only row. */
@@ -34,9 +34,9 @@ export async function requireKeyStorage(): Promise<void> {
  * Returns the vault that encrypts a store's seed with a non-extractable AES-GCM key. That key has its own database,
  * because a store can hold only bytes.
  */
-export function seedVault(host: Host, store: string): SeedVault {
+export function seedVault(host: StorageHost, store: string): SeedVault {
   const name = `${store} key`;
-  const row = singleRow(host, name, KEY, [KEY]);
+  const row = singleRowAccessor(host, name, KEY, [KEY]);
   const readKey = async (): Promise<CryptoKey | undefined> => {
     const key = (await row.read()) as CryptoKey | null | undefined;
     if (key === null) await requireKeyStorage();

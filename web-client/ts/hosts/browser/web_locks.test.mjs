@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Endpoint } from "../../endpoint/endpoint.ts";
-import { HOST, selectHost } from "../select.ts";
+import { HOST, selectHost } from "../select_host.ts";
 import { browser } from "./browser.ts";
 
 test("`deleteStore` refuses a store that another tab is using, and deletes it once that tab has left", async (t) => {

@@ -38,8 +38,9 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
 }
 
 /**
- * Runs `action` while holding the store's lock. Implements `Host.withLock`. Unlike with `acquireLock`, a suspended page
- * keeps the lock, because the action will continue deleting or replacing the store when the page resumes.
+ * Runs `action` while holding the store's lock. Implements `StorageHost.withLock`. Unlike with `acquireLock`, a
+ * suspended page keeps the lock, because the action will continue deleting or replacing the store when the page
+ * resumes.
  */
 export async function withStoreLock<T>(store: string, action: () => Promise<T>, waitMs = 0): Promise<T> {
   let hasResponse = false;

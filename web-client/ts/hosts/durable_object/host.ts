@@ -1,12 +1,12 @@
 /**
- * The `Host` for a Durable Object. A `Host` abstracts how a platform stores data and takes locks. This one needs no
- * locks, because the platform runs a single instance of each object, which opens one endpoint at a time.
+ * The `StorageHost` for a Durable Object. A `StorageHost` abstracts how a platform stores data and takes locks. This
+ * one needs no locks, because the platform runs a single instance of each object, which opens one endpoint at a time.
  */
 import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
 import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/storage_capacity.js";
-import type { Host } from "../host.js";
-import { NO_PEERS } from "../no_peers.js";
-import { PASSED_STORE } from "../select.js";
+import type { StorageHost } from "../host.js";
+import { NO_PEERS } from "../noop_peers.js";
+import { PASSED_STORE } from "../select_host.js";
 import { storeDatabases } from "../store_databases.js";
 import { ObjectDatabase } from "./database.js";
 import type { ObjectStorage } from "./storage.js";
@@ -15,7 +15,11 @@ import type { ObjectStorage } from "./storage.js";
  * Creates the host for an agent in a Durable Object. An app can replace an object's agent with a new one, so `prefix`
  * keeps each agent's databases separate from those of its predecessors.
  */
-export function createDurableObjectHost(storage: ObjectStorage, onError: (error: Error) => void, prefix = ""): Host {
+export function createDurableObjectHost(
+  storage: ObjectStorage,
+  onError: (error: Error) => void,
+  prefix = "",
+): StorageHost {
   return {
     lazy: { onError },
     valuesQuota: { bytesMax: NEARLY_FULL_BYTES, storeBytes: () => storage.sql.databaseSize },

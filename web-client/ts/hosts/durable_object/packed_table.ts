@@ -7,7 +7,7 @@
  * with. See `docs/decisions/0063-an-agent-in-an-object.md`.
  */
 import { isBytes } from "../../rules/util/type_guards.js";
-import type { RowChange, Key, RowLookup, TableRow } from "../host.js";
+import type { RowChange, RowKey, RowLookup, TableRow } from "../host.js";
 import { prefixUpperBound, decodeKey, encodeKey } from "../sql_keys.js";
 import { quoteTableName, type RunSql, writeTable } from "../sql_tables.js";
 
@@ -28,7 +28,7 @@ const LENGTH_BYTES = 4;
 /** A row with its encoded key. */
 type EncodedRow = readonly [key: Uint8Array, value: Uint8Array];
 
-interface Pack {
+interface RowPack {
   readonly key: Uint8Array;
   readonly bytes: number;
   /** The pack's rows, in key order. Never empty. */
@@ -71,7 +71,7 @@ export function writePacked(run: RunSql, [table, key, value]: RowChange): void {
 }
 
 /** Returns the only pack that could contain the row with this key, if there is one. */
-function findPack(run: RunSql, table: string, key: Key): Pack | undefined {
+function findPack(run: RunSql, table: string, key: RowKey): RowPack | undefined {
   const floor = `SELECT key, value FROM ${quoteTableName(table)} WHERE key >= ? AND key <= ? ORDER BY key DESC LIMIT 1`;
   return run(floor, encodeKey(key.slice(0, 1)), encodeKey(key)).map(toPack)[0];
 }
@@ -80,7 +80,7 @@ function findPack(run: RunSql, table: string, key: Key): Pack | undefined {
  * Decodes an SQLite row into a pack. A damaged pack is treated as a single row, so that the engine quarantines its
  * conversation and can still read the others.
  */
-function toPack(row: Record<string, unknown>): Pack {
+function toPack(row: Record<string, unknown>): RowPack {
   const key = row["key"] as Uint8Array;
   const value = row["value"] as Uint8Array;
   return { key, bytes: value.length, rows: (isBytes(value) && decodePack(value)) || [[key, value]] };

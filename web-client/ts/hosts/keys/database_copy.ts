@@ -2,14 +2,14 @@
  * Reads and writes whole databases without knowing their schema. Moving an agent to another device copies its entire
  * store, but only the wasm module knows which tables the store contains.
  */
-import type { Databases, Key } from "../host.js";
-import { rowAt, rowsAfter, rowsWithPrefix } from "../lookups.js";
-import { readRows, withDatabase } from "../rows.js";
+import type { Databases, RowKey } from "../host.js";
+import { rowAt, rowsAfter, rowsWithPrefix } from "../row_lookups.js";
+import { readRows, withDatabase } from "../row_access.js";
 
 /** A page of rows from one table. `values[i]` is the value of `keys[i]`. */
 export interface TableChunk {
   readonly table: string;
-  readonly keys: Key[];
+  readonly keys: RowKey[];
   readonly values: Uint8Array[];
 }
 
@@ -24,7 +24,7 @@ export function readValues(
   databases: Databases,
   name: string,
   table: string,
-  keys: Key[],
+  keys: RowKey[],
 ): Promise<(Uint8Array | undefined)[] | undefined> {
   return withDatabase(databases.existing(name), async (database) => {
     if (!database.tables.includes(table)) return database.tables.length > 0 ? [] : undefined;
@@ -45,7 +45,7 @@ export function readPages(
 ): Promise<void> {
   return withDatabase(databases.existing(name), async (database) => {
     for (const table of database.tables) {
-      for (let after: Key | undefined = []; after !== undefined; ) {
+      for (let after: RowKey | undefined = []; after !== undefined; ) {
         const lookup = after.length > 0 ? rowsAfter(table, after, PAGE_ROWS) : rowsWithPrefix(table, [], PAGE_ROWS);
         const rows = await readRows(database, lookup);
         after = rows[PAGE_ROWS - 1]?.[0];

@@ -13,7 +13,7 @@ const DIGITS = 30;
  * The keys seen so far for each agent. Keys come only from conversation members and stored Registry responses, so the
  * store's limits also bound the size of this table.
  */
-export class KnownKeys {
+export class KnownAgentKeys {
   readonly #keys = new Map<string, readonly string[]>();
 
   /**

@@ -1,6 +1,6 @@
 /**
- * The `Host` (the platform's provider of storage and locks) for Node, Bun and Deno. A store's name is `file:` followed
- * by its absolute path.
+ * The `StorageHost` (the platform's provider of storage and locks) for Node, Bun and Deno. A store's name is `file:`
+ * followed by its absolute path.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
@@ -8,14 +8,14 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import process from "node:process";
-import type { FileHost } from "../host.js";
+import type { FileStorageHost } from "../host.js";
 import { storeLockedError } from "../locked_error.js";
 import { SqliteDatabase } from "./database.js";
 import { retryPause, tryLock } from "./lock.js";
 import { fileBacking } from "./sqlite_backing.js";
 import { isInMemory, memory } from "./memory_host.js";
 import { resolvePath } from "./paths.js";
-import { ProcessPeers } from "./peers.js";
+import { ProcessPeers } from "./process_peers.js";
 import { FILE_SUFFIXES } from "./private_file.js";
 import { loadSqlite, storeError } from "./sqlite.js";
 
@@ -30,7 +30,7 @@ const FILE_NAME_MAX = 160;
 const storeFilePath = (name: string): string => name.slice(PREFIX.length);
 const deploymentIdentifierFile = (url: string): string => path.join(stateFolder(), "addresses", encodeFileName(url));
 
-export const files: FileHost = {
+export const files: FileStorageHost = {
   checkSupport: loadSqlite,
   isFile: (name) => name.startsWith(PREFIX),
   memory,

@@ -1,8 +1,9 @@
 /**
- * The `Host` (provider of databases and locks) for `store: ":memory:"`, which writes no files. A store lasts until
- * `deleteStore` or until the process exits, so a reopened agent still has the key that its name was registered with.
+ * The `StorageHost` (provider of databases and locks) for `store: ":memory:"`, which writes no files. A store lasts
+ * until `deleteStore` or until the process exits, so a reopened agent still has the key that its name was registered
+ * with.
  */
-import type { PlatformHost } from "../host.js";
+import type { PlatformStorageHost } from "../host.js";
 import { storeLockedError } from "../locked_error.js";
 import { SqliteDatabase } from "./database.js";
 import { MemoryBacking } from "./sqlite_backing.js";
@@ -27,7 +28,7 @@ const getPeers = (store: string): MemoryPeers => getOrCreate(peers, store, () =>
 
 export const isInMemory = (name: string): boolean => name.startsWith(PREFIX);
 
-export const memory: PlatformHost = {
+export const memory: PlatformStorageHost = {
   checkSupport: loadSqlite,
   namedStore: (storageName) => PREFIX + JSON.stringify([storageName]),
   defaultStore: async (identifier, _url, name) => PREFIX + JSON.stringify([identifier, name]),

@@ -3,7 +3,7 @@
  * to elect the *store owner*, which runs the agent, and the channels to communicate with it.
  */
 import { setImmediate } from "node:timers";
-import type { Channel, Peers } from "../host.js";
+import type { Channel, PeerConnector } from "../host.js";
 import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { startTimer } from "../../time/timer.js";
@@ -13,7 +13,7 @@ interface Listener {
   readonly onMessage: (message: unknown) => void;
 }
 
-export class MemoryPeers implements Peers {
+export class MemoryPeers implements PeerConnector {
   readonly #listeners = new Set<Listener>();
   /** Resolves once the current holder of the lock and all current waiters have released it. */
   #free: Promise<unknown> = Promise.resolve();

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { invalidOptions } from "../../rules/errors.js";
+import { invalidOptionsError } from "../../rules/errors.js";
 
 const HOME = /^~(?=$|[/\\])/;
 
@@ -38,7 +38,7 @@ function expandPath(given: string | URL): string {
   if (HOME.test(given)) return os.homedir() + given.slice(1);
   const [start] = NOT_LITERAL.exec(given) ?? [];
   if (start === undefined) return given;
-  throw invalidOptions(
+  throw invalidOptionsError(
     `the store's path starts with "${start}", which is not expanded here: use the full path, or start it with ~/ or ./`,
   );
 }

@@ -1,9 +1,9 @@
-// Tests the client's push `Recipient` against a model of the backend, with crashes, lost responses and restores from
-// backup.
+// Tests the client's push `PushRecipient` against a model of the backend, with crashes, lost responses and restores
+// from backup.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Recipient, RENEW_MS } from "./recipient.ts";
+import { PushRecipient, RENEW_MS } from "./recipient.ts";
 import { CallFailure, localStatus } from "../../backend/transport/status.ts";
 import { seededRandom } from "../../../../tests/support/random.mjs";
 
@@ -43,7 +43,7 @@ class World {
   fault = () => undefined;
 
   open() {
-    const recipient = new Recipient(this.row, {
+    const recipient = new PushRecipient(this.row, {
       store: async (row, rounds) => {
         this.fault();
         this.row = row;

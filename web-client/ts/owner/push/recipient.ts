@@ -1,17 +1,17 @@
 /**
  * Keeps the agent's push *recipient* up to date at the backend, even though any call may fail halfway. A recipient is a
  * target, such as a webhook, together with the topics that it subscribes to (PUSH, section 5). Start reading at
- * `Recipient.update`.
+ * `PushRecipient.update`.
  *
  * Every change is persisted before the call that makes it, so after a crash or a lost response the next update knows
  * what the backend might have, and can remove it if necessary. Each subscription has its own row, so the cost of an
- * update depends only on the topics that it considers. `Recipient` only sequences the writes and calls; the decisions
- * are made in `rules/`.
+ * update depends only on the topics that it considers. `PushRecipient` only sequences the writes and calls; the
+ * decisions are made in `rules/`.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { HOUR_MS } from "../../rules/util/time.js";
-import { type CallRpc, RecipientClient } from "./recipient_client.js";
+import { type RpcCaller, RecipientClient } from "./recipient_client.js";
 import { RecipientState, type PushTarget, TARGET_GONE } from "./rules/recipient_state.js";
 import { SubscriptionDiff } from "./rules/subscription_diff.js";
 import type { GenerationChange, TopicGenerations, TopicListing } from "./rules/topic_listing.js";
@@ -29,7 +29,7 @@ const RESTARTS_MAX = 2;
 /** A function that lists the topics for which `target` should receive pushes. */
 export type TopicLister = (target: PushTarget) => Promise<TopicListing>;
 
-/** The storage, network and clock that a {@link Recipient} depends on. */
+/** The storage, network and clock that a {@link PushRecipient} depends on. */
 export interface RecipientDependencies {
   /**
    * Writes the recipient's row and the given topics' rounds (generation numbers) in one commit. A round of `undefined`
@@ -39,7 +39,7 @@ export interface RecipientDependencies {
   readGenerations(topics: readonly string[]): Promise<TopicGenerations>;
   /** Returns the id of the Router instance, or `undefined` until the endpoint has been online. */
   routerInstance(): string | undefined;
-  readonly call: CallRpc;
+  readonly call: RpcCaller;
   /** Returns the deployment's current time, in milliseconds since the epoch. */
   now(): number;
   /** Called when the backend has dropped a webhook, which is then registered again. */
@@ -52,7 +52,7 @@ const randomKey = (): string => toBase64url(crypto.getRandomValues(new Uint8Arra
  * The agent's push registration: a target and its topic subscriptions, kept in sync with the backend. Calls to its
  * methods must not overlap.
  */
-export class Recipient {
+export class PushRecipient {
   readonly #deps: RecipientDependencies;
   readonly #client: RecipientClient;
   #state: RecipientState;
@@ -165,7 +165,7 @@ export class Recipient {
         await this.#save(before);
         this.#capacity = batch.smallerCapacity;
       } else if (response === "dropped") {
-        await this.#save(this.#state.afterDrop());
+        await this.#save(this.#state.afterDroppedByBackend());
         if (target.kind === "webhook") this.#deps.onDropped(new ConclaveError(TARGET_GONE.code, TARGET_GONE.message));
       } else {
         await this.#save(this.#state.afterAcknowledgement(topics, batch.growth), batch.changes);

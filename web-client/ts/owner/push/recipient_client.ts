@@ -11,13 +11,13 @@ import type { RecipientKeys, PushTarget } from "./rules/recipient_state.js";
 import type { SubscriptionBatch } from "./rules/subscription_diff.js";
 
 /** A function that calls an RPC once, without retrying. */
-export type CallRpc = <Request, Response>(rpc: Rpc<Request, Response>, value: NoInfer<Request>) => Promise<Response>;
+export type RpcCaller = <Request, Response>(rpc: Rpc<Request, Response>, value: NoInfer<Request>) => Promise<Response>;
 
 export class RecipientClient {
   readonly #keys: RecipientKeys;
-  readonly #call: CallRpc;
+  readonly #call: RpcCaller;
 
-  constructor(keys: RecipientKeys, call: CallRpc) {
+  constructor(keys: RecipientKeys, call: RpcCaller) {
     this.#keys = keys;
     this.#call = (rpc, value) =>
       call(rpc, { ...value, recipientId: fromBase64url(keys.id), recipientSecret: fromBase64url(keys.secret) });

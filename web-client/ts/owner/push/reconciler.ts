@@ -9,21 +9,21 @@
 import { whenSettled } from "../../rules/util/when_settled.js";
 import type { Rpc } from "../../backend/calls.js";
 import { deserializeError } from "../../wasm/core_errors.js";
-import type { Handle } from "../../conclave_web_client.js";
+import type { EndpointHandle } from "../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../rules/errors.js";
 import type { PushStateEvent } from "../../rules/events.js";
-import { newestFirst } from "../../rules/object/subscriptions.js";
-import type { TopicReadState } from "../../rules/object/sweep.js";
-import type { Host } from "../../hosts/host.js";
+import { newestFirst } from "../../rules/object/push_subscription_priority.js";
+import type { TopicReadState } from "../../rules/object/missed_message_sweep.js";
+import type { StorageHost } from "../../hosts/host.js";
 import { sleep } from "../../time/timer.js";
 import type { Connection } from "../../backend/transport/connection.js";
 import { backoffDelayMs } from "../../backend/transport/retry.js";
-import type { CoreTransport } from "../core_transport.js";
+import type { CoreTransport } from "../wasm_core_transport.js";
 import type { EventHub } from "../event_hub.js";
 import { callPush, GET_KEY, pushError } from "./rpc.js";
-import { SubscriptionEviction } from "./eviction.js";
-import { type TopicLister, Recipient, RENEW_MS } from "./recipient.js";
-import { PushRows } from "./rows.js";
+import { SubscriptionEviction } from "./subscription_eviction.js";
+import { type TopicLister, PushRecipient, RENEW_MS } from "./recipient.js";
+import { PushRowStore } from "./push_row_store.js";
 import type { PushTarget } from "./rules/recipient_state.js";
 import type { TopicListing, TopicGenerations, TopicWithKey } from "./rules/topic_listing.js";
 
@@ -49,12 +49,12 @@ export class PushReconciler {
   /** Resolves once the stored push state has been loaded and reported. Never rejects. */
   readonly loaded: Promise<unknown>;
   /** The agent's push registration at the backend: its target and its topics. */
-  readonly #recipient: Promise<Recipient>;
-  readonly #handle: Handle;
-  readonly #rows: PushRows;
+  readonly #recipient: Promise<PushRecipient>;
+  readonly #handle: EndpointHandle;
+  readonly #rows: PushRowStore;
   /**
    * Whether the engine loads conversations on demand, as in a Durable Object. Such an engine lists only the topics that
-   * it has loaded, so only `renewTopicPage` can tell that a subscription is no longer needed.
+   * it has loaded, so only `reconcileTopicPage` can tell that a subscription is no longer needed.
    */
   readonly #isLazy: boolean;
   /**
@@ -71,9 +71,9 @@ export class PushReconciler {
   #queueTail: Promise<unknown>;
   #reported = OFF;
 
-  constructor(handle: Handle, transport: CoreTransport, events: EventHub, lazy: Host["lazy"]) {
+  constructor(handle: EndpointHandle, transport: CoreTransport, events: EventHub, lazy: StorageHost["lazy"]) {
     const { connection } = transport;
-    const rows = new PushRows(handle.database());
+    const rows = new PushRowStore(handle.database());
     this.#handle = handle;
     this.#rows = rows;
     this.#isLazy = lazy !== undefined;
@@ -81,7 +81,7 @@ export class PushReconciler {
     this.#connection = connection;
     this.#events = events;
     this.#recipient = rows.recipient().then((stored) => {
-      const recipient = new Recipient(stored, {
+      const recipient = new PushRecipient(stored, {
         store: rows.store,
         readGenerations: rows.rounds,
         routerInstance: () => transport.routerInstance,
@@ -141,7 +141,7 @@ export class PushReconciler {
   }
 
   /**
-   * Returns the subscriptions' generation counter; see `Recipient.subscriptionGeneration`. Runs an update first,
+   * Returns the subscriptions' generation counter; see `PushRecipient.subscriptionGeneration`. Runs an update first,
    * because that is what detects a restore of the backend.
    */
   async currentGeneration(): Promise<number> {
@@ -151,13 +151,13 @@ export class PushReconciler {
 
   /**
    * Reconciles the subscriptions for one page of a *sweep*, a Durable Object's periodic check of all its topics; see
-   * `../topic_sweep.ts`.
+   * `../missed_message_sweep.ts`.
    *
    * Reads a page, makes the subscriptions between the topic `after` and the end of the page match it, and returns the
    * page. No other update runs in the meantime, so a topic created after the page was read cannot lose its
    * subscription.
    */
-  async renewTopicPage<Read extends TopicPage>(after: string, readPage: () => Promise<Read>): Promise<Read> {
+  async reconcileTopicPage<Read extends TopicPage>(after: string, readPage: () => Promise<Read>): Promise<Read> {
     let page: Read | undefined;
     await this.#update(undefined, async () => {
       page = await readPage();
@@ -200,7 +200,7 @@ export class PushReconciler {
    * plus any that `more` lists.
    */
   #update(
-    change?: (recipient: Recipient) => Promise<void>,
+    change?: (recipient: PushRecipient) => Promise<void>,
     more?: () => Promise<TopicListing>,
   ): Promise<ConclaveError | undefined> {
     const result = this.#queueTail.then(async () => {
@@ -218,7 +218,7 @@ export class PushReconciler {
       if (this.#eviction !== undefined && problem?.code === "resource-exhausted") {
         const replace = async (stored: TopicGenerations) =>
           !(await this.#updateRecipient(recipient, async () => ({ listed: own, covers: () => false, stored })));
-        await this.#eviction.makeRoom(
+        await this.#eviction.evictForTopics(
           own.map(([topic]) => topic),
           replace,
         );
@@ -235,7 +235,7 @@ export class PushReconciler {
     return result;
   }
 
-  #updateRecipient(recipient: Recipient, readListing: TopicLister): Promise<ConclaveError | undefined> {
+  #updateRecipient(recipient: PushRecipient, readListing: TopicLister): Promise<ConclaveError | undefined> {
     return recipient.update(readListing).catch((thrown: unknown) => {
       // Store failures are not reported here, because they have an event of their own.
       if (hasCode(thrown, ...REPORTED_CODES)) this.#reportState(true, thrown);

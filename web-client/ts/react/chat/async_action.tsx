@@ -4,7 +4,7 @@
  */
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { Icon, type IconName } from "./icon.js";
-import type { Presenter } from "./presenter.js";
+import type { ChatPresenter } from "./presenter.js";
 
 interface ButtonProps {
   readonly label: string;
@@ -57,7 +57,7 @@ export interface AsyncAction {
   cancel(): void;
 }
 
-export function useAsyncAction({ labels }: Presenter): AsyncAction {
+export function useAsyncAction({ labels }: ChatPresenter): AsyncAction {
   const [state, setState] = useState<"idle" | "busy" | { error: unknown }>("idle");
   const running = useRef<AbortController | undefined>(undefined);
   const cancel = (): void => running.current?.abort();

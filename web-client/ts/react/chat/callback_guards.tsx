@@ -19,7 +19,7 @@ const warned = /* @__PURE__ */ new WeakMap<Log, Set<string>>();
  * Returns a callback that logs one warning per invalid value from the app. The callback does nothing until the endpoint
  * opens and provides a log. Its identity then changes, so dependent hooks rerun and report the same faults again.
  */
-export function useOnInvalid(): InvalidValueHandler {
+export function useInvalidValueHandler(): InvalidValueHandler {
   const log = useReadableEndpoint()?.log;
   return useCallback(
     (value, reason) => {
@@ -36,7 +36,7 @@ export function useGuardedCallback<Args extends unknown[], Result>(
   prop: CallbackProp,
   callback: ((...args: Args) => Result) | undefined,
 ): (...args: Args) => Result | undefined {
-  const onInvalid = useOnInvalid();
+  const onInvalid = useInvalidValueHandler();
   return useCallback(
     (...args) => tryAppCallback(prop, () => callback?.(...args), onInvalid)?.result,
     [prop, callback, onInvalid],
@@ -96,5 +96,5 @@ class ErrorBoundary extends Component<
  * returned, and can throw too.
  */
 export function AppErrorBoundary(props: AppErrorBoundaryProps): ReactNode {
-  return <ErrorBoundary {...props} onInvalid={useOnInvalid()} />;
+  return <ErrorBoundary {...props} onInvalid={useInvalidValueHandler()} />;
 }

@@ -13,8 +13,8 @@ import { CardsProvider, type DataCard, type DescribeData } from "./post/app_card
 import { type PostText, RenderTextContext } from "./post/formatted_text.js";
 import { Composer } from "./composer/composer.js";
 import { Header } from "./header.js";
-import { Notices } from "./notices.js";
-import type { ChatAppearance, Presenter } from "./presenter.js";
+import { Notices } from "./notice_banners.js";
+import type { ChatAppearance, ChatPresenter } from "./presenter.js";
 import { injectStyles } from "./styles.js";
 import { asNonEmptyString } from "./rules/app_callbacks.js";
 import {
@@ -23,7 +23,7 @@ import {
   selectNotices,
   shouldOfferBlock,
   composerMode,
-} from "./rules/notices.js";
+} from "./rules/notice_banners.js";
 import { Alert } from "./async_action.js";
 import { Timeline } from "./timeline/timeline.js";
 import { useReplaceConversation } from "./use_replace_conversation.js";
@@ -148,7 +148,7 @@ interface ConversationProps extends ChatProps {
   readonly address: Address;
   readonly own: AgentAddress | undefined;
   readonly attachRef: Ref<AttachFiles | undefined>;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 function Conversation(props: ConversationProps): ReactNode {

@@ -3,7 +3,7 @@
  * unread posts.
  */
 import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
-import { excerptWithDescriptions } from "../../rules/display/app_data.js";
+import { excerptWithDescriptions } from "../../rules/display/app_rendered_parts.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
 import { splitIntoSections } from "../../conversations/rules/list.js";
 import { shouldLabelEarlierDevice } from "../../conversations/rules/device_switches.js";
@@ -14,9 +14,9 @@ import { useGuardedText } from "./callback_guards.js";
 import type { DescribeData } from "./post/app_cards.js";
 import { Avatars, PartyNames, ConversationTitle } from "./party_names.js";
 import { useIsOverdue } from "./post/post_status.js";
-import type { ChatAppearance, Presenter } from "./presenter.js";
+import type { ChatAppearance, ChatPresenter } from "./presenter.js";
 import { injectStyles } from "./styles.js";
-import { summaryStatus } from "./rules/summary_status.js";
+import { summaryStatus } from "./rules/list_item_status.js";
 import { postTimes } from "./rules/post.js";
 import { Alert, Button } from "./async_action.js";
 import { useDraft } from "./composer/use_draft.js";
@@ -85,7 +85,7 @@ interface SummaryItemProps extends SummaryCallbacks, Pick<ConversationListProps,
   readonly isSelected: boolean;
   readonly isEarlier: boolean;
   readonly summary: ConversationSummary;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 const SummaryItem = /* @__PURE__ */ memo(function LineItem({
@@ -143,7 +143,7 @@ interface ConversationListSectionProps extends SummaryCallbacks, Pick<Conversati
   readonly limit: number;
   readonly setLimit: (limit: number) => void;
   readonly isLoading: boolean;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 function ConversationListSection({

@@ -10,7 +10,7 @@ import { distinctParties } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
-import type { Presenter } from "./presenter.js";
+import type { ChatPresenter } from "./presenter.js";
 import { hasHistory } from "./rules/post.js";
 import { Alert, Button, useAsyncAction } from "./async_action.js";
 
@@ -33,7 +33,7 @@ interface ExportState {
   readonly close: () => void;
 }
 
-export function useExport(view: ConversationSnapshot & ConversationActions, presenter: Presenter): ExportState {
+export function useExport(view: ConversationSnapshot & ConversationActions, presenter: ChatPresenter): ExportState {
   const endpoint = useEndpoint();
   const { isBusy, failure, run, cancel } = useAsyncAction(presenter);
   const [file, setFile] = useState<ExportedFile | undefined>(undefined);
@@ -63,7 +63,7 @@ interface ExportPanelProps {
   readonly others: readonly Party[];
   readonly verifyUrl: string | undefined;
   readonly onClose: () => void;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export function ExportPanel({ state, others, verifyUrl, onClose, presenter }: ExportPanelProps): ReactNode {

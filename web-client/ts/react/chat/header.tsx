@@ -9,7 +9,7 @@ import type { ConversationActions } from "../../conversations/types.js";
 import { useReadableEndpoint } from "../provider.js";
 import { ExportPanel, useExport } from "./export.js";
 import { Avatars, PartyNames, ConversationTitle } from "./party_names.js";
-import type { Presenter } from "./presenter.js";
+import type { ChatPresenter } from "./presenter.js";
 import { Alert, Button, useAsyncAction } from "./async_action.js";
 
 interface HeaderProps {
@@ -22,7 +22,7 @@ interface HeaderProps {
   readonly keepFocus: () => void;
   /** The app's own buttons. */
   readonly children: ReactNode;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export function Header(props: HeaderProps): ReactNode {

@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { isAgent, isUser } from "../../rules/addresses.js";
 import { markHidden } from "../../rules/content/hidden_text.js";
 import type { Party } from "../../rules/types.js";
-import type { Presenter } from "./presenter.js";
+import type { ChatPresenter } from "./presenter.js";
 
 /** The number of `data-colour` values in `styles.ts`. */
 const COLOURS = 4;
@@ -16,7 +16,7 @@ const sortUsersFirst = (parties: readonly Party[]): Party[] => [...parties.filte
 
 interface PartiesProps {
   readonly parties: readonly Party[];
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 /**

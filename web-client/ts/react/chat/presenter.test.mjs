@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Presenter } from "./presenter.ts";
+import { ChatPresenter } from "./presenter.ts";
 import { CHAT_LABELS } from "./labels.ts";
 
 function presenterOf(props) {
   const invalid = [];
-  return { show: new Presenter(props, new Date(0), (value) => invalid.push(value)), invalid };
+  return { show: new ChatPresenter(props, new Date(0), (value) => invalid.push(value)), invalid };
 }
 
 function fail() {
@@ -40,7 +40,7 @@ test("a label that fails for one user still names the others, and a tag may be l
 
 test("the message of a label's error is not reported, because it may quote a name or a file", () => {
   const reasons = [];
-  new Presenter({ labels: { displayName: fail } }, new Date(0), (_, reason) => reasons.push(reason)).formatName(
+  new ChatPresenter({ labels: { displayName: fail } }, new Date(0), (_, reason) => reasons.push(reason)).formatName(
     "user:a",
   );
   assert.deepEqual(reasons, ["it threw Error"]);

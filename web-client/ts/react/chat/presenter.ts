@@ -4,7 +4,7 @@ import { markHidden } from "../../rules/content/hidden_text.js";
 import type { Party } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { InvalidValueHandler } from "./rules/app_callbacks.js";
-import { checkedLabels } from "./rules/custom_labels.js";
+import { mergeCustomLabels } from "./rules/custom_labels.js";
 import { CHAT_LABELS, type ChatLabels } from "./labels.js";
 
 /** The props that {@link Chat} and {@link ConversationList} share. */
@@ -44,7 +44,7 @@ function validateLocales(locale: string | undefined, onInvalid: InvalidValueHand
   }
 }
 
-export class Presenter {
+export class ChatPresenter {
   readonly labels: ChatLabels;
   readonly #locales: string[];
   readonly #onInvalid: InvalidValueHandler;
@@ -55,7 +55,7 @@ export class Presenter {
   readonly #sizes: Partial<Record<"kilobyte" | "megabyte", Intl.NumberFormat>> = {};
 
   constructor({ labels, locale }: ChatAppearance, today: Date, onInvalid: InvalidValueHandler) {
-    this.labels = checkedLabels(CHAT_LABELS, labels, onInvalid);
+    this.labels = mergeCustomLabels(CHAT_LABELS, labels, onInvalid);
     this.#locales = validateLocales(locale, onInvalid);
     this.#onInvalid = onInvalid;
     this.#today = today;

@@ -1,6 +1,6 @@
 /**
- * Collects the state from which `rules/notices.ts` decides which banners to show and whether the user can write. Start
- * at `useChatState`.
+ * Collects the state from which `rules/notice_banners.ts` decides which banners to show and whether the user can write.
+ * Start at `useChatState`.
  */
 import { useEffect, useMemo } from "react";
 import type { Endpoint } from "../../endpoint/endpoint.js";
@@ -8,12 +8,12 @@ import type { Address, AgentAddress } from "../../rules/types.js";
 import { LiveValue, watchEvents } from "../../conversations/live_value.js";
 import { toConversationAddresses } from "../../conversations/rules/address.js";
 import type { LoadState } from "../../conversations/rules/load_state.js";
-import { postsNeedingAuthor } from "../../conversations/rules/author_dependency.js";
+import { postsNeedingAuthor } from "../../conversations/rules/posts_needing_author.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import { useConnection, useEndpoint } from "../provider.js";
 import { useLive } from "../use_live.js";
 import { useIsOverdue } from "./post/post_status.js";
-import { type ChatState, type Warnings, conversationWarnings } from "./rules/notices.js";
+import { type ChatState, type ConversationWarnings, conversationWarnings } from "./rules/notice_banners.js";
 import { useIsUnchangedFor } from "./use_is_unchanged_for.js";
 
 /**
@@ -22,7 +22,7 @@ import { useIsUnchangedFor } from "./use_is_unchanged_for.js";
  */
 const GAP_DELAY_MS = 1_500;
 
-const NO_WARNINGS: Warnings & LoadState = {
+const NO_WARNINGS: ConversationWarnings & LoadState = {
   isLoading: false,
   error: undefined,
   changedKeys: [],
@@ -42,7 +42,7 @@ function liveWarnings(endpoint: Endpoint, rawAddress: Address): LiveValue<typeof
   });
 }
 
-function useWarnings(address: Address): Warnings {
+function useWarnings(address: Address): ConversationWarnings {
   const endpoint = useEndpoint();
   return useLive(
     useMemo(() => endpoint && liveWarnings(endpoint, address), [endpoint, address]),

@@ -54,14 +54,14 @@ function bidiClassOf(text: string): BidiClass {
 /** A text direction: left to right, or right to left. */
 export type Direction = "L" | "R";
 
-export interface Character {
+export interface BidiCharacter {
   readonly text: string;
   readonly type: BidiClass;
   /**
    * The content of the bidi isolate that this character opens, or empty for any other character. The content is laid
    * out on its own and then placed as a single unit.
    */
-  readonly isolated: Character[];
+  readonly isolated: BidiCharacter[];
 }
 
 /** The direction controls that surround a pasted phone number: LRE, PDF and LRO. */
@@ -73,10 +73,10 @@ const ISOLATE_DEPTH_MAX = 2;
  * Parses a line into its top-level characters, nesting the content of each bidi isolate and dropping zero-width joiners
  * and non-joiners. Returns `undefined` if the isolates are unbalanced or nested too deeply.
  */
-export function parseLine(line: string): Character[] | undefined {
-  const open: Character[][] = [[]];
+export function parseLine(line: string): BidiCharacter[] | undefined {
+  const open: BidiCharacter[][] = [[]];
   for (const text of line.replace(/\u200c|\u200d/g, "")) {
-    const isolated: Character[] = [];
+    const isolated: BidiCharacter[] = [];
     if (text === "\u2069") open.pop();
     open.at(-1)?.push({ text, type: bidiClassOf(text), isolated });
     if ("\u2066\u2067\u2068".includes(text)) open.push(isolated);
@@ -86,25 +86,25 @@ export function parseLine(line: string): Character[] | undefined {
 }
 
 /** Returns whether a character has a strong direction, as letters and direction marks do. */
-export const isStrong = ({ type }: Character): boolean => type === "L" || type === "R" || type === "AL";
+export const isStrong = ({ type }: BidiCharacter): boolean => type === "L" || type === "R" || type === "AL";
 
 /** Returns the direction of each strong character (a letter or a direction mark). */
-export const strongDirections = (characters: readonly Character[]): Direction[] =>
+export const strongDirections = (characters: readonly BidiCharacter[]): Direction[] =>
   characters.filter(isStrong).map(({ type }) => (type === "L" ? "L" : "R"));
 
 /**
  * Returns the direction of the first letter or direction mark, or left to right if there is none (rules P2 and P3 of
  * the bidi algorithm).
  */
-export const baseDirection = (characters: readonly Character[]): Direction =>
+export const baseDirection = (characters: readonly BidiCharacter[]): Direction =>
   strongDirections(characters.filter(({ text }) => !EMBEDDING.includes(text)))[0] ?? "L";
 
 /** Returns the direction in which an isolate's content is laid out (rules X5a to X5c of the bidi algorithm). */
-export const isolateDirection = ({ text, isolated }: Character): Direction =>
+export const isolateDirection = ({ text, isolated }: BidiCharacter): Direction =>
   text === "\u2068" ? baseDirection(isolated) : text === "\u2067" ? "R" : "L";
 
 /** Returns all characters in logical order, including those nested in isolates. */
-export function flattenIsolates(part: readonly Character[], all: Character[] = []): Character[] {
+export function flattenIsolates(part: readonly BidiCharacter[], all: BidiCharacter[] = []): BidiCharacter[] {
   for (const character of part) {
     all.push(character);
     flattenIsolates(character.isolated, all);
@@ -143,7 +143,7 @@ const SPECIAL = /[\t()[\]{}\u202a\u202c\u202d]/;
  * a hostile line would take quadratic time. To avoid that, each isolate is laid out separately, and each digit is
  * passed as two digits with the preceding letter between them, which leaves the embedding levels unchanged.
  */
-export function toVisualOrder(part: readonly Character[], base: Direction): Character[] {
+export function toVisualOrder(part: readonly BidiCharacter[], base: Direction): BidiCharacter[] {
   const line = part.map(({ text, type }) => (SPECIAL.test(text) ? text : CLASS_REPRESENTATIVES[type]));
   let letter = CLASS_REPRESENTATIVES[base];
   let padded = "";
@@ -155,9 +155,9 @@ export function toVisualOrder(part: readonly Character[], base: Direction): Char
   });
   const { levels, paragraphs } = bidi.getEmbeddingLevels(padded, base === "L" ? "ltr" : "rtl");
   const unpadded = { levels: new Uint8Array(starts.map((at) => levels[at] ?? 0)), paragraphs };
-  const order: Character[] = [];
+  const order: BidiCharacter[] = [];
   for (const at of bidi.getReorderedIndices(line.join(""), unpadded)) {
-    const one = part[at] as Character;
+    const one = part[at] as BidiCharacter;
     order.push(one);
     if (one.isolated.length > 0) order.push(...toVisualOrder(one.isolated, isolateDirection(one)));
   }
@@ -178,7 +178,7 @@ const RUN = /([a\u05d0\u0627])(?:!?\1)+|([0\u0660])\2+/g;
  * Returns a line's *shape*: its bidi structure, ignoring the spelling and length of its words and numbers. Lines with
  * the same shape, such as the lines of an invoice, are laid out alike.
  */
-export function bidiStructureKey(part: readonly Character[]): string {
+export function bidiStructureKey(part: readonly BidiCharacter[]): string {
   const line = flattenIsolates(part).map(({ text, type }) =>
     IN_SHAPE.test(text) ? text : CLASS_REPRESENTATIVES[type],
   );
@@ -194,7 +194,7 @@ const CALL_COST = 8;
 const COMPARISONS_PER_CHARACTER = 10;
 
 /** Estimates the cost of laying out `part` with `toVisualOrder`, measured in characters. */
-export function layoutCost(part: readonly Character[]): number {
+export function layoutCost(part: readonly BidiCharacter[]): number {
   const all = flattenIsolates(part);
   const count = (signs: string): number => all.filter(({ text }) => signs.includes(text)).length;
   return all.length + CALL_COST * (1 + count("\u2069")) + (count("([{") * count(")]}")) / COMPARISONS_PER_CHARACTER;

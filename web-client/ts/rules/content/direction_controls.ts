@@ -7,7 +7,7 @@
  */
 import {
   baseDirection,
-  type Character,
+  type BidiCharacter,
   COMBINING,
   type Direction,
   strongDirections,
@@ -130,26 +130,26 @@ const GROUP_GAP = /* @__PURE__ */ new RegExp(`^(?:${SPACE}|[()])*$`);
 /** Matches a character that separates two words into different phrases: a comma, an isolate control or a digit. */
 const PHRASE_END = /* @__PURE__ */ new RegExp(String.raw`[,\u060c\u2066-\u2069]|${DIGIT}`);
 
-type Characters = readonly Character[];
+type BidiCharacters = readonly BidiCharacter[];
 
 const ONE_DIGIT = /* @__PURE__ */ new RegExp(DIGIT);
-const isDigit = ({ text }: Character): boolean => ONE_DIGIT.test(text);
-const visibleCharacters = (part: Characters): Character[] => part.filter(({ text }) => !CONTROL.test(text));
+const isDigit = ({ text }: BidiCharacter): boolean => ONE_DIGIT.test(text);
+const visibleCharacters = (part: BidiCharacters): BidiCharacter[] => part.filter(({ text }) => !CONTROL.test(text));
 /** Returns a string with one code unit per character, so that match indices are also indices into `part`. */
-const textOf = (part: Characters): string => part.map(({ text }) => text[0]).join("");
-const hasControl = (part: Characters): boolean => part.some(({ text }) => CONTROL.test(text));
+const textOf = (part: BidiCharacters): string => part.map(({ text }) => text[0]).join("");
+const hasControl = (part: BidiCharacters): boolean => part.some(({ text }) => CONTROL.test(text));
 
-interface Amount {
+interface NumericAmount {
   readonly text: string;
-  readonly characters: Characters;
+  readonly characters: BidiCharacters;
 }
 
 /**
  * Finds the amounts (numbers with their signs) in `part`, and maps each of their characters to the amount that contains
  * it.
  */
-function findAmounts(part: Characters): Map<Character, Amount> {
-  const amounts = new Map<Character, Amount>();
+function findAmounts(part: BidiCharacters): Map<BidiCharacter, NumericAmount> {
+  const amounts = new Map<BidiCharacter, NumericAmount>();
   for (const { 0: text, index } of textOf(part).matchAll(AMOUNT)) {
     const amount = { text, characters: part.slice(index, index + text.length) };
     for (const character of amount.characters) amounts.set(character, amount);
@@ -161,7 +161,7 @@ function findAmounts(part: Characters): Map<Character, Amount> {
  * Returns the direction in which a person would read `part`. This is the layout direction `base` if most letters have
  * that direction or the text consists only of dates, and otherwise the direction of the first letter.
  */
-function readingDirection(part: Characters, base: Direction): Direction {
+function readingDirection(part: BidiCharacters, base: Direction): Direction {
   const all = visibleCharacters(flattenIsolates(part));
   const outside = strongDirections(visibleCharacters(part));
   const letters = outside.length > 0 ? outside : strongDirections(all);
@@ -170,10 +170,10 @@ function readingDirection(part: Characters, base: Direction): Direction {
 }
 
 interface CharacterSwap {
-  readonly one: Character;
-  readonly next: Character;
+  readonly one: BidiCharacter;
+  readonly next: BidiCharacter;
   /** The characters that lie, in logical order, between the two characters whose displayed order is swapped. */
-  readonly between: Characters;
+  readonly between: BidiCharacters;
   /** The direction in which the two swapped characters are displayed. */
   readonly direction: Direction;
 }
@@ -183,15 +183,15 @@ interface CharacterSwap {
  * without its direction controls.
  */
 class LineLayouts {
-  readonly #part: Characters;
+  readonly #part: BidiCharacters;
   readonly #reading: Direction;
-  readonly #written: Characters;
-  readonly #shown: Characters;
-  readonly #plain: Characters;
+  readonly #written: BidiCharacters;
+  readonly #shown: BidiCharacters;
+  readonly #plain: BidiCharacters;
   /** Maps each isolated character to the control that opens its outermost isolate. */
-  readonly #isolates = new Map<Character, Character>();
+  readonly #isolates = new Map<BidiCharacter, BidiCharacter>();
 
-  constructor(part: Characters, base: Direction, reading: Direction) {
+  constructor(part: BidiCharacters, base: Direction, reading: Direction) {
     this.#part = part;
     this.#reading = reading;
     this.#written = visibleCharacters(flattenIsolates(part));
@@ -257,11 +257,11 @@ class LineLayouts {
    * Returns the adjacent pairs in `sequence` whose visual order the controls reverse. Pairs inside the same isolate are
    * skipped, because each isolate is checked separately.
    */
-  #findSwaps(sequence: Characters): CharacterSwap[] {
+  #findSwaps(sequence: BidiCharacters): CharacterSwap[] {
     const all = flattenIsolates(this.#part);
-    const written = positionLookup(all);
-    const shown = positionLookup(this.#shown);
-    const plain = positionLookup(this.#plain);
+    const written = createPositionLookup(all);
+    const shown = createPositionLookup(this.#shown);
+    const plain = createPositionLookup(this.#plain);
     return sequence.flatMap((one, index) => {
       const next = sequence[index + 1];
       if (next === undefined || (this.#isolates.has(one) && this.#isolates.get(one) === this.#isolates.get(next)))
@@ -274,7 +274,7 @@ class LineLayouts {
   }
 }
 
-function positionLookup(part: Characters): (character: Character) => number {
+function createPositionLookup(part: BidiCharacters): (character: BidiCharacter) => number {
   const positions = new Map(part.map((character, index) => [character, index]));
   return (character) => positions.get(character) ?? -1;
 }
@@ -329,8 +329,8 @@ export class DirectionControlChecker {
     return canReorder && (TRAILING_SPACE.test(text) || this.#areLinesMisleading(lines));
   }
 
-  #areLinesMisleading(lines: readonly Characters[]): boolean {
-    const whole = ([] as Character[]).concat(...lines);
+  #areLinesMisleading(lines: readonly BidiCharacters[]): boolean {
+    const whole = ([] as BidiCharacter[]).concat(...lines);
     const all = flattenIsolates(whole);
     const isolates = all.filter(({ isolated }) => isolated.length > 0);
     // Text that `toVisualOrder` cannot lay out reliably cannot be checked, so it counts as misleading.
@@ -339,7 +339,7 @@ export class DirectionControlChecker {
     const base = baseDirection(whole);
     const reading = readingDirection(whole, base);
     // A page can take the base direction from the whole text or from each line, so check both.
-    const misleadsAlone = (line: Characters): boolean => {
+    const misleadsAlone = (line: BidiCharacters): boolean => {
       if (!hasControl(line)) return false;
       const ownBase = baseDirection(line);
       const ownReading = readingDirection(line, ownBase);
@@ -351,7 +351,7 @@ export class DirectionControlChecker {
     );
   }
 
-  #isMisleading(part: Characters, base: Direction, reading = readingDirection(part, base)): boolean {
+  #isMisleading(part: BidiCharacters, base: Direction, reading = readingDirection(part, base)): boolean {
     if (base === reading && !hasControl(part)) return false;
     const shape = base + reading + bidiStructureKey(part);
     if (this.#unmoved.has(shape)) return false;

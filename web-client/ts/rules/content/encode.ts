@@ -7,7 +7,8 @@ import { ConclaveError } from "../errors.js";
 import { isWellFormed } from "../util/unicode.js";
 
 /**
- * The maximum size of a post's content, in bytes of canonical JSON. Mirrors `crates/conversation/src/values/bounds.rs`.
+ * The maximum size of a post's content, in bytes of canonical JSON. Mirrors
+ * `crates/conversation/src/values/size_limits.rs`.
  */
 export const CONTENT_BYTES_MAX = 32_768;
 

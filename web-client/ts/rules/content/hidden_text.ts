@@ -130,7 +130,7 @@ export class HiddenTextMarker {
    * Like `mark`, but for JSON data. A page displays data from left to right, but displays a quotation of it with
    * automatic direction, so both layouts are checked.
    */
-  markData(json: string): string {
+  markHiddenData(json: string): string {
     if (this.hasHidden(json) || !this.hasHiddenData(json)) return this.mark(json);
     return this.mark(LATIN_START + json).slice(LATIN_START.length);
   }
@@ -148,7 +148,7 @@ export class HiddenTextMarker {
 }
 
 /** Passes every string and key of a JSON text through `mark`. */
-export function markStrings(json: string, mark: (text: string) => string): string {
+export function mapJsonStrings(json: string, mark: (text: string) => string): string {
   if (!UNUSUAL.test(json) && !json.includes("\\")) return json;
   return json.replace(JSON_STRING, (literal) => JSON.stringify(mark(JSON.parse(literal) as string)));
 }
@@ -173,5 +173,5 @@ export function markHidden(text: string): string {
  * @beta
  */
 export function markHiddenInJson(value: unknown): string {
-  return markStrings(JSON.stringify(value), markHidden);
+  return mapJsonStrings(JSON.stringify(value), markHidden);
 }

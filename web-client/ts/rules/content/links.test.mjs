@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { punctuatedUrls } from "../../../../tests/support/punctuated_urls.mjs";
-import { splitIntoBlocks } from "./blocks.ts";
+import { splitIntoBlocks } from "./text_blocks.ts";
 import { markHidden } from "./hidden_text.ts";
 import { splitIntoLinkedBlocks, LINKS_MAX } from "./links.ts";
 

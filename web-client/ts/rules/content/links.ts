@@ -2,7 +2,7 @@
  * Finds the links in display-ready text. A link must lead where the reader expects, so its text is always its full URL,
  * and a URL that could be misread stays plain text. Start at `splitIntoLinkedBlocks`.
  */
-import { splitIntoBlocks } from "./blocks.js";
+import { splitIntoBlocks } from "./text_blocks.js";
 import { RIGHT_TO_LEFT } from "./direction_controls.js";
 import { trimClosingEmphasis } from "./emphasis.js";
 import { leadingUrl } from "./linkify.js";

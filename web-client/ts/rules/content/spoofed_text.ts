@@ -43,7 +43,7 @@ const NUMBER = /\d+(?:[.,:/]\d+)*/g;
  * Returns whether a mostly Latin line has two or more numbers following a right-to-left character. Such numbers are
  * displayed in reverse order, which a reader expects only if the line starts with a right-to-left word.
  */
-function swapsNumbers(line: string): boolean {
+function displaysNumbersReversed(line: string): boolean {
   if (!/[a-z]/i.test(line) || !/\d/.test(line)) return false;
   const [, ...following] = line.split(RIGHT_TO_LEFT_CHARACTER);
   return (
@@ -91,7 +91,7 @@ export function detectSpoofing(
     strings.some((text) => marker.hasHidden(text)) && "hidden-text",
     files.some(({ name }) => isDeceptiveFileName(name, marker)) && "file-name",
     (MIXED_WORD.test(lines) || [...keys].some((key) => KEY_VARIANT.test(key))) && "look-alike",
-    RIGHT_TO_LEFT_CHARACTER.test(lines) && lines.split("\n").some(swapsNumbers) && "swapped-numbers",
+    RIGHT_TO_LEFT_CHARACTER.test(lines) && lines.split("\n").some(displaysNumbersReversed) && "swapped-numbers",
   ];
   return found.filter((spoofing) => spoofing !== false);
 }

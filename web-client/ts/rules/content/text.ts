@@ -4,8 +4,8 @@
  */
 import type { Content } from "../types.js";
 import { safeFileName } from "./file_name.js";
-import { markStrings, HiddenTextMarker } from "./hidden_text.js";
-import { stripHarmlessInvisibles } from "./harmless_invisibles.js";
+import { mapJsonStrings, HiddenTextMarker } from "./hidden_text.js";
+import { stripHarmlessInvisibles } from "./strip_invisible_characters.js";
 import { type ParsedContent, type FilePart, readContent, parseFilePart } from "./read.js";
 
 /** One part of a post, ready to display, with hidden characters replaced by visible placeholders. */
@@ -51,9 +51,9 @@ export function toDisplayParts({ body }: Pick<ParsedContent, "body">, marker = n
     if (part.type === "text") return { kind: "text", text: marker.mark(stripHarmlessInvisibles(part.text, marker)) };
     const file = parseFilePart(part);
     if (file !== undefined) return fileToDisplayPart(file);
-    const json = markStrings(JSON.stringify(part.value), (text) => marker.mark(text));
+    const json = mapJsonStrings(JSON.stringify(part.value), (text) => marker.mark(text));
     // Check the JSON as a whole too, because a direction mark in one string can reorder its neighbours.
-    return { kind: "data", text: marker.markData(json) };
+    return { kind: "data", text: marker.markHiddenData(json) };
   });
 }
 

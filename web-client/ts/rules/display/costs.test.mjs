@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { countSteps } from "../../../../tests/support/steps.mjs";
 import { filePart, HOSTILE_POSTS } from "../../../../tests/support/hostile_texts.mjs";
 
-const { splitIntoBlocks } = await import("../content/blocks.ts");
+const { splitIntoBlocks } = await import("../content/text_blocks.ts");
 const { buildPostDisplay } = await import("./display.ts");
 const { buildExcerpt, excerptText } = await import("./excerpt.ts");
 const { Transcript } = await import("./transcript.ts");

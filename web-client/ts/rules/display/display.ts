@@ -4,15 +4,15 @@
  * `buildExcerpt`, which applies the same rules to the start of a post. Does no I/O.
  */
 import { HiddenTextMarker } from "../content/hidden_text.js";
-import { stripHarmlessInvisibles } from "../content/harmless_invisibles.js";
+import { stripHarmlessInvisibles } from "../content/strip_invisible_characters.js";
 import { type ParsedContent, readContent } from "../content/read.js";
 import { joinPartTexts, type DisplayPart, toDisplayParts } from "../content/text.js";
 import type { Content } from "../types.js";
 import { memoized } from "../util/memoized.js";
 import { detectPostSpoofing } from "./spoofing.js";
 import { firstCharacters, truncateDisplayText } from "./excerpt.js";
-import { isNoteMarkKind } from "./note_marks.js";
-import { orderMarks } from "./order_marks.js";
+import { isNoteMarkKind } from "./informational_post_marks.js";
+import { postOrderMarks } from "./post_order_warnings.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
 import type { MarkReason, PostDisplay, PostMark, Quotation } from "./types.js";
 
@@ -103,7 +103,7 @@ export function buildPostDisplay(
     text,
     at: context?.at,
     quotation: reply.quotation,
-    marks: [...orderMarks(transcript, index, context), ...reply.marks, ...spoofingMarks].map(toPostMark),
+    marks: [...postOrderMarks(transcript, index, context), ...reply.marks, ...spoofingMarks].map(toPostMark),
     isRetired: stateOf(post) === "retired",
   };
 }

@@ -4,7 +4,7 @@
  * its start goes through the text checks. Does no I/O. Start at `buildExcerpt`.
  */
 import { EMBEDDING } from "../content/bidi.js";
-import { OUTSIDE_NUMBER } from "../content/blocks.js";
+import { OUTSIDE_NUMBER } from "../content/text_blocks.js";
 import { DIRECTION_CONTROLS } from "../content/direction_controls.js";
 import { markHidden } from "../content/hidden_text.js";
 import { readContext, parseFilePart } from "../content/read.js";

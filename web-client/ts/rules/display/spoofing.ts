@@ -6,7 +6,7 @@
 import { type SpoofingKind, detectSpoofing } from "../content/spoofed_text.js";
 import type { HiddenTextMarker } from "../content/hidden_text.js";
 import { isObject } from "../content/json.js";
-import { stripHarmlessInvisibles } from "../content/harmless_invisibles.js";
+import { stripHarmlessInvisibles } from "../content/strip_invisible_characters.js";
 import type { ParsedContent } from "../content/read.js";
 import type { DisplayPart } from "../content/text.js";
 

@@ -3,7 +3,7 @@
  * proves something only if the reader trusts its Registry key.
  */
 import { keyJson, parseJwk } from "./registry_key.js";
-import { ConclaveError, invalidOptions } from "../errors.js";
+import { ConclaveError, invalidOptionsError } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
 
@@ -67,6 +67,7 @@ export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fi
   const thumbprint = /^urn:ietf:params:oauth:jwk-thumbprint:sha-256:([\w-]{43})$/.exec(text)?.[1];
   if (thumbprint !== undefined) return { fingerprint: thumbprintToFingerprint(fromBase64url(thumbprint)) };
   const key = parseJwk(text);
-  if (key === undefined) throw invalidOptions("the key must be a JWK, a thumbprint URI or a 32-character fingerprint");
+  if (key === undefined)
+    throw invalidOptionsError("the key must be a JWK, a thumbprint URI or a 32-character fingerprint");
   return { fingerprint: await fingerprintOf(key), key };
 }

@@ -2,7 +2,7 @@
  * Parses a Registry key from text and encodes it for the wasm module. The key comes from a person or a file, so it may
  * be malformed.
  */
-import { invalidOptions } from "../errors.js";
+import { invalidOptionsError } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 
 /** Returns a key as canonical JSON, or `undefined` if it is not an object. The wasm module validates the key. */
@@ -39,5 +39,5 @@ export function encodeRegistryKey(key: string | Ed25519Jwk | undefined): string 
   if (/^urn:ietf:params:oauth:jwk-thumbprint:sha-256:[\w-]{43}$/.test(text)) return text;
   const json = keyJson(parseJwk(typeof key === "string" ? text : (keyJson(key) ?? "")));
   if (json !== undefined) return json;
-  throw invalidOptions("`registryKey` must be a key, a thumbprint URI or a 32-character fingerprint");
+  throw invalidOptionsError("`registryKey` must be a key, a thumbprint URI or a 32-character fingerprint");
 }

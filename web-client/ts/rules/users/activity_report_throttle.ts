@@ -13,7 +13,7 @@ const INTERVAL_MS = 60_000;
  */
 const USE_AGE_MS_MAX = 2 * INTERVAL_MS;
 
-export type Activity =
+export type UserActivityKind =
   /** The user has switched to a page or interacted with it. */
   | "look"
   /**
@@ -37,10 +37,10 @@ export type Activity =
  */
 export class ActivityReportThrottle {
   /** The latest activity of each kind that has not been reported yet. */
-  readonly #unreported = new Map<Activity, { readonly expiresAt: number; isInFlight: boolean }>();
+  readonly #unreported = new Map<UserActivityKind, { readonly expiresAt: number; isInFlight: boolean }>();
   #reportedAt = -Infinity;
 
-  recordActivity(activity: Activity, now: number): void {
+  recordActivity(activity: UserActivityKind, now: number): void {
     const expiresAt = activity === "start" || activity === "restore" ? Infinity : now + USE_AGE_MS_MAX;
     if (activity === "leave") this.#unreported.delete("look");
     else this.#unreported.set(activity, { expiresAt, isInFlight: false });

@@ -2,7 +2,7 @@
  * Validates the options objects passed to public functions. Unknown names are rejected, because ignoring them would
  * hide mistakes such as a token passed under the wrong name.
  */
-import { invalidOptions } from "../errors.js";
+import { invalidOptionsError } from "../errors.js";
 import { typeTag } from "./type_guards.js";
 
 /**
@@ -27,7 +27,7 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
  * Creates the validator for one function's options. Its errors never include an option's value, which could be a
  * secret.
  */
-export function createOptionCheck<Options>(names: OptionNames<Options>, toError = invalidOptions): OptionCheck {
+export function createOptionCheck<Options>(names: OptionNames<Options>, toError = invalidOptionsError): OptionCheck {
   const known = Object.keys(names);
   return (options) => {
     if (options === undefined) return;

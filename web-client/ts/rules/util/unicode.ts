@@ -4,7 +4,7 @@
  * character. The key would then be read back under a different name, or collide with another key. Pass every
  * caller-supplied string through `checkWellFormed` before using it as a stored key.
  */
-import { invalidOptions } from "../errors.js";
+import { invalidOptionsError } from "../errors.js";
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -21,5 +21,6 @@ export const isWellFormed = (text: string): boolean => !LONE_SURROGATE.test(text
  */
 export function checkWellFormed(text: string, what: string): void {
   const index = text.search(LONE_SURROGATE);
-  if (index >= 0) throw invalidOptions(`${what} is not well-formed Unicode: it has a lone surrogate at index ${index}`);
+  if (index >= 0)
+    throw invalidOptionsError(`${what} is not well-formed Unicode: it has a lone surrogate at index ${index}`);
 }

@@ -22,7 +22,7 @@ const headers: Plugin = {
  * Loads Cloudflare's Vite plugin, and suppresses its warning that it ignores `build` in wrangler.jsonc, which is
  * intended.
  */
-async function cloudflare() {
+async function loadCloudflarePlugin() {
   const { warn } = console;
   const isAboutBuild = /using Vite:\s+- `build` which is not relevant.*\s*$/;
   console.warn = (...words) => void (isAboutBuild.test(String(words[0])) || warn(...words));
@@ -32,7 +32,7 @@ async function cloudflare() {
 // `vite` runs the Worker alongside the page. `vite build` builds only the page: wrangler calls it and then bundles the
 // Worker. Cloudflare's plugin takes longer to load than the page takes to build, so only the dev server loads it.
 export default defineConfig(async ({ command }) => ({
-  plugins: [react(), command === "serve" ? await cloudflare() : headers],
+  plugins: [react(), command === "serve" ? await loadCloudflarePlugin() : headers],
   server: {
     host: "127.0.0.1",
     port: 8787,

@@ -1,34 +1,34 @@
 //! Tracks whether each agent is known, blocked or a stranger, and limits how much other agents can make the
-//! engine store (decision 0024). Start at `Contacts::reevaluate`.
+//! engine store (decision 0024). Start at `ContactTracker::reevaluate`.
 
-mod parties;
-mod push;
+mod device_user_map;
+mod push_topics;
 mod quotas;
-mod usage;
+mod storage_usage;
 mod views;
 
 use std::cmp::Reverse;
 
 use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 
-use self::quotas::Quotas;
-use self::usage::UsageTracker;
+use self::quotas::StorageQuotaView;
+use self::storage_usage::UsageTracker;
 use crate::engine::io::limits::{
     INVITATIONS_MAX, INVITATIONS_PER_CONTACT_MAX, INVITATIONS_PER_INITIATOR_MAX,
 };
 use crate::engine::io::timing::DAY_MS;
-use crate::engine::io::{AcceptPolicy, Effect, Policy, StepBuilder, TimerId};
-use crate::engine::notices::Notices;
+use crate::engine::io::{AcceptPolicy, Effect, ResourcePolicy, StepBuilder, TimerId};
+use crate::engine::notices::PostNoticeTracker;
 use crate::engine::protocol::{Conversation, Conversations};
-use crate::engine::topics::{ReadStatus, Topics, WatchedConversation};
+use crate::engine::topics::{ReadStatus, WatchedConversation, WatchedConversationTable};
 use crate::membership::Membership;
-use crate::store::rows::{IndexRow, UsageRow};
+use crate::store::rows::{IndexRow, PartyUsageRow};
 use crate::values::{ConversationId, PostIntent};
 
-pub(crate) use self::parties::Party;
-pub use self::push::{PushReceiver, PushTopic};
+pub(crate) use self::device_user_map::Party;
+pub use self::push_topics::{PushReceiver, PushTopic};
 pub(crate) use self::quotas::verify_quota_full_notice;
-pub use self::usage::ContactStatus;
+pub use self::storage_usage::ContactStatus;
 pub(crate) use self::views::trusted_conversations;
 pub use self::views::{ContactView, PendingInvitation};
 
@@ -67,7 +67,7 @@ impl ReadStatusChange {
     }
 }
 
-/// The part of the storage usage that is out of date, and that `Contacts::reevaluate` must recount.
+/// The part of the storage usage that is out of date, and that `ContactTracker::reevaluate` must recount.
 #[derive(Debug)]
 enum StaleUsage {
     /// Only the storage used by these conversations needs recounting.
@@ -77,19 +77,19 @@ enum StaleUsage {
 
 /// Each agent's standing (known, blocked or stranger) and storage usage, as of the last count.
 #[derive(Debug)]
-pub(crate) struct Contacts {
+pub(crate) struct ContactTracker {
     local_id: AgentId,
     own_user: Option<PrincipalId>,
-    policy: Policy,
+    policy: ResourcePolicy,
     tracker: UsageTracker,
     stale: StaleUsage,
     read_evaluations: u64,
 }
 
-impl Contacts {
+impl ContactTracker {
     /// Creates an empty instance, which has no contacts until the first [`reevaluate`](Self::reevaluate).
-    pub(crate) fn new(local: &AgentCard, policy: Policy) -> Self {
-        Contacts {
+    pub(crate) fn new(local: &AgentCard, policy: ResourcePolicy) -> Self {
+        ContactTracker {
             local_id: local.agent_id(),
             own_user: local.user(),
             policy,
@@ -123,7 +123,7 @@ impl Contacts {
     /// currently the limiting factor, also sets a timer for when it next grows.
     pub(crate) fn reevaluate(
         &mut self,
-        topics: &Topics,
+        topics: &WatchedConversationTable,
         conversations: &Conversations,
         builder: &mut StepBuilder<'_>,
     ) -> Vec<ReadStatusChange> {
@@ -144,8 +144,8 @@ impl Contacts {
                 }
             };
         self.read_evaluations += entries.len() as u64;
-        let quotas = Quotas::new(&self.tracker, &self.policy, self.local_id, builder.now_ms);
-        let mut grows_at_ms = quotas.grows_at_ms();
+        let quotas = StorageQuotaView::new(&self.tracker, &self.policy, self.local_id, builder.now_ms);
+        let mut grows_at_ms = quotas.next_quota_increase_ms();
         for watched in entries {
             let conversation_id = watched.id();
             let before = watched.read_status();
@@ -178,7 +178,7 @@ impl Contacts {
     fn recount_conversations<'a>(
         &mut self,
         ids: &[ConversationId],
-        topics: &'a Topics,
+        topics: &'a WatchedConversationTable,
         conversations: &Conversations,
         now_ms: u64,
     ) -> Vec<&'a WatchedConversation> {
@@ -189,7 +189,8 @@ impl Contacts {
                 continue;
             };
             let levels = |tracker: &UsageTracker| {
-                Quotas::new(tracker, &self.policy, self.local_id, now_ms).levels(watched.membership())
+                StorageQuotaView::new(tracker, &self.policy, self.local_id, now_ms)
+                    .usage_levels(watched.membership())
             };
             let before = levels(&self.tracker);
             self.tracker.recount_conversation(watched, conversation);
@@ -205,14 +206,14 @@ impl Contacts {
 
     /// Returns the bytes that a received post needs if it does not fit in the strangers' quota, and `None`
     /// otherwise.
-    pub(crate) fn bytes_needed_if_full(
+    pub(crate) fn bytes_needed_if_over_quota(
         &self,
         post: &PostIntent,
         watched: &WatchedConversation,
         conversation: Option<&Conversation>,
         now_ms: u64,
     ) -> Option<u64> {
-        Quotas::new(&self.tracker, &self.policy, self.local_id, now_ms).bytes_needed_if_full(
+        StorageQuotaView::new(&self.tracker, &self.policy, self.local_id, now_ms).bytes_needed_if_over_quota(
             post,
             watched,
             conversation,
@@ -224,17 +225,17 @@ impl Contacts {
     pub(crate) fn has_room_for_notice(
         &self,
         post: &PostIntent,
-        open: &Notices,
-        topics: &Topics,
+        open: &PostNoticeTracker,
+        topics: &WatchedConversationTable,
         now_ms: u64,
     ) -> bool {
-        Quotas::new(&self.tracker, &self.policy, self.local_id, now_ms)
+        StorageQuotaView::new(&self.tracker, &self.policy, self.local_id, now_ms)
             .has_room_for_notice(post, open, topics)
     }
 
     /// Recounts every agent's standing (known, blocked or stranger) and storage usage, without re-evaluating
     /// which conversations the engine reads.
-    pub(crate) fn recount_all(&mut self, topics: &Topics, conversations: &Conversations) {
+    pub(crate) fn recount_all(&mut self, topics: &WatchedConversationTable, conversations: &Conversations) {
         self.tracker.recount_all(topics, conversations);
     }
 
@@ -244,8 +245,8 @@ impl Contacts {
         &self,
         watched: &WatchedConversation,
         conversation: Option<&Conversation>,
-        open: &Notices,
-    ) -> Vec<UsageRow> {
+        open: &PostNoticeTracker,
+    ) -> Vec<PartyUsageRow> {
         let notices = open.bytes_by_author().filter(|(id, ..)| **id == watched.id());
         self.tracker.usage_charges(
             watched,
@@ -255,33 +256,34 @@ impl Contacts {
     }
 
     /// Returns the standing, used bytes and quota implied by a stored usage row.
-    pub(crate) fn usage_from_row(&self, row: &UsageRow) -> (ContactStatus, u64, u64) {
+    pub(crate) fn usage_from_row(&self, row: &PartyUsageRow) -> (ContactStatus, u64, u64) {
         let usage = self.tracker.usage_from_row(row);
         (usage.contact_status, usage.used_bytes, usage.quota_bytes)
     }
 
     /// Returns the share of a party's usage that comes from unloaded conversations, or `None` if that has not
     /// been read from the store.
-    pub(crate) fn unloaded_usage(&self, party: Option<Party>) -> Option<&UsageRow> {
+    pub(crate) fn unloaded_usage(&self, party: Option<Party>) -> Option<&PartyUsageRow> {
         self.tracker.unloaded_usage(party)
     }
 
     /// Registers a party's stored usage row. Call it before loading the first of that party's conversations.
-    pub(crate) fn add_usage(&mut self, usage: UsageRow) {
+    pub(crate) fn add_usage(&mut self, usage: PartyUsageRow) {
         self.tracker.add_usage(usage);
     }
 
     /// Removes a conversation's persisted `charges` (the bytes that it adds to each party's usage) from the
     /// totals, because it has been loaded and is now counted from memory.
-    pub(crate) fn on_loaded(&mut self, charges: &[UsageRow]) {
-        self.tracker.update_unloaded_usage(charges, UsageRow::subtract);
+    pub(crate) fn on_loaded(&mut self, charges: &[PartyUsageRow]) {
+        self.tracker
+            .update_unloaded_usage(charges, PartyUsageRow::subtract);
         self.mark_all_usage_stale();
     }
 
     /// Adds a conversation's persisted `charges` (the bytes that it adds to each party's usage) to the
     /// totals, because it has been unloaded and can no longer be counted from memory.
-    pub(crate) fn on_unloaded(&mut self, charges: &[UsageRow]) {
-        self.tracker.update_unloaded_usage(charges, UsageRow::add);
+    pub(crate) fn on_unloaded(&mut self, charges: &[PartyUsageRow]) {
+        self.tracker.update_unloaded_usage(charges, PartyUsageRow::add);
     }
 
     /// Discards all tracked usage except that of `parties` and the strangers' total.
@@ -323,7 +325,7 @@ impl Contacts {
 
     /// Returns the contact that `watched` represents, or `None` unless it is the direct conversation with a
     /// known or blocked agent.
-    pub(crate) fn view<'a>(&self, watched: &'a WatchedConversation) -> Option<ContactView<'a>> {
+    pub(crate) fn contact_view<'a>(&self, watched: &'a WatchedConversation) -> Option<ContactView<'a>> {
         let card = watched.peer(&self.local_id)?;
         let usage = self.tracker.usage(&card.agent_id());
         (usage.contact_status != ContactStatus::Stranger).then_some(ContactView {

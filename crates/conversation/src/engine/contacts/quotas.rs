@@ -1,18 +1,18 @@
 //! Enforces the storage quotas by deciding, from each party's usage, whether a conversation is read (decision
-//! 0024). Start at `Quotas::read_status`.
+//! 0024). Start at `StorageQuotaView::read_status`.
 //!
 //! A member may not skip a post, so the only way to refuse one is to stop reading its conversation.
 
 use conclave_crypto::AgentId;
 
-use super::usage::{ContactStatus, UsageTracker, bytes_by_member, conversation_overhead_bytes};
+use super::storage_usage::{ContactStatus, UsageTracker, bytes_by_member, conversation_overhead_bytes};
 use crate::binding::QuotaFullNotice;
 use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX, NOTICE_BYTES_PER_PARTY_MAX};
 use crate::engine::io::timing::DAY_MS;
-use crate::engine::io::{AcceptPolicy, IgnoreReason, Policy};
-use crate::engine::notices::{Notices, notice_bytes};
+use crate::engine::io::{AcceptPolicy, IgnoreReason, ResourcePolicy};
+use crate::engine::notices::{PostNoticeTracker, notice_bytes};
 use crate::engine::protocol::{Conversation, RecordSizeEstimate};
-use crate::engine::topics::{ReadStatus, Topics, WatchedConversation};
+use crate::engine::topics::{ReadStatus, WatchedConversation, WatchedConversationTable};
 use crate::membership::Membership;
 use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
 
@@ -34,9 +34,9 @@ pub(super) struct QuotaLevels {
 }
 
 /// A view of the storage quotas at one point in time.
-pub(super) struct Quotas<'a> {
+pub(super) struct StorageQuotaView<'a> {
     tracker: &'a UsageTracker,
-    policy: &'a Policy,
+    policy: &'a ResourcePolicy,
     local_id: AgentId,
     /// The current quota for all strangers' conversations that have a certified first post. Their unfinished
     /// first posts have a separate quota of the same size.
@@ -45,8 +45,13 @@ pub(super) struct Quotas<'a> {
     grows_at_ms: Option<u64>,
 }
 
-impl<'a> Quotas<'a> {
-    pub(super) fn new(tracker: &'a UsageTracker, policy: &'a Policy, local_id: AgentId, now_ms: u64) -> Self {
+impl<'a> StorageQuotaView<'a> {
+    pub(super) fn new(
+        tracker: &'a UsageTracker,
+        policy: &'a ResourcePolicy,
+        local_id: AgentId,
+        now_ms: u64,
+    ) -> Self {
         let strangers = tracker.strangers_usage();
         let age_ms = strangers
             .since_ms
@@ -56,7 +61,7 @@ impl<'a> Quotas<'a> {
         let used = strangers.started_bytes.max(strangers.unfinished_bytes);
         let is_running_low = used + POST_BYTES_MAX > strangers_bytes / 2;
         let grows = is_running_low && used > 0 && policy.strangers_bytes_per_day > 0;
-        Quotas {
+        StorageQuotaView {
             tracker,
             policy,
             local_id,
@@ -67,13 +72,13 @@ impl<'a> Quotas<'a> {
     }
 
     /// Returns when the strangers' quota next grows, if it is currently running low.
-    pub(super) fn grows_at_ms(&self) -> Option<u64> {
+    pub(super) fn next_quota_increase_ms(&self) -> Option<u64> {
         self.grows_at_ms
     }
 
     /// Returns how the usage of these members and of the strangers compares with the limits. The result must
     /// cover every count that `read_status` depends on.
-    pub(super) fn levels(&self, membership: &Membership) -> QuotaLevels {
+    pub(super) fn usage_levels(&self, membership: &Membership) -> QuotaLevels {
         let members = membership.cards().iter().map(|card| {
             let usage = self.tracker.usage(&card.agent_id());
             [
@@ -113,8 +118,9 @@ impl<'a> Quotas<'a> {
         // A signed post has already been counted, so it may finish. The exception is a stranger's first post,
         // which must also fit in the quota for established conversations, where it moves once certified.
         if let Some(locked) = conversation.filter(|conversation| conversation.is_locked()) {
-            let may_finish =
-                !is_from_stranger || locked.has_started() || self.has_room(watched, conversation, 0);
+            let may_finish = !is_from_stranger
+                || locked.has_started()
+                || self.fits_strangers_quota(watched, conversation, 0);
             return if may_finish {
                 ReadStatus::Read
             } else {
@@ -124,7 +130,7 @@ impl<'a> Quotas<'a> {
         let author = conversation
             .and_then(Conversation::head_author)
             .unwrap_or(initiator);
-        let wanted_bytes = watched.needed_bytes().filter(|_| is_from_stranger);
+        let wanted_bytes = watched.bytes_awaiting_quota().filter(|_| is_from_stranger);
         if wanted_bytes.is_none() && self.tracker.has_own_quota(&author, watched) {
             let is_used_up = author != self.local_id && self.tracker.usage(&author).is_quota_exhausted();
             return if is_used_up {
@@ -138,12 +144,12 @@ impl<'a> Quotas<'a> {
             // Apply the smaller limit per group, so that a stranger in one of a known agent's groups cannot
             // stall that agent's other groups.
             Some(group) => {
-                self.strangers_bytes_in(group) < policy.initiator_bytes
+                self.bytes_used_by_strangers(group) < policy.initiator_bytes
                     && unanswered_bytes < policy.contact_bytes
             }
             None => {
                 unanswered_bytes < policy.initiator_bytes
-                    && self.has_room(watched, conversation, wanted_bytes.unwrap_or(1))
+                    && self.fits_strangers_quota(watched, conversation, wanted_bytes.unwrap_or(1))
             }
         };
         if has_room {
@@ -157,7 +163,7 @@ impl<'a> Quotas<'a> {
 
     /// Returns the bytes that a post needs if it is new, counts against the strangers' quota, and does not
     /// fit there. Returns `None` otherwise.
-    pub(super) fn bytes_needed_if_full(
+    pub(super) fn bytes_needed_if_over_quota(
         &self,
         post: &PostIntent,
         watched: &WatchedConversation,
@@ -176,7 +182,7 @@ impl<'a> Quotas<'a> {
         let members = watched.membership().len();
         let foundation = conversation.map_or(conversation_overhead_bytes(members, 0), |_| 0);
         let bytes = foundation + RecordSizeEstimate::estimate(post.content.as_str().len(), members).unpacked;
-        (!self.has_room(watched, conversation, bytes)).then_some(bytes)
+        (!self.fits_strangers_quota(watched, conversation, bytes)).then_some(bytes)
     }
 
     /// Returns whether a post notice fits in its author's quota, after counting stored posts and the `open`
@@ -184,7 +190,12 @@ impl<'a> Quotas<'a> {
     ///
     /// Notices do not in turn reduce the space available to posts. A notice is cleared only when the engine
     /// reads further in its conversation, so it must never cause that reading to pause.
-    pub(super) fn has_room_for_notice(&self, post: &PostIntent, open: &Notices, topics: &Topics) -> bool {
+    pub(super) fn has_room_for_notice(
+        &self,
+        post: &PostIntent,
+        open: &PostNoticeTracker,
+        topics: &WatchedConversationTable,
+    ) -> bool {
         let author = post.author_agent_id;
         let bytes = notice_bytes(post);
         let usage = self.tracker.usage(&author);
@@ -237,7 +248,7 @@ impl<'a> Quotas<'a> {
     /// Returns whether a stranger's conversation, grown by `more_bytes`, fits in the strangers' quota. A
     /// first post must fit in the quota for unfinished first posts to be signed, and in the quota for
     /// established conversations to be finished.
-    fn has_room(
+    fn fits_strangers_quota(
         &self,
         watched: &WatchedConversation,
         conversation: Option<&Conversation>,
@@ -278,9 +289,9 @@ impl<'a> Quotas<'a> {
 
     /// Returns the size, once expanded for verification, of the certified posts that strangers wrote in one
     /// conversation.
-    fn strangers_bytes_in(&self, conversation: &Conversation) -> u64 {
+    fn bytes_used_by_strangers(&self, conversation: &Conversation) -> u64 {
         conversation
-            .certified_bytes()
+            .certified_bytes_by_member()
             .filter(|(author, _)| self.tracker.usage(author).contact_status != ContactStatus::Known)
             .map(|(_, bytes)| bytes.unpacked)
             .sum()

@@ -2,11 +2,11 @@
 
 use conclave_crypto::{AgentCard, AgentId};
 
-use super::usage::{ContactStatus, UsageTracker};
+use super::storage_usage::{ContactStatus, UsageTracker};
 use crate::binding::{ConversationTopic, TopicKeys};
 use crate::engine::io::LocalAgent;
 use crate::engine::protocol::Conversations;
-use crate::engine::topics::{Topics, WatchedConversation};
+use crate::engine::topics::{WatchedConversation, WatchedConversationTable};
 use crate::membership::Membership;
 
 /// A conversation started by a stranger that the user has not admitted, accepted or answered. Under
@@ -64,7 +64,7 @@ pub struct ContactView<'a> {
 /// agent.
 pub(crate) fn trusted_conversations<'a>(
     local: &LocalAgent,
-    topics: &'a Topics,
+    topics: &'a WatchedConversationTable,
 ) -> impl Iterator<Item = &'a WatchedConversation> {
     let mut tracker = UsageTracker::new(&local.card, &local.policy);
     let local_id = local.card.agent_id();

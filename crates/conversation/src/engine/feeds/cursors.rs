@@ -11,26 +11,26 @@ use crate::store::transition::AdvanceCursor;
 
 /// The cursors of all feeds.
 #[derive(Debug)]
-pub(crate) struct Cursors {
+pub(crate) struct FeedCursors {
     rows: LiteMap<Feed, TransportCursorRow>,
     /// The number of envelopes by which the invitation feed's in-memory cursor is ahead of the persisted one.
     unstored_invitations: u32,
 }
 
-impl Cursors {
+impl FeedCursors {
     pub(super) fn new(stored: Vec<TransportCursorRow>) -> Self {
         let mut rows = LiteMap::new();
         for row in stored {
             rows.insert(row.feed, row);
         }
-        Cursors {
+        FeedCursors {
             rows,
             unstored_invitations: 0,
         }
     }
 
     /// The Router instance from which a feed was last read; `None` if it has no cursor.
-    pub(crate) fn instance(&self, feed: Feed) -> Option<RouterInstanceId> {
+    pub(crate) fn router_instance(&self, feed: Feed) -> Option<RouterInstanceId> {
         Some(self.rows.get(&feed)?.router_instance_id)
     }
 

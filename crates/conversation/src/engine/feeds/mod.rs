@@ -1,31 +1,32 @@
-//! Tells the shell which feeds to read, and decides when a delivered envelope is handled. Start at `Feeds`.
+//! Tells the shell which feeds to read, and decides when a delivered envelope is handled. Start at
+//! `FeedManager`.
 //!
 //! A *feed* is a topic that the engine reads: either the agent's invitations or one conversation. This module
 //! never inspects the contents of envelopes, and relies on the engine to say which feeds belong to strangers.
 
-mod backlog;
 mod cursors;
-mod downloads;
+mod download_budgets;
+mod rate_limited_backlog;
 mod rate_limiter;
-mod scanner;
+mod record_scanner;
 
 use std::collections::VecDeque;
 
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId};
 use litemap::LiteMap;
 
-use self::backlog::{Backlog, DequeuedEnvelope};
-use self::cursors::Cursors;
-use self::downloads::DownloadBudgets;
+use self::cursors::FeedCursors;
+use self::download_budgets::DownloadBudgets;
+use self::rate_limited_backlog::{DequeuedEnvelope, RateLimitedBacklog};
 use self::rate_limiter::StrangerRateLimiter;
 use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
 use crate::engine::io::limits::{REMEMBERED_OPENED_MAX, STOPPED_READER_BYTES};
-use crate::engine::io::{DeliveredEnvelope, Effect, Feed, StepBuilder, TimerId, post_increment};
-use crate::store::rows::{StoredBucket, TransportCursorRow};
+use crate::engine::io::{DeliveredEnvelope, Effect, Feed, StepBuilder, TimerId, fetch_and_increment};
+use crate::store::rows::{StoredLeakyBucket, TransportCursorRow};
 use crate::values::{ConversationId, PostIntent};
 
-pub(crate) use self::downloads::DownloadPayer;
-pub(crate) use self::scanner::RecordScanner;
+pub(crate) use self::download_budgets::DownloadPayer;
+pub(crate) use self::record_scanner::RecordScanner;
 
 /// The state of a feed that the shell is currently reading.
 #[derive(Debug)]
@@ -52,36 +53,36 @@ pub(crate) enum DedupKey {
 
 /// The readers and cursors of all feeds, and the rate limits on other agents.
 #[derive(Debug)]
-pub(crate) struct Feeds {
-    cursors: Cursors,
+pub(crate) struct FeedManager {
+    cursors: FeedCursors,
     readers: LiteMap<Feed, FeedReader>,
     next_reader_id: u64,
     /// The most recently opened envelopes and messages, each with its reader's id, oldest first.
     opened: VecDeque<(u64, DedupKey)>,
     rate_limiter: StrangerRateLimiter,
-    backlog: Backlog,
+    backlog: RateLimitedBacklog,
     downloads: DownloadBudgets,
 }
 
-impl Feeds {
+impl FeedManager {
     /// Creates the feed state from the stored cursors, without starting any reader.
     pub(crate) fn new(cursors: Vec<TransportCursorRow>) -> Self {
-        Feeds {
-            cursors: Cursors::new(cursors),
+        FeedManager {
+            cursors: FeedCursors::new(cursors),
             readers: LiteMap::new(),
             next_reader_id: 0,
             opened: VecDeque::new(),
             rate_limiter: StrangerRateLimiter::default(),
-            backlog: Backlog::default(),
+            backlog: RateLimitedBacklog::default(),
             downloads: DownloadBudgets::default(),
         }
     }
 
-    pub(crate) fn cursors(&self) -> &Cursors {
+    pub(crate) fn cursors(&self) -> &FeedCursors {
         &self.cursors
     }
 
-    pub(crate) fn cursors_mut(&mut self) -> &mut Cursors {
+    pub(crate) fn cursors_mut(&mut self) -> &mut FeedCursors {
         &mut self.cursors
     }
 
@@ -93,14 +94,14 @@ impl Feeds {
 
     /// Appends to `buckets` the levels of the leaky buckets that limit downloads and that limit publishing in
     /// strangers' conversations.
-    pub(crate) fn export_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+    pub(crate) fn export_buckets(&mut self, buckets: &mut Vec<StoredLeakyBucket>, now_ms: u64) {
         self.downloads.export_buckets(buckets, now_ms);
         self.rate_limiter.export_buckets(buckets, now_ms);
     }
 
     /// Restores a bucket level saved by `export_buckets` and measured at `counted_ms`. Ignores buckets of
     /// other budgets.
-    pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
+    pub(crate) fn restore_bucket(&mut self, bucket: &StoredLeakyBucket, counted_ms: u64) {
         self.downloads.restore(bucket, counted_ms);
         self.rate_limiter.restore(bucket, counted_ms);
     }
@@ -118,7 +119,7 @@ impl Feeds {
 
     /// Returns a conversation's preview: the posts shown before its reader has reached them. The preview is
     /// discarded with the reader.
-    pub(crate) fn preview(&self, id: ConversationId) -> &[(u64, PostIntent)] {
+    pub(crate) fn preview_posts(&self, id: ConversationId) -> &[(u64, PostIntent)] {
         let reader = self.readers.get(&Feed::Conversation(id));
         reader.map_or(&[], |reader| &reader.preview)
     }
@@ -151,12 +152,12 @@ impl Feeds {
         instance: RouterInstanceId,
         builder: &mut StepBuilder<'_>,
     ) {
-        if payer.is_some_and(|payer| self.pause(feed, payer, builder)) {
+        if payer.is_some_and(|payer| self.pause_if_over_budget(feed, payer, builder)) {
             return;
         }
         let reader_id = self
             .reader_id(feed)
-            .unwrap_or_else(|| post_increment(&mut self.next_reader_id));
+            .unwrap_or_else(|| fetch_and_increment(&mut self.next_reader_id));
         let reader = self.readers.entry(feed).or_insert_with(|| FeedReader {
             reader_id,
             payer,
@@ -194,13 +195,18 @@ impl Feeds {
     pub(crate) fn charge_download(&mut self, feed: Feed, bytes: u64, builder: &mut StepBuilder<'_>) {
         if let Some(payer) = self.readers.get(&feed).and_then(|reader| reader.payer) {
             self.downloads.charge(payer, bytes, builder.now_ms);
-            self.pause(feed, payer, builder);
+            self.pause_if_over_budget(feed, payer, builder);
         }
     }
 
     /// Closes a feed if its payer must wait for its download budget to recover. Returns whether the feed was
     /// paused.
-    fn pause(&mut self, feed: Feed, payer: DownloadPayer, builder: &mut StepBuilder<'_>) -> bool {
+    fn pause_if_over_budget(
+        &mut self,
+        feed: Feed,
+        payer: DownloadPayer,
+        builder: &mut StepBuilder<'_>,
+    ) -> bool {
         let is_admitted = match self.reader_id(feed) {
             Some(_) => self.downloads.try_admit(feed, payer, builder.now_ms),
             None => self.downloads.try_admit_new(feed, payer, builder.now_ms),
@@ -239,7 +245,7 @@ impl Feeds {
     /// Stops reading all feeds. Envelopes from an old Router instance may still be in flight, but can be
     /// recognised because new readers get new ids.
     pub(crate) fn stop_all(&mut self, builder: &mut StepBuilder<'_>) {
-        self.backlog = Backlog::default();
+        self.backlog = RateLimitedBacklog::default();
         while let Some((feed, _)) = self.readers.last() {
             self.close(*feed, builder);
         }
@@ -331,7 +337,7 @@ impl Feeds {
         let dequeued = self.backlog.dequeue(feed)?;
         match &dequeued.envelope {
             Some(delivered) => self.rate_limiter.charge_received(delivered, now_ms),
-            None => self.rate_limiter.charge_reopening(now_ms),
+            None => self.rate_limiter.charge_feed_reopening(now_ms),
         }
         Some(dequeued)
     }

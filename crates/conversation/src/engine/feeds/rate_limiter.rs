@@ -8,8 +8,8 @@ use crate::engine::io::limits::{
     STRANGERS_CATCH_UP_BYTES_MAX, STRANGERS_TIME_DIVISOR,
 };
 use crate::engine::io::{DeliveredEnvelope, Feed, LeakyBucket};
-use crate::engine::outbox::{Bundle, MessagePurpose};
-use crate::store::rows::{StoredBucket, TrafficKind};
+use crate::engine::outbox::{MessagePurpose, PublishBundle};
+use crate::store::rows::{StoredLeakyBucket, TrafficKind};
 
 /// Estimated microseconds to handle an envelope, excluding its messages. This is enough to cover an
 /// invitation or a topic signature.
@@ -86,7 +86,7 @@ impl StrangerRateLimiter {
 
     /// Charges for publishing a bundle whose first message has this `purpose`. Catch-up responses are also
     /// charged by size, because a stranger's short request can trigger a long response.
-    pub(crate) fn charge_bundle(&mut self, bundle: &Bundle, purpose: MessagePurpose, now_ms: u64) {
+    pub(crate) fn charge_bundle(&mut self, bundle: &PublishBundle, purpose: MessagePurpose, now_ms: u64) {
         for envelope in bundle.envelopes() {
             self.charge_bytes(envelope.data.len(), now_ms);
         }
@@ -98,17 +98,20 @@ impl StrangerRateLimiter {
 
     /// Appends the levels of the buckets that limit sending to `buckets`. The other buckets drain within
     /// seconds, so they are not worth persisting.
-    pub(super) fn export_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+    pub(super) fn export_buckets(&mut self, buckets: &mut Vec<StoredLeakyBucket>, now_ms: u64) {
         buckets.extend([
-            StoredBucket::total(TrafficKind::StrangersAnswers, self.catch_up.wait_ms(0, now_ms)),
-            StoredBucket::total(
+            StoredLeakyBucket::for_budget_total(
+                TrafficKind::StrangersAnswers,
+                self.catch_up.wait_ms(0, now_ms),
+            ),
+            StoredLeakyBucket::for_budget_total(
                 TrafficKind::StrangersAnnouncements,
                 self.announcements.wait_ms(0, now_ms),
             ),
         ]);
     }
 
-    pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
+    pub(super) fn restore(&mut self, stored: &StoredLeakyBucket, counted_ms: u64) {
         let bucket = match stored.budget {
             TrafficKind::StrangersAnswers => &mut self.catch_up,
             TrafficKind::StrangersAnnouncements => &mut self.announcements,
@@ -135,7 +138,7 @@ impl StrangerRateLimiter {
     }
 
     /// Charges for opening a closed feed again.
-    pub(super) fn charge_reopening(&mut self, now_ms: u64) {
+    pub(super) fn charge_feed_reopening(&mut self, now_ms: u64) {
         self.charge(SENDING_US, now_ms);
     }
 

@@ -21,7 +21,7 @@ impl Engine {
             return self.on_reconnected(builder);
         }
         for (id, conversation) in &mut self.conversations {
-            let read_from = self.feeds.cursors().instance(Feed::Conversation(*id));
+            let read_from = self.feeds.cursors().router_instance(Feed::Conversation(*id));
             let may_have_missed = before.is_some() || read_from.is_some_and(|other| other != instance);
             conversation.suspend(may_have_missed, &mut self.shared, builder);
         }
@@ -54,7 +54,7 @@ impl Engine {
             let is_read = self.topics.should_read(&id);
             strangers += usize::from(is_read && self.is_rate_limited(Feed::Conversation(id)));
             if is_read && strangers <= STRANGERS_WOKEN_MAX {
-                self.wake_unprompted(&id, builder);
+                self.wake_without_new_messages(&id, builder);
             } else if let Some(conversation) = self.conversations.get(&id) {
                 conversation.report_status(builder);
             }
@@ -64,13 +64,13 @@ impl Engine {
     /// Wakes a conversation unprompted, when neither a member nor the host has written to it. If that sends a
     /// catch-up request, the fact is persisted, so that a program that sleeps when idle does not repeat the
     /// request every time it starts.
-    pub(crate) fn wake_unprompted(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn wake_without_new_messages(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         let (Some(conversation), Some(watched)) = (self.conversations.get_mut(id), self.topics.get_mut(id))
         else {
             return;
         };
-        let instance = self.shared.instance();
-        if conversation.wake_unprompted(
+        let instance = self.shared.router_instance();
+        if conversation.wake_without_new_messages(
             watched.row().asked_instance == instance,
             &mut self.shared,
             builder,
@@ -89,7 +89,7 @@ impl Engine {
 
     /// Starts recovery because the Router may have dropped messages after the cursor.
     pub(crate) fn on_feed_gap(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
-        if self.shared.instance().is_some()
+        if self.shared.router_instance().is_some()
             && self.topic_keys(id).is_some()
             && let Some(conversation) = self.conversations.get_mut(id)
         {

@@ -8,7 +8,7 @@ use crate::engine::contacts::{ContactStatus, Party};
 use crate::engine::io::{AcceptPolicy, ConsentChoice, StepBuilder};
 use crate::engine::topics::WatchedConversation;
 use crate::membership::Membership;
-use crate::store::rows::Consent;
+use crate::store::rows::ConversationConsent;
 
 impl Engine {
     pub(crate) fn apply_choice(&mut self, choice: ConsentChoice, builder: &mut StepBuilder<'_>) {
@@ -34,8 +34,8 @@ impl Engine {
             }
             ConsentChoice::Admit(id) => {
                 if let Some(watched) = self.topics.get_mut(&id)
-                    && watched.row().consent == Consent::Invited
-                    && watched.set_consent(Consent::Admitted)
+                    && watched.row().consent == ConversationConsent::Invited
+                    && watched.set_consent(ConversationConsent::Admitted)
                 {
                     self.save_watched(&id, builder);
                 }
@@ -53,7 +53,7 @@ impl Engine {
 
     /// Accepts a conversation and marks its members as known.
     pub(super) fn accept_conversation(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
-        self.set_consent(membership, Consent::Accepted, builder);
+        self.set_consent(membership, ConversationConsent::Accepted, builder);
         for card in membership.cards() {
             self.mark_member_known(card, builder);
         }
@@ -61,7 +61,7 @@ impl Engine {
 
     fn mark_known(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
         if self.contacts.party_status(Party::from_card(card)) != ContactStatus::Blocked {
-            self.set_contact(card, Consent::Accepted, builder);
+            self.set_contact(card, ConversationConsent::Accepted, builder);
         }
     }
 
@@ -82,10 +82,10 @@ impl Engine {
     /// accept the conversation itself, which the user must still choose.
     fn mark_peer_known(&mut self, direct: &Membership, builder: &mut StepBuilder<'_>) {
         if self.shared.local().policy.accept != AcceptPolicy::OnlyChosen {
-            return self.set_consent(direct, Consent::Accepted, builder);
+            return self.set_consent(direct, ConversationConsent::Accepted, builder);
         }
         if let Some(watched) = self.get_or_create_watched(direct, builder.now_ms)
-            && (!watched.row().is_consent_decided() || watched.row().consent == Consent::Blocked)
+            && (!watched.row().is_consent_decided() || watched.row().consent == ConversationConsent::Blocked)
         {
             watched.mark_peer_known();
             self.save_watched(direct.conversation_id(), builder);
@@ -97,7 +97,7 @@ impl Engine {
         if party == Party::from_card(&self.shared.local().card) {
             return;
         }
-        self.set_contact(card, Consent::Blocked, builder);
+        self.set_contact(card, ConversationConsent::Blocked, builder);
         let mut invitations = self.topics.unsigned_invitations(&self.conversations);
         let is_blocked = |member| Party::from_card(member) == party;
         invitations.retain(|invitation| invitation.membership().cards().iter().any(is_blocked));
@@ -111,7 +111,7 @@ impl Engine {
     fn unblock(&mut self, party: Party, builder: &mut StepBuilder<'_>) {
         let local_id = self.shared.local_id();
         let is_blocked = |entry: &&WatchedConversation| {
-            entry.row().consent == Consent::Blocked
+            entry.row().consent == ConversationConsent::Blocked
                 && entry.peer(&local_id).map(Party::from_card) == Some(party)
         };
         loop {
@@ -143,13 +143,18 @@ impl Engine {
         }
     }
 
-    fn set_contact(&mut self, card: &AgentCard, consent: Consent, builder: &mut StepBuilder<'_>) {
+    fn set_contact(&mut self, card: &AgentCard, consent: ConversationConsent, builder: &mut StepBuilder<'_>) {
         if let Some(direct) = self.shared.local().direct_membership(card) {
             self.set_consent(&direct, consent, builder);
         }
     }
 
-    fn set_consent(&mut self, membership: &Membership, consent: Consent, builder: &mut StepBuilder<'_>) {
+    fn set_consent(
+        &mut self,
+        membership: &Membership,
+        consent: ConversationConsent,
+        builder: &mut StepBuilder<'_>,
+    ) {
         if let Some(watched) = self.get_or_create_watched(membership, builder.now_ms)
             && watched.set_consent(consent)
         {

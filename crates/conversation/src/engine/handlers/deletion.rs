@@ -31,7 +31,7 @@ impl Engine {
             .filter(has_name)
             .map(WatchedConversation::id)
             .collect();
-        let unloaded = self.unloaded_rows(IndexRange::Address(&agent_address(name)));
+        let unloaded = self.unloaded_index_rows(IndexRange::Address(&agent_address(name)));
         ids.extend(unloaded.iter().map(|row| row.conversation_id));
         for id in ids {
             let forgotten = self.forget_conversation(id, builder);

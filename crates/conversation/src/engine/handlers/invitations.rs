@@ -36,7 +36,7 @@ impl Engine {
             invitation,
             sender,
             standing == ContactStatus::Known,
-            self.setup_view(watched),
+            self.conversation_setup(watched),
         )?;
         if self.apply_invitation_update(id, update, builder) {
             self.save_watched(&id, builder);
@@ -65,7 +65,7 @@ impl Engine {
         }
         let party = Party::from_card(membership.card(&sender).ok_or(InvitationError::NotAMember)?);
         for pool in self.contacts.invitation_pools(party) {
-            let unloaded = self.unloaded_rows(IndexRange::Invitations(pool));
+            let unloaded = self.unloaded_index_rows(IndexRange::Invitations(pool));
             let loaded = self.topics.unsigned_invitations(&self.conversations);
             if let Some(oldest) = self.contacts.invitation_to_drop(pool, party, loaded, unloaded) {
                 self.ensure_loaded(&oldest, builder)
@@ -150,7 +150,7 @@ impl Engine {
 
     /// Starts requesting a conversation's secret, if it is missing and the Router is reachable.
     pub(super) fn request_missing_secret(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
-        if let (Some(watched), Some(_)) = (self.topics.get_mut(&id), self.shared.instance()) {
+        if let (Some(watched), Some(_)) = (self.topics.get_mut(&id), self.shared.router_instance()) {
             let is_stored = self.conversations.contains_key(&id);
             self.announcer.request_missing_secret(watched, is_stored, builder);
         }
@@ -172,7 +172,10 @@ impl Engine {
         }
     }
 
-    pub(super) fn setup_view<'a>(&'a self, watched: &'a WatchedConversation) -> ConversationSetup<'a> {
+    pub(super) fn conversation_setup<'a>(
+        &'a self,
+        watched: &'a WatchedConversation,
+    ) -> ConversationSetup<'a> {
         ConversationSetup::new(
             watched,
             self.conversations.get(&watched.id()),

@@ -6,11 +6,11 @@
 //! | file | handles |
 //! | - | - |
 //! | `receiving` | a delivered envelope: opens it and dispatches its content |
-//! | `look_ahead` | the unread envelopes after it, which may contain missed records |
-//! | `preview` | the newest envelopes of a feed that is far behind, to show their posts early |
+//! | `record_look_ahead` | the unread envelopes after it, which may contain missed records |
+//! | `post_preview` | the newest envelopes of a feed that is far behind, to show their posts early |
 //! | `invitations` | invitations, secrets and topic signatures |
-//! | `notices` | post notices and nudges |
-//! | `sends` | the user's posts |
+//! | `post_notices` | post notices and nudges |
+//! | `send_requests` | the user's posts |
 //! | `consent` | the user's decisions about agents and invitations |
 //! | `deletion` | the user's deletion of a direct conversation |
 //! | `publishing` | the start of each publish, and its outcome |
@@ -21,10 +21,10 @@ mod connection;
 mod consent;
 mod deletion;
 mod invitations;
-mod look_ahead;
-mod notices;
-mod preview;
+mod post_notices;
+mod post_preview;
 mod publishing;
 mod receiving;
-mod sends;
+mod record_look_ahead;
+mod send_requests;
 mod watched_conversations;

@@ -17,7 +17,7 @@ use crate::values::ConversationId;
 impl Engine {
     /// Sends the due announcements, and starts sending on every outbox queue that is ready.
     pub(crate) fn start_sending(&mut self, builder: &mut StepBuilder<'_>) {
-        let Some(instance) = self.shared.instance() else {
+        let Some(instance) = self.shared.router_instance() else {
             return;
         };
         for id in self.announcer.take_scheduled_checks() {
@@ -47,7 +47,7 @@ impl Engine {
         let mut ids = Vec::new();
         let mut requests = Vec::new();
         for id in outbox.ready_conversations() {
-            match outbox.slot_request(&id).filter(|_| is_on_its_way(&id)) {
+            match outbox.send_slot_request(&id).filter(|_| is_on_its_way(&id)) {
                 Some(slot_request) => requests.push(slot_request),
                 None => ids.push(id),
             }
@@ -82,13 +82,17 @@ impl Engine {
             return Some(());
         };
         let reads_direct = |card: &AgentCard| self.can_invite_via_direct_topic(card, id);
-        let envelopes = EnvelopeBuilder::new(self.setup_view(watched), self.shared.local(), &reads_direct);
+        let envelopes = EnvelopeBuilder::new(
+            self.conversation_setup(watched),
+            self.shared.local(),
+            &reads_direct,
+        );
         let mut leading = envelopes.build_bundle_prefix(purpose, keys, builder.randomness);
         let is_paced = self.is_rate_limited(Feed::Conversation(*id));
         let router = self.shared.local().router;
         let outbox = self.shared.outbox();
-        if router == RouterKind::Backend && self.nudges.decide_nudge(*id, outbox, builder.now_ms) {
-            leading.push(keys.build_nudge(builder.randomness));
+        if router == RouterKind::Backend && self.nudges.decide_wake_up_nudge(*id, outbox, builder.now_ms) {
+            leading.push(keys.build_wake_up_nudge(builder.randomness));
         }
         let push_key = PushKey::derive(&self.shared.local().key, &keys.topic());
         let bundle = self
@@ -100,7 +104,7 @@ impl Engine {
                 .rate_limiter_mut()
                 .charge_bundle(bundle, purpose, builder.now_ms);
         }
-        self.topics.get_mut(id)?.on_bundled(purpose, builder.now_ms);
+        self.topics.get_mut(id)?.on_bundle_built(purpose, builder.now_ms);
         Some(())
     }
 
@@ -139,7 +143,11 @@ impl Engine {
             return;
         };
         let reads_direct = |card: &AgentCard| self.can_invite_via_direct_topic(card, &id);
-        let envelopes = EnvelopeBuilder::new(self.setup_view(watched), self.shared.local(), &reads_direct);
+        let envelopes = EnvelopeBuilder::new(
+            self.conversation_setup(watched),
+            self.shared.local(),
+            &reads_direct,
+        );
         let envelopes = envelopes.build_announcement(&due, builder.randomness);
         if envelopes.is_empty() {
             return self.on_announced(&id, builder);
@@ -168,7 +176,7 @@ impl Engine {
         outcome: &SendOutcome,
         builder: &mut StepBuilder<'_>,
     ) {
-        let Some(instance) = self.shared.instance() else {
+        let Some(instance) = self.shared.router_instance() else {
             return;
         };
         if let Some((id, announced)) = self
@@ -216,7 +224,7 @@ impl Engine {
     pub(super) fn on_bundle_stored(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         self.shared.outbox_mut().complete_bundle(id, builder);
         self.notices.on_receipt(id, self.shared.outbox(), builder);
-        if self.nudges.decide_late_nudge(*id, builder.now_ms)
+        if self.nudges.decide_late_wake_up_nudge(*id, builder.now_ms)
             && let Some(watched) = self.topics.get_mut(id)
         {
             self.announcer.schedule_nudge(watched);

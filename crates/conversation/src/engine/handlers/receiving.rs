@@ -4,7 +4,7 @@
 use conclave_crypto::RouterInstanceId;
 
 use crate::binding::{
-    HeadMessage, HintedMessage, Invitation, MessageHint, QuotaFullNotice, TopicContent, open_invitation,
+    HeadMessage, HintedMessage, Invitation, MessageKindHint, QuotaFullNotice, TopicContent, open_invitation,
 };
 use crate::engine::Engine;
 use crate::engine::contacts::verify_quota_full_notice;
@@ -25,7 +25,7 @@ impl Engine {
         if self.reader_id(delivered.feed) != Some(delivered.reader_id) {
             return builder.ignore(IgnoreReason::NotReading);
         }
-        if self.shared.instance() != Some(delivered.router_instance_id) {
+        if self.shared.router_instance() != Some(delivered.router_instance_id) {
             // Attaching to the new instance starts a new reader, which redelivers this envelope.
             return self.on_router_connected(delivered.router_instance_id, builder);
         }
@@ -263,13 +263,13 @@ impl Engine {
         delivered: &DeliveredEnvelope,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), IgnoreReason> {
-        if let MessageHint::Notice(author, post_id) = message.hint() {
+        if let MessageKindHint::Notice(author, post_id) = message.hint() {
             self.on_sleeping_agents_woken(id, delivered, builder);
             if let Some(taken) = self.skip_known_notice(&id, author, post_id, builder) {
                 return taken;
             }
         }
-        let echo = self.shared.outbox_mut().take_echo(message);
+        let echo = self.shared.outbox_mut().take_cached_own_message(message);
         let conversation = self.conversations.get(&id);
         if conversation.is_some_and(|conversation| conversation.is_redundant(message.hint())) {
             return Err(IgnoreReason::Duplicate);
@@ -288,7 +288,7 @@ impl Engine {
             return Err(IgnoreReason::KnownMessage);
         }
         self.feeds.mark_seen(delivered.reader_id, opened);
-        let arrival = self.post_arrival(id, &outer, delivered.router_ms);
+        let arrival = self.post_arrival_time(id, &outer, delivered.router_ms);
         if let Plaintext::Notice(post) = outer.plaintext {
             self.handle_notice(&id, outer.sender, post, builder)?;
             builder.step.arrivals.extend(arrival);
@@ -306,7 +306,7 @@ impl Engine {
         // A new proposal is published with a post notice or a nudge, either of which wakes the members that
         // are sleeping programs. Record them as woken now, because that envelope may only arrive in the next
         // batch, after we have decided whether to send a nudge with our signature.
-        if let MessageHint::Proposal(_) = message.hint() {
+        if let MessageKindHint::Proposal(_) = message.hint() {
             self.on_sleeping_agents_woken(id, delivered, builder);
         }
         Ok(())
@@ -314,7 +314,12 @@ impl Engine {
 
     /// Returns the arrival time of the post in a post notice or a proposal. Returns `None` if the post is
     /// already stored, is our own, or was not sent by its author.
-    fn post_arrival(&self, id: ConversationId, outer: &OuterMessage, router_ms: u64) -> Option<PostArrival> {
+    fn post_arrival_time(
+        &self,
+        id: ConversationId,
+        outer: &OuterMessage,
+        router_ms: u64,
+    ) -> Option<PostArrival> {
         let post: &PostIntent = match &outer.plaintext {
             Plaintext::Notice(post) => post,
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => proposal.action.post_intent(),
@@ -344,7 +349,7 @@ impl Engine {
         let membership = watched.membership();
         let local = self.shared.local();
         if self.is_rate_limited(Feed::Conversation(id)) {
-            let statements = message.rebuilt_statements_max(membership.len());
+            let statements = message.rebuilt_statement_count_max(membership.len());
             self.feeds.rate_limiter_mut().charge_message(statements, now_ms);
         }
         self.opened += 1;
@@ -368,11 +373,11 @@ impl Engine {
         };
         let Some(bytes) =
             self.contacts
-                .bytes_needed_if_full(post, watched, self.conversations.get(id), now_ms)
+                .bytes_needed_if_over_quota(post, watched, self.conversations.get(id), now_ms)
         else {
             return Ok(());
         };
-        watched.set_needed_bytes(bytes);
+        watched.set_bytes_awaiting_quota(bytes);
         self.contacts.mark_all_usage_stale();
         Err(IgnoreReason::NoRoom)
     }

@@ -61,7 +61,11 @@ impl Engine {
         };
         builder.commit(WatchConversation {
             watched: watched.to_row(self.conversations.contains_key(id)),
-            forget_cursor: self.feeds.cursors().instance(Feed::Conversation(*id)).is_none(),
+            forget_cursor: self
+                .feeds
+                .cursors()
+                .router_instance(Feed::Conversation(*id))
+                .is_none(),
         });
         self.contacts.mark_all_usage_stale();
     }
@@ -108,12 +112,12 @@ impl Engine {
             let is_wanted =
                 |watched: &WatchedConversation| watched.should_read() && !watched.is_from_stranger();
             if self.topics.get(&id).is_some_and(is_wanted) {
-                self.wake_unprompted(&id, builder);
+                self.wake_without_new_messages(&id, builder);
             }
             self.start_reading(Feed::Conversation(id), builder);
             self.request_missing_secret(id, builder);
             if let Some(watched) = self.topics.get_mut(&id) {
-                self.announcer.on_opened(watched);
+                self.announcer.on_topic_opened(watched);
             }
         }
     }
@@ -128,7 +132,9 @@ impl Engine {
                 keys.map(|keys| keys.topic().as_bytes().to_vec())
             }
         };
-        if let (Some(topic), Some(instance), false) = (topic, self.shared.instance(), self.is_closing()) {
+        if let (Some(topic), Some(instance), false) =
+            (topic, self.shared.router_instance(), self.is_closing())
+        {
             self.feeds
                 .start(feed, topic, self.download_payer(feed), instance, builder);
         }

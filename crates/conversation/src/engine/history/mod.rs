@@ -11,14 +11,14 @@ mod test_support;
 
 use conclave_crypto::AgentId;
 
-use crate::engine::io::Corruption;
-use crate::engine::protocol::stored::{TrustContext, corrupt, require_consistent};
+use crate::engine::io::CorruptRowError;
+use crate::engine::protocol::stored::{RowVerificationContext, corrupt_row_error, require_consistent};
 use crate::engine::protocol::{Chain, ChainItem, Conversation, Conversations};
 use crate::membership::Membership;
 use crate::store::rows::{ConversationStateRow, MembershipRow};
-use crate::store::{Key, Read, Row, Snapshot};
+use crate::store::{Key, Row, RowRead, Snapshot};
 use crate::values::{CatchUpItem, ConversationId, PostId, RecordHash};
-use crate::verification::Position;
+use crate::verification::HistoryPosition;
 
 pub use signed_heads::SignedHeads;
 #[cfg(any(test, feature = "test-support"))]
@@ -89,7 +89,7 @@ pub struct HistoryPlan {
     start: HistoryCursor,
     next: HistoryCursor,
     items: Vec<ChainItem>,
-    reads: Vec<Read>,
+    reads: Vec<RowRead>,
 }
 
 /// A page of verified history items, in order.
@@ -159,8 +159,8 @@ impl HistoryPlan {
         }
         let key = Key::single(conversation_id);
         let mut reads = vec![
-            Read::Row(MembershipRow::TABLE, key.clone()),
-            Read::Row(ConversationStateRow::TABLE, key),
+            RowRead::Row(MembershipRow::TABLE, key.clone()),
+            RowRead::Row(ConversationStateRow::TABLE, key),
         ];
         reads.extend(items.iter().flat_map(|item| conversation.item_reads(*item)));
         Ok(HistoryPlan {
@@ -174,7 +174,7 @@ impl HistoryPlan {
     }
 
     /// Returns the store reads needed to build the page.
-    pub fn store_reads(&self) -> &[Read] {
+    pub fn store_reads(&self) -> &[RowRead] {
         &self.reads
     }
 
@@ -183,8 +183,8 @@ impl HistoryPlan {
         self,
         rows: &Snapshot,
         conversations: &Conversations,
-        trust: &mut TrustContext<'_>,
-    ) -> Result<HistoryPage, Corruption> {
+        trust: &mut RowVerificationContext<'_>,
+    ) -> Result<HistoryPage, CorruptRowError> {
         let key = Key::single(self.conversation_id);
         let stored: MembershipRow = rows.require_row(&key)?;
         let state: ConversationStateRow = rows.require_row(&key)?;
@@ -193,7 +193,7 @@ impl HistoryPlan {
         // The membership descriptor need not be verified again, because its bytes equal those of the verified
         // copy in memory.
         let Some(conversation) = conversation else {
-            return Err(corrupt(
+            return Err(corrupt_row_error(
                 &stored,
                 "it does not match the conversation's membership",
             ));
@@ -229,7 +229,7 @@ fn resolve_start(start: HistoryStart, conversation: &Conversation) -> Result<His
     let after = |records: u64| {
         let anchor_of = |ordinal| {
             chain
-                .link(ordinal)
+                .record_link(ordinal)
                 .and_then(|link| chain.anchor_index_of_record(link))
         };
         let reanchors = records.checked_sub(1).map_or(Some(0), anchor_of);
@@ -253,7 +253,7 @@ fn resolve_start(start: HistoryStart, conversation: &Conversation) -> Result<His
                 .filter_map(|member| conversation.post_ordinal(member, post))
                 .min()
                 .ok_or(HistoryError::UnknownPost)?;
-            let link = chain.link(ordinal).ok_or(HistoryError::UnknownPost)?;
+            let link = chain.record_link(ordinal).ok_or(HistoryError::UnknownPost)?;
             Ok(HistoryCursor {
                 records: ordinal,
                 reanchors: chain
@@ -270,15 +270,15 @@ fn item_after(chain: &Chain, cursor: HistoryCursor) -> Option<ChainItem> {
         return chain.item_after(None);
     };
     let anchor = chain.anchors().get(usize::try_from(cursor.reanchors).ok()?)?;
-    chain.item_after(Some(&Position {
-        record_hash: Some(chain.link(last)?.record_hash),
+    chain.item_after(Some(&HistoryPosition {
+        record_hash: Some(chain.record_link(last)?.record_hash),
         anchor_hash: *anchor.hash(),
     }))
 }
 
 fn head_before(chain: &Chain, cursor: HistoryCursor) -> Option<RecordHash> {
     let last = cursor.records.checked_sub(1)?;
-    chain.link(last).map(|link| link.record_hash)
+    chain.record_link(last).map(|link| link.record_hash)
 }
 
 /// Returns `items_max` clamped so that a page stays within `HISTORY_PAGE_STATEMENTS_MAX`, but at least 1. An

@@ -4,7 +4,7 @@
 use conclave_crypto::{AgentId, AgentKey};
 
 use super::HistorySnapshot;
-use crate::binding::{Head, HeadRole, HeadStatement};
+use crate::binding::{HeadSignerRole, HeadStatement, HistoryHead};
 use crate::engine::protocol::Conversation;
 
 /// The signed statements that close an export by attesting where its history ends.
@@ -34,7 +34,7 @@ impl SignedHeads {
         let pending = conversation.pending_posts();
         let mut signed = SignedHeads {
             snapshot: HistorySnapshot::from_conversation(conversation),
-            own: HeadStatement::sign(HeadRole::Exporter, membership, head, pending, now_ms, key)?,
+            own: HeadStatement::sign(HeadSignerRole::Exporter, membership, head, pending, now_ms, key)?,
             confirmations: Vec::new(),
             differing: Vec::new(),
         };
@@ -43,7 +43,7 @@ impl SignedHeads {
                 .chain()
                 .ordinal(&response.head.record_hash)
                 .map(|ordinal| ordinal + 1);
-            if records == Some(response.head.records) || response.head == Head::EMPTY {
+            if records == Some(response.head.records) || response.head == HistoryHead::EMPTY {
                 signed.confirmations.push(*response);
             } else {
                 signed.differing.push(response.member);

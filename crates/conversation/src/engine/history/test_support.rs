@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use conclave_crypto::{AgentId, EncodedSignedMessage, TrustedKeys, WireVersions};
 
 use crate::certificates::{EvidenceCache, SignerMap};
-use crate::engine::io::Corruption;
+use crate::engine::io::CorruptRowError;
 use crate::engine::protocol::stored::{
-    ChainVerifier, ConversationMetadata, TrustContext, load_certified_record,
+    ChainVerifier, ConversationMetadata, RowVerificationContext, load_certified_record,
 };
 use crate::membership::Membership;
 use crate::store::rows::CertifiedRecordRow;
-use crate::store::{Key, Read, Snapshot, Table};
+use crate::store::{Key, RowRead, Snapshot, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordCore, RecordHash};
 use crate::verification::VerifiedCertifiedRecord;
 
@@ -48,7 +48,7 @@ pub struct History {
 
 /// Returns the store reads that [`read`] needs. They must all be served from one consistent state of the
 /// store.
-pub fn reads(conversation_id: &ConversationId) -> Vec<Read> {
+pub fn reads(conversation_id: &ConversationId) -> Vec<RowRead> {
     let key = Key::single(conversation_id);
     let tables = [
         Table::Memberships,
@@ -58,7 +58,7 @@ pub fn reads(conversation_id: &ConversationId) -> Vec<Read> {
     ];
     tables
         .into_iter()
-        .map(|table| Read::Prefix(table, key.clone()))
+        .map(|table| RowRead::Prefix(table, key.clone()))
         .collect()
 }
 
@@ -67,20 +67,20 @@ pub fn reads(conversation_id: &ConversationId) -> Vec<Read> {
 /// `rows` contains the results of [`reads`]. Extra rows are ignored.
 ///
 /// # Errors
-/// [`Corruption`] for the first row that is inconsistent or does not verify.
+/// [`CorruptRowError`] for the first row that is inconsistent or does not verify.
 pub fn read(
     rows: &Snapshot,
     conversation_id: &ConversationId,
     registry: &dyn TrustedKeys,
     history: &WireVersions,
-) -> Result<Option<History>, Corruption> {
+) -> Result<Option<History>, CorruptRowError> {
     let key = Key::single(conversation_id);
     if rows.bytes(Table::ConversationState, &key).is_none() && rows.bytes(Table::Memberships, &key).is_none()
     {
         return Ok(None);
     }
     let mut memory = EvidenceCache::default();
-    let mut trust = TrustContext {
+    let mut trust = RowVerificationContext {
         registry,
         history,
         cache: &mut memory,
@@ -88,7 +88,7 @@ pub fn read(
     let foundations = ConversationMetadata::load(rows, conversation_id, &mut trust)?;
     let mut entries = Vec::new();
     let mut walk = ChainVerifier::start(&foundations);
-    for row in rows.with_prefix::<CertifiedRecordRow>(&key)? {
+    for row in rows.rows_with_prefix::<CertifiedRecordRow>(&key)? {
         walk.verify_next_record(&foundations, &row)?;
         let record = load_certified_record(
             rows,

@@ -2,9 +2,9 @@
 
 use conclave_crypto::EncodedSignedMessage;
 
-use crate::values::ClosedValue;
+use crate::values::ClosedSchemaValue;
 
-pub(crate) fn to_canonical_text(value: &impl ClosedValue) -> String {
+pub(crate) fn to_canonical_text(value: &impl ClosedSchemaValue) -> String {
     into_string(value.encode())
 }
 

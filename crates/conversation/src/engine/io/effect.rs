@@ -1,4 +1,4 @@
-//! The engine's output: the transitions and effects that the shell must carry out. Start at `Step` and
+//! The engine's output: the transitions and effects that the shell must carry out. Start at `EngineStep` and
 //! `Effect`.
 
 use std::sync::Arc;
@@ -8,9 +8,9 @@ use conclave_crypto::{AgentId, AgentName, EncodedSignedMessage, RouterInstanceId
 use super::error::{AcknowledgeError, FatalError, SendError};
 use super::ignore_reason::IgnoreReason;
 use super::input::{AttemptId, Feed, ReadId, RequestId, SendOutcome, TimerId};
-use crate::binding::Publication;
+use crate::binding::OutgoingEnvelope;
 use crate::membership::Membership;
-use crate::store::{Read, Transition};
+use crate::store::{RowRead, Transition};
 use crate::values::{ConversationId, DeliveryToken, PostId, PostIntent, PostIntentHash, RecordHash};
 
 /// The result of handling one input: changes to commit, followed by effects to carry out.
@@ -19,7 +19,7 @@ use crate::values::{ConversationId, DeliveryToken, PostId, PostIntent, PostInten
 /// in order, so nothing is sent before it is durable. If the commit fails, skip the effects and drop the
 /// engine, because its in-memory state is ahead of the store. Then open a new engine from the store.
 #[derive(Clone, Debug, Default)]
-pub struct Step {
+pub struct EngineStep {
     /// The changes to commit to the store.
     pub transitions: Vec<Transition>,
     /// The effects to carry out after the commit.
@@ -88,7 +88,7 @@ pub struct PublishAttempt {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The envelopes to publish, atomically and in this order. Never empty.
-    pub envelopes: Vec<Publication>,
+    pub envelopes: Vec<OutgoingEnvelope>,
     /// The signed messages carried by the trailing entries of `envelopes`, exactly as stored. Empty if there
     /// are only invitations or notices.
     pub messages: Vec<EncodedSignedMessage>,
@@ -273,7 +273,7 @@ pub enum AwaitedMessageKind {
 /// A listed member is not necessarily at fault: a quorum is enough, and a member that has locked another
 /// proposal can never sign.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stall {
+pub struct ConversationStall {
     /// The kind of message that is missing.
     pub waiting_for: AwaitedMessageKind,
     /// The members whose message is missing, sorted by id. An author that has not signed its own proposal is
@@ -346,7 +346,7 @@ pub enum Effect {
     },
     /// Another member announced a post. The host may show it, but **must not act on it**: it is not
     /// certified, and may never be. After a restart, it is available from
-    /// [`Engine::open_posts`](crate::engine::Engine::open_posts).
+    /// [`Engine::announced_posts`](crate::engine::Engine::announced_posts).
     Notice(Box<PostIntent>),
     /// A preview of the newest posts in a conversation that is far behind. The host may show them below all
     /// other posts, but **must not act on them**. They are not stored. A post is removed from the preview
@@ -381,7 +381,7 @@ pub enum Effect {
         /// The id to return with the rows.
         read_id: ReadId,
         /// The reads to perform.
-        reads: Vec<Read>,
+        reads: Vec<RowRead>,
     },
     /// A conversation's recovery started, changed state or ended.
     Recovery {
@@ -400,7 +400,7 @@ pub enum Effect {
         /// The conversation.
         conversation_id: ConversationId,
         /// The current stall, or `None` if it has ended.
-        stall: Option<Stall>,
+        stall: Option<ConversationStall>,
     },
     /// A stranger's invitation is waiting for the host's decision or for space in the storage quota. Emitted
     /// again whenever the engine opens.

@@ -4,7 +4,7 @@ use conclave_crypto::{AgentId, MessageId, WireVersion};
 
 use crate::values::PostId;
 
-pub use crate::store::Corruption;
+pub use crate::store::CorruptRowError;
 use crate::store::ReadError;
 
 /// Why a send failed. Nothing was stored or sent, except with [`DeliveryPending`](Self::DeliveryPending) and
@@ -133,7 +133,7 @@ pub enum OpenError {
     KeyUsedElsewhere,
     /// A stored row is malformed, its columns do not match its value, or its value fails verification.
     #[error(transparent)]
-    Corrupt(#[from] Corruption),
+    Corrupt(#[from] CorruptRowError),
     /// A lazy engine could not read from its database.
     #[error(transparent)]
     Unreadable(#[from] ReadError),

@@ -2,7 +2,7 @@
 //! fault.
 
 use crate::binding::{FramingError, InvitationError};
-use crate::certificates::{EvidenceError, WrongSubject};
+use crate::certificates::{EvidenceError, WrongSubjectError};
 use crate::outer_message::OuterMessageError;
 use crate::verification::VerificationError;
 
@@ -64,7 +64,7 @@ pub enum IgnoreReason {
     InvalidEvidence(#[from] EvidenceError),
     /// A vote's conversation or membership does not match its record.
     #[error(transparent)]
-    WrongSubject(#[from] WrongSubject),
+    WrongSubject(#[from] WrongSubjectError),
     /// A member's key cannot be used for sealing (encrypting messages to that member).
     #[error("a member's key cannot be used for encryption")]
     NotSealable,

@@ -2,7 +2,7 @@
 
 use conclave_crypto::{AgentCard, AgentKey, RegistryKeys, WireVersion, WireVersions};
 
-use super::policy::Policy;
+use super::resource_policy::ResourcePolicy;
 use crate::membership::Membership;
 
 /// The kind of Router in use, which determines the guarantees that a publish has.
@@ -34,7 +34,7 @@ pub struct LocalAgent {
     /// The wire versions accepted in nested and stored values.
     pub history: WireVersions,
     /// The host's settings for invitations and storage quotas.
-    pub policy: Policy,
+    pub policy: ResourcePolicy,
     /// The kind of Router in use, which determines the guarantees that a publish has.
     pub router: RouterKind,
     /// Whether startup verifies every stored signature, even in records that are covered by a MAC.
@@ -49,15 +49,15 @@ impl LocalAgent {
             key,
             registry: registry.into(),
             wire_version: conclave_crypto::WIRE_VERSION,
-            live: WireVersions::live(),
-            history: WireVersions::history(),
-            policy: Policy::default(),
+            live: WireVersions::for_live_messages(),
+            history: WireVersions::for_stored_history(),
+            policy: ResourcePolicy::default(),
             router: RouterKind::default(),
             verify_all: false,
         }
     }
 
-    /// Returns whether the local agent sleeps between webhooks. See [`Policy::sleeps`].
+    /// Returns whether the local agent sleeps between webhooks. See [`ResourcePolicy::sleeps`].
     pub(crate) fn sleeps_when_idle(&self) -> bool {
         self.policy.sleeps
     }

@@ -2,7 +2,7 @@
 
 use conclave_crypto::Randomness;
 
-use super::effect::{Effect, SentPost, Step};
+use super::effect::{Effect, EngineStep, SentPost};
 use super::error::SendError;
 use super::ignore_reason::IgnoreReason;
 use super::input::{RequestId, StepContext, TimerId};
@@ -12,7 +12,7 @@ use crate::store::Transition;
 pub(crate) struct StepBuilder<'a> {
     pub(crate) now_ms: u64,
     pub(crate) randomness: &'a mut dyn Randomness,
-    pub(crate) step: Step,
+    pub(crate) step: EngineStep,
 }
 
 impl<'a> StepBuilder<'a> {
@@ -20,7 +20,7 @@ impl<'a> StepBuilder<'a> {
         StepBuilder {
             now_ms: context.now_ms,
             randomness: context.randomness,
-            step: Step::default(),
+            step: EngineStep::default(),
         }
     }
 

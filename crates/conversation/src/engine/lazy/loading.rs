@@ -13,12 +13,12 @@ use super::cache::ConversationCache;
 use super::opening::VerifiedRows;
 use crate::engine::dispatch::AffectedConversations;
 use crate::engine::io::{CacheEvent, ConsentChoice, Effect, FatalError, Feed, OpenError, StepBuilder};
-use crate::engine::notices::Notices;
+use crate::engine::notices::PostNoticeTracker;
 use crate::engine::{ContactStatus, Engine};
 use crate::membership::Membership;
-use crate::store::rows::{IndexRange, IndexRow, Party, SummaryRow, UsageRow};
-use crate::store::transition::PutPage;
-use crate::store::{Read, StoreReader, Table};
+use crate::store::rows::{ConversationSummaryRow, IndexRange, IndexRow, Party, PartyUsageRow};
+use crate::store::transition::PutRecordPage;
+use crate::store::{RowRead, StoreReader, Table};
 use crate::values::ConversationId;
 
 impl Engine {
@@ -108,8 +108,8 @@ impl Engine {
         party: Party,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
-        let mut invitations = self.unloaded_rows(IndexRange::Invitations(None));
-        invitations.extend(self.unloaded_rows(IndexRange::Invitations(Some(party))));
+        let mut invitations = self.unloaded_index_rows(IndexRange::Invitations(None));
+        invitations.extend(self.unloaded_index_rows(IndexRange::Invitations(Some(party))));
         invitations.retain(|invitation| invitation.party == Some(party));
         let mut ids = invitations.iter().map(|invitation| &invitation.conversation_id);
         ids.try_for_each(|id| self.ensure_loaded(id, builder))
@@ -133,7 +133,7 @@ impl Engine {
 
     /// Loads all conversations listed in `index`, skipping corrupt ones.
     pub(super) fn ensure_index_loaded(&mut self, index: IndexRange<'_>, builder: &mut StepBuilder<'_>) {
-        for row in self.unloaded_rows(index) {
+        for row in self.unloaded_index_rows(index) {
             self.load_if_possible(&row.conversation_id, builder);
         }
     }
@@ -173,12 +173,12 @@ impl Engine {
     /// Sends a nudge (an empty envelope that wakes sleeping agents) in each newly loaded conversation that
     /// needs one. Does nothing until the Router has been reached.
     pub(crate) fn complete_loads(&mut self, builder: &mut StepBuilder<'_>) {
-        let (Some(cache), Some(_)) = (&mut self.cache, self.shared.instance()) else {
+        let (Some(cache), Some(_)) = (&mut self.cache, self.shared.router_instance()) else {
             return;
         };
         for (id, is_nudge_due) in cache.complete_loads(builder.now_ms) {
             if is_nudge_due {
-                self.nudge_conversation(&id, builder);
+                self.send_wake_up_nudge(&id, builder);
             }
             self.report_wait_states(AffectedConversations::One(id), builder);
         }
@@ -186,8 +186,8 @@ impl Engine {
 
     /// Returns the rows of `index` whose conversations are not loaded. Stops the engine if the index cannot
     /// be read.
-    pub(crate) fn unloaded_rows(&mut self, index: IndexRange<'_>) -> Vec<IndexRow> {
-        let rows = self.cache.as_ref().map(|cache| cache.unloaded_rows(index));
+    pub(crate) fn unloaded_index_rows(&mut self, index: IndexRange<'_>) -> Vec<IndexRow> {
+        let rows = self.cache.as_ref().map(|cache| cache.unloaded_index_rows(index));
         self.stop_if_failed(rows.transpose())
             .ok()
             .flatten()
@@ -221,10 +221,12 @@ impl Engine {
         };
         for party in parties {
             if self.contacts.unloaded_usage(party).is_none() {
-                let key = UsageRow::key_for(party);
-                let rows = cache.source().read(&[Read::Row(Table::Summaries, key.clone())])?;
+                let key = PartyUsageRow::key_for(party);
+                let rows = cache
+                    .store_reader()
+                    .read(&[RowRead::Row(Table::Summaries, key.clone())])?;
                 self.contacts
-                    .add_usage(rows.row(&key)?.unwrap_or(UsageRow::empty(party)));
+                    .add_usage(rows.row(&key)?.unwrap_or(PartyUsageRow::empty(party)));
             }
         }
         Ok(())
@@ -235,13 +237,13 @@ impl Engine {
     fn load(
         &mut self,
         id: ConversationId,
-        summary: Option<SummaryRow>,
+        summary: Option<ConversationSummaryRow>,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
         let Some(cache) = &self.cache else {
             return Ok(());
         };
-        let verified = VerifiedRows::load(cache.source(), id, summary.as_ref(), self.shared.local())?;
+        let verified = VerifiedRows::load(cache.store_reader(), id, summary.as_ref(), self.shared.local())?;
         let exists = verified.is_some();
         if let (Some(verified), Some(summary)) = (verified, &summary) {
             self.read_usage(self.other_parties(verified.watched.membership().cards()))?;
@@ -255,7 +257,7 @@ impl Engine {
             builder.emit(Effect::Cache(CacheEvent::Loaded(id)));
             self.update_read_statuses(builder);
             if self.topics.should_read(&id) {
-                self.wake_unprompted(&id, builder);
+                self.wake_without_new_messages(&id, builder);
             }
             self.store_summary(id, builder);
         }
@@ -275,7 +277,7 @@ impl Engine {
         if let Some(conversation) = verified.conversation {
             self.conversations.insert(id, conversation);
         }
-        match Notices::load(verified.notices, &self.conversations, &self.shared) {
+        match PostNoticeTracker::load(verified.notices, &self.conversations, &self.shared) {
             Ok(notices) => self.notices.append(notices),
             Err(corruption) => {
                 self.remove_from_memory(id, builder);
@@ -285,7 +287,7 @@ impl Engine {
         self.nudges.on_new_message(id, self.shared.outbox());
         self.topics.insert(verified.watched);
         for page in verified.new_pages {
-            builder.commit(PutPage { page });
+            builder.commit(PutRecordPage { page });
         }
         self.feeds.cursors_mut().restore(verified.cursor);
         let (deliveries, pending) = verified.completions.into_deliveries();
@@ -303,8 +305,8 @@ impl Engine {
                 &mut self.shared,
                 builder,
             );
-            if let Some(instance) = self.shared.instance() {
-                let read_from = self.feeds.cursors().instance(Feed::Conversation(id));
+            if let Some(instance) = self.shared.router_instance() {
+                let read_from = self.feeds.cursors().router_instance(Feed::Conversation(id));
                 conversation.suspend(
                     read_from.is_some_and(|other| other != instance),
                     &mut self.shared,
@@ -345,7 +347,7 @@ impl Engine {
         &mut self,
         id: ConversationId,
         builder: &mut StepBuilder<'_>,
-    ) -> Result<Option<SummaryRow>, OpenError> {
+    ) -> Result<Option<ConversationSummaryRow>, OpenError> {
         let Some(cache) = &mut self.cache else {
             return Ok(None);
         };

@@ -15,25 +15,25 @@
 //! | `opening` | opens an engine without conversations, and verifies one conversation's rows |
 //! | `loading` | loads a conversation on a cache miss, and unloads it on eviction |
 //! | `cache` | decides which conversations are evicted, and which due ones are loaded next |
-//! | `ticks` | runs the cache's periodic work |
-//! | `summaries` | updates a summary in the commit that changes its conversation |
-//! | `inputs`, `queries` | handle the shell's events and queries, mostly from summaries |
-//! | `scrubbing` | verifies, in the background, the rows that loading skips |
-//! | `stored_buckets` | persists the rate limits across restarts |
+//! | `cache_ticks` | runs the cache's periodic work |
+//! | `conversation_summaries` | updates a summary in the commit that changes its conversation |
+//! | `cache_inputs`, `queries` | handle the shell's events and queries, mostly from summaries |
+//! | `integrity_scrub` | verifies, in the background, the rows that loading skips |
+//! | `stored_rate_limit_buckets` | persists the rate limits across restarts |
 //!
 //! The types exposed to the shell are in `io`, as are all limits and timeouts. Decision 0074 lists the
 //! rejected alternatives.
 
 mod cache;
-mod inputs;
+mod cache_inputs;
+mod cache_ticks;
+mod conversation_summaries;
+mod integrity_scrub;
 mod loading;
 mod opening;
 mod queries;
-mod scrubbing;
-mod stored_buckets;
-mod summaries;
-mod ticks;
+mod stored_rate_limit_buckets;
 
 pub(super) use self::cache::ConversationCache;
-pub use self::scrubbing::ScrubCursor;
-pub(super) use self::stored_buckets::StoredBuckets;
+pub use self::integrity_scrub::IntegrityScrubCursor;
+pub(super) use self::stored_rate_limit_buckets::StoredRateLimitBuckets;

@@ -3,7 +3,7 @@
 //!
 //! The checks are the same as in `startup`, with one exception that keeps long conversations cheap to load. A
 //! *page* is a checkpoint: a single row with the hashes and ids of 64 old records that have already been
-//! verified. A load reads the page instead of those records, and `scrubbing` verifies them again later.
+//! verified. A load reads the page instead of those records, and `integrity_scrub` verifies them again later.
 
 use conclave_crypto::EncodedSignedMessage;
 use litemap::LiteMap;
@@ -11,23 +11,23 @@ use litemap::LiteMap;
 use crate::binding::HintedMessage;
 use crate::certificates::EvidenceCache;
 use crate::engine::Engine;
-use crate::engine::io::{Corruption, Feed, LocalAgent, OpenError, Step, StepContext};
+use crate::engine::io::{CorruptRowError, EngineStep, Feed, LocalAgent, OpenError, StepContext};
 use crate::engine::outbox::MessagePurpose;
 use crate::engine::protocol::stored::{
-    CompletedPosts, ConversationLoader, TrustContext, VerificationMethod, corrupt, full_page_count,
-    require_consistent, stored_conversation_ids,
+    CompletedPosts, ConversationLoader, RowVerificationContext, VerificationMethod, corrupt_row_error,
+    full_page_count, require_consistent, stored_conversation_ids,
 };
 use crate::engine::protocol::{Conversation, SequenceNumbers};
 use crate::engine::startup::{
-    CONVERSATION_TABLES, Startup, check_outbox_versions, load_next_number, load_pending_envelope,
+    CONVERSATION_TABLES, StartupVerifier, check_outbox_versions, load_next_number, load_pending_envelope,
     load_watched_conversation, require_no_orphans,
 };
 use crate::engine::topics::WatchedConversation;
 use crate::store::rows::{
-    CertifiedRecordRow, DeletionRow, NoticeRow, OutboundRow, PAGE_RECORDS, PostIntentRow, RecordPageRow,
-    Sequence, SummaryRow, TransportCursorRow, WatchedConversationRow,
+    CertifiedRecordRow, ConversationSummaryRow, DeletionProgressRow, NoticeRow, OutboundRow, PAGE_RECORDS,
+    PostIntentRow, RecordPageRow, SequenceKind, TransportCursorRow, WatchedConversationRow,
 };
-use crate::store::{Key, Read, StoreReader, Table};
+use crate::store::{Key, RowRead, StoreReader, Table};
 use crate::values::ConversationId;
 
 /// The tables that belong to the agent as a whole rather than to a conversation. They stay small.
@@ -59,19 +59,22 @@ impl Engine {
         local: LocalAgent,
         source: Box<dyn StoreReader>,
         context: StepContext<'_>,
-    ) -> Result<(Engine, Step), OpenError> {
+    ) -> Result<(Engine, EngineStep), OpenError> {
         let mut reads = AGENT_TABLES
-            .map(|table| Read::Prefix(table, Key::default()))
+            .map(|table| RowRead::Prefix(table, Key::default()))
             .to_vec();
-        reads.push(Read::Row(Table::TransportCursors, Key::single(Feed::Invitations)));
-        reads.push(Read::Prefix(Table::Tombstones, DeletionRow::prefix()));
+        reads.push(RowRead::Row(
+            Table::TransportCursors,
+            Key::single(Feed::Invitations),
+        ));
+        reads.push(RowRead::Prefix(Table::Tombstones, DeletionProgressRow::prefix()));
         let rows = source.read(&reads)?;
         let numbers = SequenceNumbers {
-            intent: load_next_number(&rows, Sequence::Intent)?,
-            delivery: load_next_number(&rows, Sequence::Delivery)?,
-            obligation: load_next_number(&rows, Sequence::Obligation)?,
+            intent: load_next_number(&rows, SequenceKind::Intent)?,
+            delivery: load_next_number(&rows, SequenceKind::Delivery)?,
+            obligation: load_next_number(&rows, SequenceKind::Obligation)?,
         };
-        let (mut engine, mut builder) = Startup::start(local, &rows)?.build(numbers, context)?;
+        let (mut engine, mut builder) = StartupVerifier::start(local, &rows)?.build(numbers, context)?;
         engine.enable_lazy_loading(source, &mut builder)?;
         Ok((engine, builder.step))
     }
@@ -92,31 +95,34 @@ pub(super) struct VerifiedRows {
 }
 
 impl VerifiedRows {
-    /// Reads and verifies a conversation's rows as [`Startup`] does, but skips the records covered by a
-    /// checkpoint page. Returns `None` if the store has no such conversation.
+    /// Reads and verifies a conversation's rows as [`StartupVerifier`] does, but skips the records covered by
+    /// a checkpoint page. Returns `None` if the store has no such conversation.
     ///
     /// The post and record counts in the summary are used to detect lost rows, because a store that has lost
     /// a post no longer knows what it has signed.
     pub(super) fn load(
         source: &dyn StoreReader,
         id: ConversationId,
-        summary: Option<&SummaryRow>,
+        summary: Option<&ConversationSummaryRow>,
         local: &LocalAgent,
     ) -> Result<Option<Self>, OpenError> {
         let key = Key::single(id);
         let tables = ENTRY_TABLES.into_iter().chain(CONVERSATION_TABLES);
         let rows = source.read(
             &tables
-                .map(|table| Read::Prefix(table, key.clone()))
+                .map(|table| RowRead::Prefix(table, key.clone()))
                 .collect::<Vec<_>>(),
         )?;
         let (summary, row) = match summary {
             Some(summary) => (summary, rows.require_row::<WatchedConversationRow>(&key)?),
             None if rows.is_empty() => return Ok(None),
             None => {
-                return Err(
-                    Corruption::at(Table::Summaries, &SummaryRow::key_for(id), "the row is missing").into(),
-                );
+                return Err(CorruptRowError::at(
+                    Table::Summaries,
+                    &ConversationSummaryRow::key_for(id),
+                    "the row is missing",
+                )
+                .into());
             }
         };
         check_outbox_versions(&rows, &local.live)?;
@@ -124,7 +130,7 @@ impl VerifiedRows {
         require_no_orphans(&rows, &ids)?;
         let mut memory = EvidenceCache::new(0);
         let mut conversations = LiteMap::new();
-        let mut trust = TrustContext::new(local, &mut memory);
+        let mut trust = RowVerificationContext::new(local, &mut memory);
         let mut completions = CompletedPosts::without_messages(local.card.agent_id());
         let posts = rows.rows::<PostIntentRow>()?;
         require_consistent(
@@ -139,7 +145,7 @@ impl VerifiedRows {
             conversations.insert(id, loader.finish(&rows, posts, local, &mut trust)?);
         }
         if summary.records != conversations.get(&id).map(Conversation::record_count) {
-            return Err(corrupt(summary, "its record count is wrong").into());
+            return Err(corrupt_row_error(summary, "its record count is wrong").into());
         }
         let watched = load_watched_conversation(row, &mut conversations, local, &trust)?;
         let mut pending = Vec::new();
@@ -165,7 +171,7 @@ fn load_chain(
     source: &dyn StoreReader,
     loader: &mut ConversationLoader,
     completions: &mut CompletedPosts,
-    trust: &mut TrustContext<'_>,
+    trust: &mut RowVerificationContext<'_>,
 ) -> Result<Vec<RecordPageRow>, OpenError> {
     let id = *loader.membership().conversation_id();
     let records = loader.record_count();
@@ -175,7 +181,7 @@ fn load_chain(
         let is_old = number < full_page_count(records);
         if is_old
             && let Some(page) = source
-                .read(&[Read::Row(Table::RecordPages, key.clone())])?
+                .read(&[RowRead::Row(Table::RecordPages, key.clone())])?
                 .row(&key)?
         {
             loader.append_page(page)?;
@@ -185,7 +191,7 @@ fn load_chain(
         let keys = ordinals.map(|ordinal| CertifiedRecordRow::key_for(id, ordinal));
         let reads: Vec<_> = keys
             .clone()
-            .map(|key| Read::Row(Table::CertifiedRecords, key))
+            .map(|key| RowRead::Row(Table::CertifiedRecords, key))
             .collect();
         let rows = source.read(&reads)?;
         let mut facts = Vec::new();

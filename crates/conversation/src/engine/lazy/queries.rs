@@ -5,8 +5,8 @@ use super::cache::ConversationCache;
 use crate::binding::{ConversationTopic, PushKey};
 use crate::engine::io::OpenError;
 use crate::engine::{ContactStatus, Engine};
-use crate::store::rows::{Party, SummaryRow, TombstoneRow, UsageRow};
-use crate::store::{Key, Read, Table};
+use crate::store::rows::{ConversationSummaryRow, Party, PartyUsageRow, TombstoneRow};
+use crate::store::{Key, RowRead, Table};
 use crate::values::ConversationId;
 
 impl Engine {
@@ -42,7 +42,11 @@ impl Engine {
     ///
     /// # Errors
     /// [`OpenError`] if a summary is corrupt or cannot be read.
-    pub fn summaries(&self, after: &Key, rows_max: u32) -> Result<(Vec<SummaryRow>, Option<Key>), OpenError> {
+    pub fn summaries(
+        &self,
+        after: &Key,
+        rows_max: u32,
+    ) -> Result<(Vec<ConversationSummaryRow>, Option<Key>), OpenError> {
         let cache = self.cache.as_ref();
         cache.map_or(Ok(Default::default()), |cache| cache.index_page(after, rows_max))
     }
@@ -52,17 +56,17 @@ impl Engine {
     /// # Errors
     /// [`OpenError`] if the usage row is corrupt or cannot be read.
     pub fn stored_usage(&self, party: Party) -> Result<(ContactStatus, u64, u64), OpenError> {
-        let key = UsageRow::key_for(Some(party));
+        let key = PartyUsageRow::key_for(Some(party));
         let mut row = None;
         if let Some(cache) = &self.cache {
             row = cache
-                .source()
-                .read(&[Read::Row(Table::Summaries, key.clone())])?
+                .store_reader()
+                .read(&[RowRead::Row(Table::Summaries, key.clone())])?
                 .row(&key)?;
         }
         Ok(self
             .contacts
-            .usage_from_row(&row.unwrap_or(UsageRow::empty(Some(party)))))
+            .usage_from_row(&row.unwrap_or(PartyUsageRow::empty(Some(party)))))
     }
 
     /// Returns whether the store has a tombstone that marks the conversation as forgotten. A lazy engine must
@@ -71,8 +75,8 @@ impl Engine {
         let Some(cache) = &self.cache else {
             return Ok(false);
         };
-        let read = Read::Row(Table::Tombstones, TombstoneRow::key_for(*id));
-        Ok(!cache.source().read(&[read])?.is_empty())
+        let read = RowRead::Row(Table::Tombstones, TombstoneRow::key_for(*id));
+        Ok(!cache.store_reader().read(&[read])?.is_empty())
     }
 
     /// Derives the key for a push subscription to a conversation's topic.

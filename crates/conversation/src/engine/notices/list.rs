@@ -1,15 +1,15 @@
 //! One conversation's open post notices, in the order in which this store first saw them. Start at
-//! `NoticeList::post_dependency`.
+//! `PostNoticeList::post_dependency`.
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
-use super::notice::{Notice, NoticeState, notice_bytes};
+use super::notice::{OpenPostNotice, PostNoticeState, notice_bytes};
 use crate::engine::io::limits::QUEUED_NOTICES_MAX;
 use crate::engine::io::{Effect, ProtocolStage, StepBuilder};
 use crate::engine::outbox::Outbox;
 use crate::engine::protocol::{Conversation, PostDependency, SharedState};
-use crate::store::transition::{CloseNotice, PutNotice};
+use crate::store::transition::{ClosePostNotice, PutPostNotice};
 use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
 
 /// A post that is announced but not yet certified. **Do not act on it**: it can still change, and may never
@@ -24,7 +24,7 @@ pub struct AnnouncedPost<'a> {
 
 /// The result of comparing a locked or certified post with its earlier post notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NoticeMatch {
+pub(crate) enum PostNoticeMatch {
     /// The post matches its notice, or had no notice.
     Matches,
     /// The author announced different content.
@@ -32,16 +32,16 @@ pub(crate) enum NoticeMatch {
 }
 
 #[derive(Debug)]
-pub(super) struct NoticeList {
+pub(super) struct PostNoticeList {
     id: ConversationId,
-    notices: Vec<Notice>,
+    notices: Vec<OpenPostNotice>,
     /// The estimated stored bytes of the received notices, by author.
     bytes: LiteMap<AgentId, u64>,
 }
 
-impl NoticeList {
+impl PostNoticeList {
     pub(super) fn new(id: ConversationId) -> Self {
-        NoticeList {
+        PostNoticeList {
             id,
             notices: Vec::new(),
             bytes: LiteMap::new(),
@@ -71,7 +71,7 @@ impl NoticeList {
 
     /// Counts the local notices that are in the outbox.
     fn queued_count(&self) -> usize {
-        let is_queued = |notice: &&Notice| matches!(notice.state, NoticeState::Queued(_));
+        let is_queued = |notice: &&OpenPostNotice| matches!(notice.state, PostNoticeState::Queued(_));
         self.notices.iter().filter(is_queued).count()
     }
 
@@ -87,7 +87,10 @@ impl NoticeList {
             let own = || conversation.unfinished_post(notice.post_id);
             Some(AnnouncedPost {
                 intent: notice.received_post().or_else(own)?,
-                is_sent: matches!(notice.state, NoticeState::Sent | NoticeState::Received { .. }),
+                is_sent: matches!(
+                    notice.state,
+                    PostNoticeState::Sent | PostNoticeState::Received { .. }
+                ),
             })
         })
     }
@@ -108,7 +111,7 @@ impl NoticeList {
     }
 
     /// Appends a notice that is already in the store.
-    pub(super) fn push(&mut self, notice: Notice) {
+    pub(super) fn push(&mut self, notice: OpenPostNotice) {
         self.insert(self.notices.len(), notice);
     }
 
@@ -116,7 +119,7 @@ impl NoticeList {
     /// it.
     pub(super) fn add(
         &mut self,
-        make: fn(u64, &PostIntent) -> Notice,
+        make: fn(u64, &PostIntent) -> OpenPostNotice,
         post: &PostIntent,
         builder: &mut StepBuilder<'_>,
     ) {
@@ -125,14 +128,14 @@ impl NoticeList {
         self.push(notice);
     }
 
-    fn insert(&mut self, index: usize, notice: Notice) {
+    fn insert(&mut self, index: usize, notice: OpenPostNotice) {
         if let Some(post) = notice.received_post() {
             *self.bytes.entry(notice.author).or_default() += notice_bytes(post);
         }
         self.notices.insert(index, notice);
     }
 
-    fn remove(&mut self, index: usize) -> Notice {
+    fn remove(&mut self, index: usize) -> OpenPostNotice {
         let notice = self.notices.remove(index);
         if let Some(post) = notice.received_post() {
             *self.bytes.entry(notice.author).or_default() -= notice_bytes(post);
@@ -141,11 +144,11 @@ impl NoticeList {
     }
 
     /// Replaces a received notice's content with that of the locked post, if the two differ.
-    pub(super) fn reconcile_with_locked(
+    pub(super) fn reconcile_with_locked_post(
         &mut self,
         locked: &PostIntent,
         builder: &mut StepBuilder<'_>,
-    ) -> NoticeMatch {
+    ) -> PostNoticeMatch {
         let differs = |index: &usize| {
             self.notices[*index]
                 .received_post()
@@ -155,12 +158,12 @@ impl NoticeList {
             .index_of(locked.author_agent_id, locked.post_id)
             .filter(differs)
         else {
-            return NoticeMatch::Matches;
+            return PostNoticeMatch::Matches;
         };
-        let corrected = Notice::new_received(self.remove(index).sequence, locked);
+        let corrected = OpenPostNotice::new_received(self.remove(index).sequence, locked);
         store_notice(self.id, &corrected, builder);
         self.insert(index, corrected);
-        NoticeMatch::Differs
+        PostNoticeMatch::Differs
     }
 
     /// Deletes the notice of a post that was certified with this `hash`, and returns whether the post matched
@@ -175,7 +178,7 @@ impl NoticeList {
         post_id: PostId,
         hash: Option<PostIntentHash>,
         builder: &mut StepBuilder<'_>,
-    ) -> NoticeMatch {
+    ) -> PostNoticeMatch {
         let first = self.notices.iter().position(|notice| notice.author == author);
         let index = self.index_of(author, post_id);
         let closed = index.map(|index| self.remove(index));
@@ -183,21 +186,21 @@ impl NoticeList {
             self.mark_passed_over(author, builder);
         }
         let Some(closed) = closed else {
-            return NoticeMatch::Matches;
+            return PostNoticeMatch::Matches;
         };
-        builder.commit(CloseNotice {
+        builder.commit(ClosePostNotice {
             conversation_id: self.id,
             notice_sequence: closed.sequence,
         });
         match closed.received_post() {
-            Some(post) if Some(post.hash()) != hash => NoticeMatch::Differs,
-            _ => NoticeMatch::Matches,
+            Some(post) if Some(post.hash()) != hash => PostNoticeMatch::Differs,
+            _ => PostNoticeMatch::Matches,
         }
     }
 
     fn mark_passed_over(&mut self, author: AgentId, builder: &mut StepBuilder<'_>) {
         for notice in self.notices.iter_mut().filter(|notice| notice.author == author) {
-            if let NoticeState::Received { is_passed_over, .. } = &mut notice.state
+            if let PostNoticeState::Received { is_passed_over, .. } = &mut notice.state
                 && !std::mem::replace(is_passed_over, true)
             {
                 store_notice(self.id, notice, builder);
@@ -209,12 +212,12 @@ impl NoticeList {
     pub(super) fn schedule_resend(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         for notice in &mut self.notices {
             let has_left = match notice.state {
-                NoticeState::Queued(number) => !outbox.is_pending(&self.id, number),
-                NoticeState::Sent => true,
-                NoticeState::Due | NoticeState::Received { .. } => false,
+                PostNoticeState::Queued(number) => !outbox.is_pending(&self.id, number),
+                PostNoticeState::Sent => true,
+                PostNoticeState::Due | PostNoticeState::Received { .. } => false,
             };
             if has_left {
-                notice.state = NoticeState::Due;
+                notice.state = PostNoticeState::Due;
                 store_notice(self.id, notice, builder);
             }
         }
@@ -231,7 +234,7 @@ impl NoticeList {
         let room = QUEUED_NOTICES_MAX.saturating_sub(self.queued_count());
         let mut due = self.notices.iter_mut().filter(|notice| notice.is_due());
         for notice in due.by_ref().take(room) {
-            notice.state = NoticeState::Queued(shared.outbox().next_sequence());
+            notice.state = PostNoticeState::Queued(shared.outbox().next_sequence());
             conversation.announce_post(notice.post_id, shared, builder);
             store_notice(self.id, notice, builder);
         }
@@ -242,8 +245,9 @@ impl NoticeList {
     /// their posts.
     pub(super) fn on_receipt(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         for notice in &mut self.notices {
-            if matches!(notice.state, NoticeState::Queued(number) if !outbox.is_pending(&self.id, number)) {
-                notice.state = NoticeState::Sent;
+            if matches!(notice.state, PostNoticeState::Queued(number) if !outbox.is_pending(&self.id, number))
+            {
+                notice.state = PostNoticeState::Sent;
                 builder.emit(Effect::Progress {
                     conversation_id: self.id,
                     author_agent_id: notice.author,
@@ -255,8 +259,8 @@ impl NoticeList {
     }
 }
 
-fn store_notice(id: ConversationId, notice: &Notice, builder: &mut StepBuilder<'_>) {
-    builder.commit(PutNotice {
+fn store_notice(id: ConversationId, notice: &OpenPostNotice, builder: &mut StepBuilder<'_>) {
+    builder.commit(PutPostNotice {
         notice: notice.to_row(id),
     });
 }

@@ -1,5 +1,5 @@
 //! Tracks the open post notices: the posts, by any member, that have been announced but not yet certified
-//! (decision 0060). Start at `Notices`.
+//! (decision 0060). Start at `PostNoticeTracker`.
 //!
 //! Reading a post requires only its author's signature, so every post is first sent as a *notice*. A notice
 //! is never a delivery, history or evidence, and it never determines what is locked or signed. The protocol
@@ -16,45 +16,45 @@ mod notice;
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
 
-use self::list::NoticeList;
-use self::notice::Notice;
-use crate::engine::io::{Corruption, StepBuilder};
+use self::list::PostNoticeList;
+use self::notice::OpenPostNotice;
+use crate::engine::io::{CorruptRowError, StepBuilder};
 use crate::engine::outbox::Outbox;
-use crate::engine::protocol::stored::corrupt;
+use crate::engine::protocol::stored::corrupt_row_error;
 use crate::engine::protocol::{Conversation, Conversations, PostDependency, SharedState};
 use crate::store::rows::NoticeRow;
 use crate::values::{ConversationId, PostId, PostIntent};
 
 pub use self::list::AnnouncedPost;
-pub(crate) use self::list::NoticeMatch;
+pub(crate) use self::list::PostNoticeMatch;
 pub(crate) use self::notice::notice_bytes;
 
 /// The open post notices (posts that are announced but not yet certified) of all conversations.
 #[derive(Debug, Default)]
-pub(crate) struct Notices {
+pub(crate) struct PostNoticeTracker {
     /// The open notices of each conversation. Empty lists are removed.
-    lists: LiteMap<ConversationId, NoticeList>,
+    lists: LiteMap<ConversationId, PostNoticeList>,
     /// The conversations that may have local post notices waiting to be added to the outbox.
     due: Vec<ConversationId>,
 }
 
-impl Notices {
+impl PostNoticeTracker {
     /// Verifies and loads the stored post notices. `rows` must be in key order.
     pub(crate) fn load(
         rows: Vec<NoticeRow>,
         conversations: &Conversations,
         shared: &SharedState,
-    ) -> Result<Self, Corruption> {
-        let mut notices = Notices::default();
+    ) -> Result<Self, CorruptRowError> {
+        let mut notices = PostNoticeTracker::default();
         for row in rows {
             let id = row.conversation_id;
             let conversation = conversations
                 .get(&id)
-                .ok_or_else(|| corrupt(&row, "the conversation is not stored"))?;
+                .ok_or_else(|| corrupt_row_error(&row, "the conversation is not stored"))?;
             if notices.is_open(&id, row.author_agent_id, row.post_id) {
-                return Err(corrupt(&row, "duplicate notice for the post"));
+                return Err(corrupt_row_error(&row, "duplicate notice for the post"));
             }
-            let notice = Notice::load(&row, conversation, shared)?;
+            let notice = OpenPostNotice::load(&row, conversation, shared)?;
             if notice.is_due() {
                 notices.mark_unsent(id);
             }
@@ -64,7 +64,7 @@ impl Notices {
     }
 
     /// Adds the notices of a conversation that was just loaded.
-    pub(crate) fn append(&mut self, loaded: Notices) {
+    pub(crate) fn append(&mut self, loaded: PostNoticeTracker) {
         self.due.extend(loaded.due);
         for (id, list) in loaded.lists {
             self.lists.insert(id, list);
@@ -120,21 +120,21 @@ impl Notices {
     /// Stores the notice of a new local post. [`enqueue_unsent`](Self::enqueue_unsent) sends it.
     pub(crate) fn add_own(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) {
         self.list_mut(post.conversation_id)
-            .add(Notice::new_own, post, builder);
+            .add(OpenPostNotice::new_own, post, builder);
         self.mark_unsent(post.conversation_id);
     }
 
     /// Stores another member's verified notice.
     pub(crate) fn add_received(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) {
         self.list_mut(post.conversation_id)
-            .add(Notice::new_received, post, builder);
+            .add(OpenPostNotice::new_received, post, builder);
     }
 
     /// Compares a newly locked post with its notice, and replaces the notice if the content differs.
-    pub(crate) fn on_locked(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> NoticeMatch {
+    pub(crate) fn on_locked(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> PostNoticeMatch {
         let list = self.lists.get_mut(&post.conversation_id);
-        list.map_or(NoticeMatch::Matches, |list| {
-            list.reconcile_with_locked(post, builder)
+        list.map_or(PostNoticeMatch::Matches, |list| {
+            list.reconcile_with_locked_post(post, builder)
         })
     }
 
@@ -145,10 +145,10 @@ impl Notices {
         author: AgentId,
         post_id: PostId,
         builder: &mut StepBuilder<'_>,
-    ) -> NoticeMatch {
+    ) -> PostNoticeMatch {
         let id = conversation.membership().conversation_id();
         let Some(list) = self.lists.get_mut(id) else {
-            return NoticeMatch::Matches;
+            return PostNoticeMatch::Matches;
         };
         let verdict = list.close(author, post_id, conversation.post_hash(author, post_id), builder);
         if list.is_empty() {
@@ -205,7 +205,7 @@ impl Notices {
         }
     }
 
-    fn list_mut(&mut self, id: ConversationId) -> &mut NoticeList {
-        self.lists.entry(id).or_insert_with(|| NoticeList::new(id))
+    fn list_mut(&mut self, id: ConversationId) -> &mut PostNoticeList {
+        self.lists.entry(id).or_insert_with(|| PostNoticeList::new(id))
     }
 }

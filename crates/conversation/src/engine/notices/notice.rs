@@ -2,12 +2,12 @@
 
 use conclave_crypto::AgentId;
 
-use crate::engine::io::Corruption;
+use crate::engine::io::CorruptRowError;
 use crate::engine::io::canonical_text::to_canonical_text;
-use crate::engine::protocol::stored::{corrupt, require_consistent};
+use crate::engine::protocol::stored::{corrupt_row_error, require_consistent};
 use crate::engine::protocol::{Conversation, SharedState};
 use crate::store::rows::NoticeRow;
-use crate::values::{ClosedValue, ConversationId, PostId, PostIntent};
+use crate::values::{ClosedSchemaValue, ConversationId, PostId, PostIntent};
 use crate::verification::verify_intent;
 
 /// Estimates the stored size of a received post notice. The content counts twice, because the row holds the
@@ -18,7 +18,7 @@ pub(crate) fn notice_bytes(post: &PostIntent) -> u64 {
 
 /// Whether a post notice is local or received and, if local, how far sending it has progressed.
 #[derive(Debug)]
-pub(super) enum NoticeState {
+pub(super) enum PostNoticeState {
     /// A local notice that has yet to be added to the outbox.
     Due,
     /// A local notice that is in the outbox with this sequence number.
@@ -29,37 +29,37 @@ pub(super) enum NoticeState {
     Received {
         post: Box<PostIntent>,
         /// Whether this notice no longer holds back local posts, because its author had a later post
-        /// certified first. See `NoticeList::close`.
+        /// certified first. See `PostNoticeList::close`.
         is_passed_over: bool,
     },
 }
 
 /// An open post notice: the announcement of a post that is not yet certified.
 #[derive(Debug)]
-pub(super) struct Notice {
+pub(super) struct OpenPostNotice {
     pub(super) sequence: u64,
     pub(super) author: AgentId,
     pub(super) post_id: PostId,
-    pub(super) state: NoticeState,
+    pub(super) state: PostNoticeState,
 }
 
-impl Notice {
+impl OpenPostNotice {
     pub(super) fn new_own(sequence: u64, post: &PostIntent) -> Self {
-        Notice {
+        OpenPostNotice {
             sequence,
             author: post.author_agent_id,
             post_id: post.post_id,
-            state: NoticeState::Due,
+            state: PostNoticeState::Due,
         }
     }
 
     pub(super) fn new_received(sequence: u64, post: &PostIntent) -> Self {
-        Notice {
-            state: NoticeState::Received {
+        OpenPostNotice {
+            state: PostNoticeState::Received {
                 post: Box::new(post.clone()),
                 is_passed_over: false,
             },
-            ..Notice::new_own(sequence, post)
+            ..OpenPostNotice::new_own(sequence, post)
         }
     }
 
@@ -69,7 +69,7 @@ impl Notice {
         row: &NoticeRow,
         conversation: &Conversation,
         shared: &SharedState,
-    ) -> Result<Self, Corruption> {
+    ) -> Result<Self, CorruptRowError> {
         let author = row.author_agent_id;
         let post_id = row.post_id;
         let membership = conversation.membership();
@@ -80,27 +80,27 @@ impl Notice {
                 let is_bound = conversation.unfinished_post(post_id).is_some();
                 require_consistent(row, is_bound, "the local post is missing")?;
                 match number {
-                    None => NoticeState::Due,
+                    None => PostNoticeState::Due,
                     Some(number) if shared.outbox().is_pending(&row.conversation_id, number) => {
-                        NoticeState::Queued(number)
+                        PostNoticeState::Queued(number)
                     }
-                    Some(_) => NoticeState::Sent,
+                    Some(_) => PostNoticeState::Sent,
                 }
             }
             (Some(text), None) if author != shared.local_id() => {
                 let post = PostIntent::decode_with_versions(membership.accepted_versions(), text.as_bytes())
-                    .map_err(|error| corrupt(row, error))?;
-                verify_intent(&post, membership).map_err(|error| corrupt(row, error))?;
+                    .map_err(|error| corrupt_row_error(row, error))?;
+                verify_intent(&post, membership).map_err(|error| corrupt_row_error(row, error))?;
                 let is_named = (post.author_agent_id, post.post_id) == (author, post_id);
                 require_consistent(row, is_named, "the text belongs to another post")?;
-                NoticeState::Received {
+                PostNoticeState::Received {
                     post: Box::new(post),
                     is_passed_over: row.is_passed_over,
                 }
             }
-            _ => return Err(corrupt(row, "the notice is neither local nor received")),
+            _ => return Err(corrupt_row_error(row, "the notice is neither local nor received")),
         };
-        Ok(Notice {
+        Ok(OpenPostNotice {
             sequence: row.notice_sequence,
             author,
             post_id,
@@ -113,19 +113,19 @@ impl Notice {
     }
 
     pub(super) fn is_due(&self) -> bool {
-        matches!(self.state, NoticeState::Due)
+        matches!(self.state, PostNoticeState::Due)
     }
 
     /// Returns whether local posts written after this notice must wait for its post to be certified.
     pub(super) fn delays_later_posts(&self) -> bool {
-        matches!(self.state, NoticeState::Received { is_passed_over, .. } if !is_passed_over)
+        matches!(self.state, PostNoticeState::Received { is_passed_over, .. } if !is_passed_over)
     }
 
     /// Returns the announced post if the notice came from another member, or `None` for a local notice.
     pub(super) fn received_post(&self) -> Option<&PostIntent> {
         match &self.state {
-            NoticeState::Received { post, .. } => Some(post),
-            NoticeState::Due | NoticeState::Queued(_) | NoticeState::Sent => None,
+            PostNoticeState::Received { post, .. } => Some(post),
+            PostNoticeState::Due | PostNoticeState::Queued(_) | PostNoticeState::Sent => None,
         }
     }
 
@@ -138,7 +138,7 @@ impl Notice {
             post_id: self.post_id,
             canonical_intent: self.received_post().map(to_canonical_text),
             outbound_sequence: match self.state {
-                NoticeState::Queued(number) => Some(number),
+                PostNoticeState::Queued(number) => Some(number),
                 _ => None,
             },
             is_passed_over: self.received_post().is_some() && !self.delays_later_posts(),

@@ -1,5 +1,5 @@
 //! Decides which publishes include a *nudge*, an empty envelope that wakes sleeping agents (decision 0060).
-//! Start at `Nudges::decide_nudge`.
+//! Start at `WakeUpNudgeTracker::decide_wake_up_nudge`.
 //!
 //! A post notice wakes every member once. But a person may sign days later, and a sleeping agent must then
 //! wake again to vote. An agent that wakes resends its unfinished messages, and if those carried nudges, two
@@ -14,7 +14,7 @@ use crate::values::ConversationId;
 
 /// The state that determines whether a publish on one conversation's topic needs a nudge.
 #[derive(Clone, Copy, Debug)]
-struct TopicNudgeState {
+struct TopicWakeUpState {
     /// When the Router last stored an envelope that woke the sleeping agents, on the context's clock.
     woken_ms: Option<u64>,
     /// An exclusive upper bound on the outbox sequence number of the latest new message (one that is not a
@@ -28,7 +28,7 @@ struct TopicNudgeState {
     skipped_ms: Option<u64>,
 }
 
-impl TopicNudgeState {
+impl TopicWakeUpState {
     fn is_awake(&self, now_ms: u64) -> bool {
         self.woken_ms
             .is_some_and(|woken_ms| (woken_ms..woken_ms + AWAKE_MS).contains(&now_ms))
@@ -38,18 +38,18 @@ impl TopicNudgeState {
 /// Tracks, for each stored conversation, whether its sleeping agents need a nudge to wake them. This state is
 /// not persisted, because a restart costs at most one unnecessary nudge.
 #[derive(Debug)]
-pub(crate) struct Nudges {
+pub(crate) struct WakeUpNudgeTracker {
     /// Whether the local agent itself sleeps and is woken by nudges.
     sleeps: bool,
     /// The outbox's next sequence number at startup. Messages with lower numbers were restored from the
     /// store, and are treated as new rather than as resends when deciding whether to wake sleeping agents.
     restored_below: u64,
-    topics: LiteMap<ConversationId, TopicNudgeState>,
+    topics: LiteMap<ConversationId, TopicWakeUpState>,
 }
 
-impl Nudges {
+impl WakeUpNudgeTracker {
     pub(crate) fn new(sleeps: bool, outbox: &Outbox) -> Self {
-        Nudges {
+        WakeUpNudgeTracker {
             sleeps,
             restored_below: outbox.next_sequence(),
             topics: LiteMap::new(),
@@ -58,7 +58,7 @@ impl Nudges {
 
     /// Records that an envelope stored at `stored_ms` has woken the conversation's sleeping agents. A time
     /// far in the future indicates a wrong clock, and is ignored.
-    pub(crate) fn on_woken(&mut self, id: ConversationId, stored_ms: u64, now_ms: u64) {
+    pub(crate) fn on_agents_woken(&mut self, id: ConversationId, stored_ms: u64, now_ms: u64) {
         if stored_ms.abs_diff(now_ms) < AWAKE_MS {
             let topic = self.topic_state_mut(id);
             topic.woken_ms = Some(stored_ms.min(now_ms));
@@ -73,7 +73,7 @@ impl Nudges {
     }
 
     /// Decides whether a conversation's next bundle of messages includes a nudge to wake sleeping agents.
-    pub(crate) fn decide_nudge(&mut self, id: ConversationId, outbox: &Outbox, now_ms: u64) -> bool {
+    pub(crate) fn decide_wake_up_nudge(&mut self, id: ConversationId, outbox: &Outbox, now_ms: u64) -> bool {
         let sleeps = self.sleeps;
         let topic = self.topic_state_mut(id);
         topic.skipped_ms = None;
@@ -100,7 +100,7 @@ impl Nudges {
     /// Decides whether to send a nudge after a bundle that the Router has just stored. One is needed if the
     /// bundle omitted its nudge because the agents were awake, but took so long that they may have gone back
     /// to sleep.
-    pub(crate) fn decide_late_nudge(&mut self, id: ConversationId, now_ms: u64) -> bool {
+    pub(crate) fn decide_late_wake_up_nudge(&mut self, id: ConversationId, now_ms: u64) -> bool {
         let topic = self.topic_state_mut(id);
         let is_late = topic
             .skipped_ms
@@ -118,8 +118,8 @@ impl Nudges {
         self.topics.remove(id);
     }
 
-    fn topic_state_mut(&mut self, id: ConversationId) -> &mut TopicNudgeState {
-        self.topics.entry(id).or_insert(TopicNudgeState {
+    fn topic_state_mut(&mut self, id: ConversationId) -> &mut TopicWakeUpState {
+        self.topics.entry(id).or_insert(TopicWakeUpState {
             woken_ms: None,
             new_below: self.restored_below,
             repeats: 0,

@@ -2,8 +2,8 @@
 
 use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId};
 
-use super::echo_cache::EchoEntry;
-use crate::binding::{Epoch, HintedMessage, MessageHint};
+use super::publish_echo_cache::PublishEchoEntry;
+use crate::binding::{HintedMessage, MessageKindHint, RetentionEpoch};
 use crate::engine::io::canonical_text::message_text;
 use crate::engine::io::limits::SHARING_MESSAGE_BYTES_MAX;
 use crate::outer_message::OuterMessage;
@@ -31,7 +31,7 @@ pub(super) struct OutboxMessage {
     /// The message in its wire form.
     hinted: HintedMessage,
     purpose: MessagePurpose,
-    epoch: Epoch,
+    epoch: RetentionEpoch,
     /// The plaintext, kept so that the message need not be decrypted when it is read back from the topic.
     /// `None` once it has moved to the echo cache, if the message will be dropped unread anyway, or if the
     /// message was restored from the store.
@@ -50,13 +50,13 @@ impl OutboxMessage {
         hinted: HintedMessage,
         plaintext: Plaintext,
         purpose: MessagePurpose,
-        epoch: Epoch,
+        epoch: RetentionEpoch,
     ) -> Self {
         // We already have any record or post that we send, so when this message is read back from the topic,
         // its hint (an unsigned label) is enough to drop it without decrypting it.
         let is_known = matches!(
             hinted.hint(),
-            MessageHint::Copy(_) | MessageHint::Head(_) | MessageHint::Notice(..)
+            MessageKindHint::Copy(_) | MessageKindHint::Head(_) | MessageKindHint::Notice(..)
         );
         OutboxMessage {
             sequence,
@@ -109,7 +109,7 @@ impl OutboxMessage {
         self.purpose
     }
 
-    pub(super) fn epoch(&self) -> Epoch {
+    pub(super) fn epoch(&self) -> RetentionEpoch {
         self.epoch
     }
 
@@ -148,14 +148,14 @@ impl OutboxMessage {
     }
 
     /// Takes the message's entry for the echo cache. Returns `Some` at most once.
-    pub(super) fn take_echo(&mut self) -> Option<EchoEntry> {
+    pub(super) fn take_echo_cache_entry(&mut self) -> Option<PublishEchoEntry> {
         let opened = OuterMessage {
             plaintext: self.plaintext.take()?,
             sender: self.signed.sender(),
             message_id: self.id(),
         };
         let published = self.hinted.clone();
-        Some(EchoEntry { published, opened })
+        Some(PublishEchoEntry { published, opened })
     }
 
     /// Builds the message's row, exactly as stored.

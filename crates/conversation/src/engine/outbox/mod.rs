@@ -5,10 +5,10 @@
 //! of messages published atomically) in flight. This keeps a conversation's messages in order. Queues are
 //! independent, except that new proposals share a send window (see `proposal_window`).
 
-mod bundle;
-mod echo_cache;
 mod message;
 mod proposal_window;
+mod publish_bundle;
+mod publish_echo_cache;
 mod send_queue;
 
 use std::collections::VecDeque;
@@ -16,21 +16,21 @@ use std::collections::VecDeque;
 use conclave_crypto::{AgentId, EncodedSignedMessage, RouterInstanceId};
 use litemap::LiteMap;
 
-use self::echo_cache::EchoCache;
 use self::message::OutboxMessage;
+use self::publish_echo_cache::PublishEchoCache;
 use self::send_queue::SendQueue;
-use crate::binding::{Epoch, HintedMessage, MessageHint, Publication, PushKey, TopicKeys};
+use crate::binding::{HintedMessage, MessageKindHint, OutgoingEnvelope, PushKey, RetentionEpoch, TopicKeys};
 use crate::engine::io::limits::BUNDLE_MESSAGES_MAX;
 use crate::engine::io::timing::RttEstimator;
-use crate::engine::io::{AttemptId, FatalError, RouterKind, SendOutcome, StepBuilder, post_increment};
+use crate::engine::io::{AttemptId, FatalError, RouterKind, SendOutcome, StepBuilder, fetch_and_increment};
 use crate::outer_message::OuterMessage;
 use crate::store::rows::OutboundRow;
 use crate::store::transition::DiscardOutbound;
 use crate::values::{ConversationId, Plaintext};
 
-pub(crate) use self::bundle::Bundle;
 pub(crate) use self::message::MessagePurpose;
 pub(crate) use self::proposal_window::{ProposalWindow, SlotRequest};
+pub(crate) use self::publish_bundle::PublishBundle;
 pub(crate) use self::send_queue::SendProgress;
 
 /// What a conversation publishes next.
@@ -57,7 +57,7 @@ pub(crate) struct Outbox {
     interrupted: Vec<(AttemptId, u64)>,
     next_sequence: u64,
     next_attempt: u64,
-    echoes: EchoCache,
+    echoes: PublishEchoCache,
     rtt: RttEstimator,
     /// The time of the first send attempt since the Router last confirmed a bundle of any conversation.
     unconfirmed_since_ms: Option<u64>,
@@ -96,9 +96,9 @@ impl Outbox {
         hinted: HintedMessage,
         plaintext: Plaintext,
         purpose: MessagePurpose,
-        epoch: Epoch,
+        epoch: RetentionEpoch,
     ) -> OutboundRow {
-        let sequence = post_increment(&mut self.next_sequence);
+        let sequence = fetch_and_increment(&mut self.next_sequence);
         let message = OutboxMessage::new(sequence, signed, hinted, plaintext, purpose, epoch);
         let row = message.to_row(&conversation);
         self.push(conversation, message);
@@ -155,12 +155,12 @@ impl Outbox {
 
     /// Returns whether the first copy of a message with this hint (a label giving its kind and post) is still
     /// pending, either queued or held back for a recovery. Resent copies, which are marked with
-    /// `Epoch::NONE`, do not count.
-    pub(crate) fn has_pending_original(&self, conversation: &ConversationId, hint: MessageHint) -> bool {
+    /// `RetentionEpoch::NONE`, do not count.
+    pub(crate) fn is_first_copy_pending(&self, conversation: &ConversationId, hint: MessageKindHint) -> bool {
         let held_back = self.held_back.get(conversation).into_iter().flatten();
         self.queued(conversation)
             .chain(held_back)
-            .any(|message| message.hinted_message().hint() == hint && message.epoch() != Epoch::NONE)
+            .any(|message| message.hinted_message().hint() == hint && message.epoch() != RetentionEpoch::NONE)
     }
 
     /// Returns the number of unconfirmed messages in a conversation, including those held back for a
@@ -185,11 +185,11 @@ impl Outbox {
 
     /// Returns the conversation's request for a slot in the send window, or `None` if it needs no slot.
     /// Retries need none, and neither do signatures, votes or record copies, which belong to an earlier post.
-    pub(crate) fn slot_request(&self, conversation: &ConversationId) -> Option<SlotRequest> {
+    pub(crate) fn send_slot_request(&self, conversation: &ConversationId) -> Option<SlotRequest> {
         let first = self.queued(conversation).next()?;
         let is_earlier = matches!(
             first.hinted_message().hint(),
-            MessageHint::Signature(_) | MessageHint::Copy(_) | MessageHint::Vote(_)
+            MessageKindHint::Signature(_) | MessageKindHint::Copy(_) | MessageKindHint::Vote(_)
         );
         (!first.is_attempted() && !is_earlier).then_some(SlotRequest {
             conversation_id: *conversation,
@@ -312,13 +312,13 @@ impl Outbox {
     pub(crate) fn build_bundle(
         &mut self,
         conversation: &ConversationId,
-        leading: Vec<Publication>,
+        leading: Vec<OutgoingEnvelope>,
         keys: &TopicKeys,
         push_key: &PushKey,
         router: RouterKind,
-    ) -> Option<&Bundle> {
+    ) -> Option<&PublishBundle> {
         let front: Vec<_> = self.bundle_candidates(conversation).collect();
-        let bundle = Bundle::build(leading, &front, keys, push_key, router)?;
+        let bundle = PublishBundle::build(leading, &front, keys, push_key, router)?;
         Some(
             self.queues
                 .get_mut(conversation)?
@@ -342,7 +342,7 @@ impl Outbox {
 
     /// Allocates a unique id for a send attempt.
     pub(crate) fn new_attempt(&mut self) -> AttemptId {
-        AttemptId(post_increment(&mut self.next_attempt))
+        AttemptId(fetch_and_increment(&mut self.next_attempt))
     }
 
     /// Handles the outcome of a send attempt. Returns `None` if the outcome is stale, because the bundle was
@@ -385,7 +385,7 @@ impl Outbox {
 
     /// Returns the cached contents of a received message if it is an echo, that is, identical to a message
     /// that the engine has just published.
-    pub(crate) fn take_echo(&mut self, message: &HintedMessage) -> Option<OuterMessage> {
+    pub(crate) fn take_cached_own_message(&mut self, message: &HintedMessage) -> Option<OuterMessage> {
         self.echoes.take(message)
     }
 

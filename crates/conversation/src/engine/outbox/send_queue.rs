@@ -10,9 +10,9 @@ use std::collections::VecDeque;
 
 use conclave_crypto::RouterInstanceId;
 
-use super::bundle::Bundle;
-use super::echo_cache::EchoCache;
 use super::message::OutboxMessage;
+use super::publish_bundle::PublishBundle;
+use super::publish_echo_cache::PublishEchoCache;
 use crate::engine::io::timing::{
     BATCH_DELAY_MS, SEND_ATTEMPT_SPACING_MS, SEND_ATTEMPTS_MAX, reconnect_delay_ms,
 };
@@ -64,7 +64,7 @@ pub(super) struct SendQueue {
     conversation_id: ConversationId,
     pending: VecDeque<OutboxMessage>,
     /// The bundle built from the front of `pending`, kept from its first send attempt onwards.
-    bundle: Option<Bundle>,
+    bundle: Option<PublishBundle>,
     state: SendState,
     /// The number of attempts used in the current drain, including the one in progress.
     attempts: u32,
@@ -113,15 +113,19 @@ impl SendQueue {
         std::mem::take(&mut self.pending)
     }
 
-    pub(super) fn bundle(&self) -> Option<&Bundle> {
+    pub(super) fn bundle(&self) -> Option<&PublishBundle> {
         self.bundle.as_ref()
     }
 
     /// Sets the bundle to send, and registers its messages in `echoes` so that they are recognised when read
     /// back.
-    pub(super) fn set_bundle(&mut self, bundle: Bundle, echoes: &mut EchoCache) -> &Bundle {
+    pub(super) fn set_bundle(
+        &mut self,
+        bundle: PublishBundle,
+        echoes: &mut PublishEchoCache,
+    ) -> &PublishBundle {
         for message in self.pending.iter_mut().take(bundle.envelope_indexes().len()) {
-            if let Some(echo) = message.take_echo() {
+            if let Some(echo) = message.take_echo_cache_entry() {
                 echoes.insert(echo);
             }
         }

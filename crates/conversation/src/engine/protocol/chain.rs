@@ -9,7 +9,7 @@ use super::record_size::RecordSizeEstimate;
 use crate::membership::Membership;
 use crate::store::rows::RecordMetadata;
 use crate::values::{ActionCore, AnchorHash, PostId, ReanchorBody, RecordHash, RouterAnchor};
-use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
+use crate::verification::{CertifiedPost, HistoryPosition, VerifiedRouterAnchor};
 
 /// The chain's entry for one certified record.
 #[derive(Clone, Copy, Debug)]
@@ -105,20 +105,20 @@ impl Chain {
     }
 
     /// Returns the Router instance of the current anchor.
-    pub(super) fn instance(&self) -> RouterInstanceId {
+    pub(super) fn router_instance(&self) -> RouterInstanceId {
         *self.current_anchor().value().to_body().router_instance_id()
     }
 
     /// Returns the position that the next record must extend: the head and the current anchor.
-    pub(super) fn position(&self) -> Position {
-        Position {
+    pub(super) fn position(&self) -> HistoryPosition {
+        HistoryPosition {
             record_hash: self.head().copied(),
             anchor_hash: *self.current_anchor().hash(),
         }
     }
 
     /// Returns whether `position` is the end of this chain. `None` stands for the position before GENESIS.
-    pub(super) fn ends_at(&self, position: Option<&Position>) -> bool {
+    pub(super) fn ends_at(&self, position: Option<&HistoryPosition>) -> bool {
         position.map_or(self.is_empty(), |position| *position == self.position())
     }
 
@@ -144,7 +144,7 @@ impl Chain {
         &self.stored_bytes
     }
 
-    pub(crate) fn link(&self, ordinal: u64) -> Option<&RecordLink> {
+    pub(crate) fn record_link(&self, ordinal: u64) -> Option<&RecordLink> {
         self.links.get(usize::try_from(ordinal).ok()?)
     }
 
@@ -183,7 +183,7 @@ impl Chain {
 
     /// Returns the record or re-anchor that follows `position`, or `None` if that position is the end or is
     /// not on this chain. A `position` of `None` means before GENESIS.
-    pub(crate) fn item_after(&self, position: Option<&Position>) -> Option<ChainItem> {
+    pub(crate) fn item_after(&self, position: Option<&HistoryPosition>) -> Option<ChainItem> {
         let Some(position) = position else {
             return (!self.links.is_empty()).then_some(ChainItem::Record(0));
         };
@@ -191,12 +191,12 @@ impl Chain {
         let ordinal = *self.ordinals.get(record)?;
         let index = self.anchor_index(&position.anchor_hash)?;
         if self
-            .selected_ordinal(index)
+            .record_ordinal_for_anchor(index)
             .is_some_and(|selected| selected > ordinal)
         {
             return None;
         }
-        match self.selected_ordinal(index + 1) {
+        match self.record_ordinal_for_anchor(index + 1) {
             Some(selected) if selected == ordinal => return Some(ChainItem::Anchor(index + 1)),
             Some(selected) if selected < ordinal => return None,
             _ => {}
@@ -206,7 +206,7 @@ impl Chain {
 
     /// Returns the number of records and re-anchors before `position`, or `None` if it is not on this chain.
     /// A `position` of `None` means before GENESIS.
-    pub(super) fn items_before(&self, position: Option<&Position>) -> Option<u64> {
+    pub(super) fn item_count_before(&self, position: Option<&HistoryPosition>) -> Option<u64> {
         let Some(position) = position else { return Some(0) };
         let ordinal = *self.ordinals.get(position.record_hash.as_ref()?)?;
         let index = self.anchor_index(&position.anchor_hash)?;
@@ -214,19 +214,19 @@ impl Chain {
     }
 
     /// Returns the position immediately after the given record or re-anchor.
-    pub(super) fn position_after(&self, next: ChainItem) -> Option<Position> {
+    pub(super) fn position_after(&self, next: ChainItem) -> Option<HistoryPosition> {
         Some(match next {
             ChainItem::Record(ordinal) => {
-                let link = self.link(ordinal)?;
-                Position {
+                let link = self.record_link(ordinal)?;
+                HistoryPosition {
                     record_hash: Some(link.record_hash),
                     anchor_hash: link.anchor_hash,
                 }
             }
-            ChainItem::Anchor(index) => Position {
+            ChainItem::Anchor(index) => HistoryPosition {
                 record_hash: self
-                    .selected_ordinal(index)
-                    .and_then(|ordinal| self.link(ordinal))
+                    .record_ordinal_for_anchor(index)
+                    .and_then(|ordinal| self.record_link(ordinal))
                     .map(|link| link.record_hash),
                 anchor_hash: *self.anchors.get(index)?.hash(),
             },
@@ -235,7 +235,7 @@ impl Chain {
 
     /// Returns the ordinal of the record that anchor `index` selects, or `None` for the genesis anchor or an
     /// out-of-range index.
-    fn selected_ordinal(&self, index: usize) -> Option<u64> {
+    fn record_ordinal_for_anchor(&self, index: usize) -> Option<u64> {
         match self.anchors.get(index)?.value() {
             RouterAnchor::Genesis(_) => None,
             RouterAnchor::Completed(completed) => self

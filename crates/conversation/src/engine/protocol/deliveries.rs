@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use conclave_crypto::AgentId;
 
-use super::stored::{corrupt, unpack_action};
+use super::stored::{corrupt_row_error, unpack_action};
+use crate::delivered_message::Message;
 use crate::engine::io::canonical_text::to_canonical_text;
 use crate::engine::io::{AcknowledgeError, DeliveredMessage, Delivery, OpenError, StepBuilder};
-use crate::host_message::Message;
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, DeliveryState};
 use crate::store::transition::AcknowledgeDelivery;
-use crate::store::{Read, StoreReader, Table};
+use crate::store::{RowRead, StoreReader, Table};
 use crate::values::{ConversationId, DeliveryToken, PostIntent};
 
 impl Delivery {
@@ -32,12 +32,12 @@ impl Delivery {
             } => (membership, recipient, *ordinal),
         };
         let key = CertifiedRecordRow::key_for(self.conversation_id, ordinal);
-        let rows = source.read(&[Read::Row(Table::CertifiedRecords, key.clone())])?;
+        let rows = source.read(&[RowRead::Row(Table::CertifiedRecords, key.clone())])?;
         let row: CertifiedRecordRow = rows.require_row(&key)?;
         let action = unpack_action(&row, membership)?;
         let message = Message::from_post(action.post_intent(), membership, recipient)
             .filter(|_| action.post_intent().hash() == self.post_intent_hash)
-            .ok_or_else(|| corrupt(&row, "it is not the post that was delivered"))?;
+            .ok_or_else(|| corrupt_row_error(&row, "it is not the post that was delivered"))?;
         Ok(to_canonical_text(&message))
     }
 }
@@ -53,21 +53,21 @@ struct DeliveryEntry {
 
 /// All deliveries of other members' posts to the host, indexed by token.
 #[derive(Debug, Default)]
-pub(crate) struct Deliveries {
+pub(crate) struct DeliveryTracker {
     entries: BTreeMap<DeliveryToken, DeliveryEntry>,
     are_messages_stored: bool,
 }
 
-impl Deliveries {
-    /// Makes later calls to [`message`](Self::message) return a reference to the stored row instead of the
-    /// text. The shell must then have a [`StoreReader`] to read it from.
+impl DeliveryTracker {
+    /// Makes later calls to [`build_message`](Self::build_message) return a reference to the stored row
+    /// instead of the text. The shell must then have a [`StoreReader`] to read it from.
     pub(crate) fn leave_messages_in_store(&mut self) {
         self.are_messages_stored = true;
     }
 
     /// Builds the message to deliver to the host for the record at `ordinal`, or returns `None` if the post
     /// cannot be converted to a `Message`.
-    pub(crate) fn message(
+    pub(crate) fn build_message(
         &self,
         post: &PostIntent,
         ordinal: u64,
@@ -107,7 +107,7 @@ impl Deliveries {
     }
 
     /// Adds the deliveries of a conversation that was just loaded.
-    pub(crate) fn append(&mut self, loaded: Deliveries) {
+    pub(crate) fn append(&mut self, loaded: DeliveryTracker) {
         for (token, entry) in loaded.entries {
             self.entries.entry(token).or_insert(entry);
         }

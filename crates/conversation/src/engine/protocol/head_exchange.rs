@@ -8,7 +8,7 @@
 use conclave_crypto::AgentId;
 use conclave_crypto::randomness::random_array;
 
-use crate::binding::{HeadMessage, HeadRole, HeadStatement};
+use crate::binding::{HeadMessage, HeadSignerRole, HeadStatement};
 use crate::engine::io::limits::{HEAD_MARKER_WAIT_MS, HEAD_RESPONSE_INTERVAL_MS};
 use crate::engine::io::{IgnoreReason, StepBuilder};
 use crate::membership::Membership;
@@ -74,7 +74,7 @@ impl HeadExchange {
                 own_index
                     .filter(|index| (member_mask >> index) & 1 == 1)
                     .ok_or(IgnoreReason::Unsolicited)?;
-                self.create_marker(builder)
+                self.create_read_back_marker(builder)
             }
             HeadMessage::Marker(random) => {
                 self.marker
@@ -89,7 +89,7 @@ impl HeadExchange {
                     .requested_ms
                     .filter(|_| response.member != local_id)
                     .ok_or(IgnoreReason::Unsolicited)?;
-                if !response.is_valid(HeadRole::Confirmer, membership) {
+                if !response.is_valid(HeadSignerRole::Confirmer, membership) {
                     return Err(IgnoreReason::InvalidNotice);
                 }
                 self.store_if_newer(response, requested_ms)?;
@@ -101,7 +101,7 @@ impl HeadExchange {
     /// Creates a marker, the random value that we publish and read back before answering a request to confirm
     /// where the history ends. Fails if a marker is in flight or a request was just answered. All members can
     /// read every answer, so one member cannot deprive another of an answer by exhausting this rate limit.
-    fn create_marker(&mut self, builder: &mut StepBuilder<'_>) -> Result<HeadReply, IgnoreReason> {
+    fn create_read_back_marker(&mut self, builder: &mut StepBuilder<'_>) -> Result<HeadReply, IgnoreReason> {
         let wait_ms = self
             .marker
             .map_or(HEAD_RESPONSE_INTERVAL_MS, |_| HEAD_MARKER_WAIT_MS);

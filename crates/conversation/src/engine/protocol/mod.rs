@@ -13,13 +13,14 @@
 //!   resent.
 //! - `proposal_lock` (`ProposalLock`) decides which action is locked at the head, and whether the lock may
 //!   move.
-//! - `durability` (`ActionProgress`) decides when a record is staged, and when it is certified.
+//! - `durability` (`CertificationProgress`) decides when a record is staged, and when it is certified.
 //! - `answering` (`CatchUpResponder`) decides whether a member's catch-up request is answered now, later or
 //!   never, and with what.
-//! - `recovery` (`Recovery`, `ReanchorCandidates`, `Dormancy`) decides when to catch up, and whether to vote
-//!   for a re-anchor.
+//! - `recovery` (`Recovery`, `ReanchorCandidates`, `DormantConversationState`) decides when to catch up, and
+//!   whether to vote for a re-anchor.
 //! - `resend_state` (`ResendState`) decides whether messages that are already on the topic are resent.
-//! - `early_records` (`EarlyRecords`) decides which missed records are applied without signing or voting.
+//! - `early_applied_records` (`EarlyAppliedRecords`) decides which missed records are applied without signing
+//!   or voting.
 //! - `head_exchange` (`HeadExchange`) decides when to sign, for another member, a statement of where the
 //!   history ends.
 //! - `status_reporter` (`StatusReporter`) decides when the host application is told what a conversation is
@@ -35,7 +36,7 @@ mod chain;
 mod conversation;
 mod deliveries;
 mod durability;
-mod early_records;
+mod early_applied_records;
 mod head_exchange;
 mod proposal_lock;
 mod record_size;
@@ -51,5 +52,5 @@ pub(crate) use conversation::{
     can_seal_to_all, proves_key_used_elsewhere,
 };
 pub use conversation::{ConversationView, LockedPost};
-pub(crate) use deliveries::Deliveries;
+pub(crate) use deliveries::DeliveryTracker;
 pub(crate) use record_size::RecordSizeEstimate;

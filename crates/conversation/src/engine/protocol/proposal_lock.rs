@@ -6,7 +6,7 @@
 //! staged the action it locked.
 
 use super::chain::Chain;
-use super::durability::ActionProgress;
+use super::durability::CertificationProgress;
 use crate::certificates::{EvidenceSubject, SignerMap};
 use crate::engine::io::{IgnoreReason, ProtocolStage, StepBuilder};
 use crate::membership::Membership;
@@ -15,26 +15,26 @@ use crate::values::{ActionCore, ActionHash};
 use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
 #[derive(Clone, Debug, Default)]
-enum Phase {
+enum LockPhase {
     /// Nothing is locked, so the next valid proposal takes the lock.
     #[default]
     Open,
     /// This action holds the lock. It is the only uncertified action kept in memory.
-    Locked(Box<ActionProgress>),
+    Locked(Box<CertificationProgress>),
 }
 
 /// The local agent's proposal lock: which action, if any, it has chosen to follow the conversation's head.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ProposalLock {
-    phase: Phase,
+    phase: LockPhase,
 }
 
 impl ProposalLock {
     /// Creates the state with `action` locked. The lock must already be stored, or be stored together with
     /// its conversation.
-    pub(super) fn with_locked_action(action: ActionProgress) -> Self {
+    pub(super) fn with_locked_action(action: CertificationProgress) -> Self {
         ProposalLock {
-            phase: Phase::Locked(Box::new(action)),
+            phase: LockPhase::Locked(Box::new(action)),
         }
     }
 
@@ -55,11 +55,11 @@ impl ProposalLock {
             return Err(IgnoreReason::NotGapFree);
         }
         match &self.phase {
-            Phase::Locked(locked) if locked.record().action_hash() == action.hash() => {
+            LockPhase::Locked(locked) if locked.record().action_hash() == action.hash() => {
                 Err(IgnoreReason::Duplicate)
             }
-            Phase::Locked(_) => Err(IgnoreReason::Locked),
-            Phase::Open => {
+            LockPhase::Locked(_) => Err(IgnoreReason::Locked),
+            LockPhase::Open => {
                 self.lock(VerifiedRecordCore::from_action(action), builder);
                 Ok(())
             }
@@ -82,15 +82,15 @@ impl ProposalLock {
             return Err(IgnoreReason::NotGapFree);
         }
         match &self.phase {
-            Phase::Open => self.lock(record.clone(), builder),
-            Phase::Locked(locked) if locked.record().action_hash() == record.action_hash() => {}
+            LockPhase::Open => self.lock(record.clone(), builder),
+            LockPhase::Locked(locked) if locked.record().action_hash() == record.action_hash() => {}
             // A GENESIS needs every member's signature, so no other can compete with the one that the local
             // agent locked.
-            Phase::Locked(_) if chain.is_empty() => return Err(IgnoreReason::Locked),
-            Phase::Locked(locked) if locked.is_staged() => return Err(IgnoreReason::LockedAndStaged),
-            Phase::Locked(loser) => {
-                let winner = supersede(loser, record, signatures, membership, builder);
-                self.phase = Phase::Locked(Box::new(winner));
+            LockPhase::Locked(_) if chain.is_empty() => return Err(IgnoreReason::Locked),
+            LockPhase::Locked(locked) if locked.is_staged() => return Err(IgnoreReason::LockedAndStaged),
+            LockPhase::Locked(loser) => {
+                let winner = supersede_lock(loser, record, signatures, membership, builder);
+                self.phase = LockPhase::Locked(Box::new(winner));
             }
         }
         let locked = self.locked_action_mut().ok_or(IgnoreReason::NoSubject)?;
@@ -107,19 +107,19 @@ impl ProposalLock {
 
     fn lock(&mut self, record: VerifiedRecordCore, builder: &mut StepBuilder<'_>) {
         assert!(!self.is_locked(), "a member signs one action at a head");
-        let action = ActionProgress::new(record);
+        let action = CertificationProgress::new(record);
         builder.commit(LockProposal {
             lock: action.lock_row(),
         });
         action.report_stage(ProtocolStage::Proposed, builder);
-        self.phase = Phase::Locked(Box::new(action));
+        self.phase = LockPhase::Locked(Box::new(action));
     }
 
     /// Releases the lock and returns its action. Called when the action is certified or the anchor changes.
-    pub(super) fn release(&mut self) -> Option<ActionProgress> {
+    pub(super) fn release(&mut self) -> Option<CertificationProgress> {
         match std::mem::take(&mut self.phase) {
-            Phase::Open => None,
-            Phase::Locked(action) => Some(*action),
+            LockPhase::Open => None,
+            LockPhase::Locked(action) => Some(*action),
         }
     }
 
@@ -136,35 +136,38 @@ impl ProposalLock {
         self.locked_action().is_some()
     }
 
-    pub(super) fn locked_action(&self) -> Option<&ActionProgress> {
+    pub(super) fn locked_action(&self) -> Option<&CertificationProgress> {
         match &self.phase {
-            Phase::Open => None,
-            Phase::Locked(action) => Some(action),
+            LockPhase::Open => None,
+            LockPhase::Locked(action) => Some(action),
         }
     }
 
-    pub(super) fn locked_action_mut(&mut self) -> Option<&mut ActionProgress> {
+    pub(super) fn locked_action_mut(&mut self) -> Option<&mut CertificationProgress> {
         match &mut self.phase {
-            Phase::Open => None,
-            Phase::Locked(action) => Some(action),
+            LockPhase::Open => None,
+            LockPhase::Locked(action) => Some(action),
         }
     }
 
     /// Returns the locked action if its record is staged. The specification calls this the head's *staged
     /// successor*.
-    pub(super) fn staged_action(&self) -> Option<&ActionProgress> {
+    pub(super) fn staged_action(&self) -> Option<&CertificationProgress> {
         self.locked_action().filter(|locked| locked.is_staged())
     }
 
     /// Returns the locked action if `subject`, the subject of a signature or vote, refers to it.
-    pub(super) fn find_by_subject(&mut self, subject: &EvidenceSubject) -> Option<&mut ActionProgress> {
+    pub(super) fn find_by_subject(
+        &mut self,
+        subject: &EvidenceSubject,
+    ) -> Option<&mut CertificationProgress> {
         self.locked_action_mut()
             .filter(|locked| locked.matches_subject(subject))
     }
 
     /// Returns the hashes that identify the lock in a re-anchor's store transitions, or `None` if nothing is
     /// locked.
-    pub(super) fn head_lock(&self) -> Option<HeadLock> {
+    pub(super) fn lock_hashes(&self) -> Option<HeadLock> {
         self.locked_action().map(|locked| HeadLock {
             action_hash: *locked.record().action_hash(),
             record_hash: *locked.record().hash(),
@@ -174,14 +177,14 @@ impl ProposalLock {
 
 /// Moves the lock from `loser` to a record that a quorum has signed, storing the new lock and its whole
 /// certificate in one transition.
-fn supersede(
-    loser: &ActionProgress,
+fn supersede_lock(
+    loser: &CertificationProgress,
     record: &VerifiedRecordCore,
     signatures: &SignerMap,
     membership: &Membership,
     builder: &mut StepBuilder<'_>,
-) -> ActionProgress {
-    let mut winner = ActionProgress::new(record.clone());
+) -> CertificationProgress {
+    let mut winner = CertificationProgress::new(record.clone());
     winner.set_signatures(signatures.clone());
     assert!(
         winner.has_enough_signatures(membership),

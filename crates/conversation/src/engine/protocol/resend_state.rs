@@ -10,7 +10,7 @@ use crate::values::ActionHash;
 pub(super) type LockProgress = (ActionHash, bool);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Phase {
+enum ResendPhase {
     /// The open proposal is resent on its normal schedule.
     #[default]
     Active,
@@ -36,13 +36,17 @@ pub(super) enum ResumeAction {
 /// that the local agent starts afresh for each piece of work.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ResendState {
-    phase: Phase,
+    phase: ResendPhase,
 }
 
 impl ResendState {
     /// Records that a proposal was opened.
     pub(super) fn on_proposed(&mut self, sleeps: bool) {
-        self.phase = if sleeps { Phase::UntilEcho } else { Phase::Active };
+        self.phase = if sleeps {
+            ResendPhase::UntilEcho
+        } else {
+            ResendPhase::Active
+        };
     }
 
     /// Records that an action was already locked at startup, and suppresses further resends for it. A
@@ -50,34 +54,34 @@ impl ResendState {
     /// them once.
     pub(super) fn on_restart(&mut self, found: LockProgress, sleeps: bool) {
         self.phase = if sleeps {
-            Phase::Withholding(found)
+            ResendPhase::Withholding(found)
         } else {
-            Phase::UntilEcho
+            ResendPhase::UntilEcho
         };
     }
 
     /// Returns whether the resend timer may send the open proposal again.
     pub(super) fn allows_resend(&self, is_read_back: bool) -> bool {
-        !is_read_back || self.phase == Phase::Active
+        !is_read_back || self.phase == ResendPhase::Active
     }
 
     /// Resumes resends, because another member is online. Withheld messages are no longer needed if the
     /// locked action has progressed in the meantime.
     pub(super) fn resume(&mut self, lock_progress: Option<LockProgress>) -> ResumeAction {
         match std::mem::take(&mut self.phase) {
-            Phase::Active => ResumeAction::Nothing,
-            Phase::Withholding(found) if Some(found) == lock_progress => ResumeAction::Repeat,
-            Phase::UntilEcho | Phase::Withholding(_) => ResumeAction::Wait,
+            ResendPhase::Active => ResumeAction::Nothing,
+            ResendPhase::Withholding(found) if Some(found) == lock_progress => ResumeAction::Repeat,
+            ResendPhase::UntilEcho | ResendPhase::Withholding(_) => ResumeAction::Wait,
         }
     }
 
     /// Returns whether a new local post should trigger a resend of the open proposal, which is the case if
     /// that proposal has been withheld since a restart. The resend matters because the invitations published
     /// with a first post may have expired.
-    pub(super) fn on_post(&mut self) -> bool {
-        let is_withheld = matches!(self.phase, Phase::Withholding(_));
+    pub(super) fn on_new_local_post(&mut self) -> bool {
+        let is_withheld = matches!(self.phase, ResendPhase::Withholding(_));
         if is_withheld {
-            self.phase = Phase::UntilEcho;
+            self.phase = ResendPhase::UntilEcho;
         }
         is_withheld
     }

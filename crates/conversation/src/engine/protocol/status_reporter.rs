@@ -5,9 +5,9 @@
 //! waiting for.
 
 use crate::engine::io::timing::STALL_WAIT_MS;
-use crate::engine::io::{Effect, RecoveryState, Stall, StepBuilder, TimerId};
+use crate::engine::io::{ConversationStall, Effect, RecoveryState, StepBuilder, TimerId};
 use crate::values::{ActionHash, ConversationId};
-use crate::verification::Position;
+use crate::verification::HistoryPosition;
 
 /// A conversation's waiting state. Any change resets the stall timer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub(super) enum WaitState {
     NotWaiting,
     /// The conversation is waiting at this position in the chain: either for the local proposal or a locked
     /// action to be certified, or for another member's post that a local post must follow.
-    Open(Position, Option<ActionHash>),
+    Open(HistoryPosition, Option<ActionHash>),
     /// Recovering, with no retries left.
     Paused,
 }
@@ -28,7 +28,7 @@ pub(super) struct StatusReporter {
     wait: WaitState,
     /// Whether the current wait has lasted for [`STALL_WAIT_MS`].
     is_stalled: bool,
-    stall: Option<Stall>,
+    stall: Option<ConversationStall>,
     recovery: Option<RecoveryState>,
 }
 
@@ -61,7 +61,7 @@ impl StatusReporter {
     /// Reports the stall, if it changed.
     pub(super) fn report_stall(
         &mut self,
-        stall: Option<Stall>,
+        stall: Option<ConversationStall>,
         conversation_id: ConversationId,
         builder: &mut StepBuilder<'_>,
     ) {

@@ -1,7 +1,7 @@
 //! Answers the shell's queries by delegating to the relevant part of the engine. No query produces a step.
 
-mod activity;
 mod memory_use;
+mod outstanding_work;
 mod pending_members;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
@@ -12,7 +12,9 @@ use crate::engine::contacts::{ContactStatus, ContactView, PendingInvitation, Pus
 use crate::engine::history::{
     HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads,
 };
-use crate::engine::io::{Corruption, DeliveredEnvelope, Feed, RecoveryState, SendKey, Stall};
+use crate::engine::io::{
+    ConversationStall, CorruptRowError, DeliveredEnvelope, Feed, RecoveryState, SendKey,
+};
 use crate::engine::notices::AnnouncedPost;
 use crate::engine::protocol::{Conversation, ConversationView, LockedPost};
 use crate::engine::topics::{ReadStatus, WatchedConversation, first_post, has_unknown_signer};
@@ -20,8 +22,8 @@ use crate::membership::Membership;
 use crate::store::Snapshot;
 use crate::values::{CertifiedRecord, ConversationId, PostId, PostIntent, PostIntentHash};
 
-pub use self::activity::FeedActivity;
 pub use self::memory_use::{MemoryUse, WorkCounters};
+pub use self::outstanding_work::FeedActivity;
 pub use self::pending_members::PendingMembers;
 
 impl Engine {
@@ -44,7 +46,10 @@ impl Engine {
     /// Returns every member's posts that are announced but not yet certified, in the order in which this
     /// store first saw them. Posts by blocked authors are omitted, because the author might never propose
     /// them and they would then be shown forever.
-    pub fn open_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = AnnouncedPost<'_>> {
+    pub fn announced_posts(
+        &self,
+        conversation_id: &ConversationId,
+    ) -> impl Iterator<Item = AnnouncedPost<'_>> {
         let conversation = self.conversations.get(conversation_id).into_iter();
         conversation
             .flat_map(|conversation| self.notices.posts(conversation))
@@ -54,7 +59,12 @@ impl Engine {
     /// Returns the id of the local post, certified or not, that was sent to a conversation with the
     /// idempotency key `key`.
     pub fn post_with_key(&self, conversation_id: &ConversationId, key: &SendKey) -> Option<PostId> {
-        Some(self.conversations.get(conversation_id)?.keyed_post(key)?.post_id)
+        Some(
+            self.conversations
+                .get(conversation_id)?
+                .post_by_send_key(key)?
+                .post_id,
+        )
     }
 
     /// Returns the hash of a local post, whether or not it is certified.
@@ -80,14 +90,14 @@ impl Engine {
     ///
     /// Waiting is normal while a post is in progress. [`Effect::Stalled`](crate::engine::Effect::Stalled)
     /// reports a wait that lasts too long.
-    pub fn stall(&self, conversation_id: &ConversationId) -> Option<Stall> {
+    pub fn current_stall(&self, conversation_id: &ConversationId) -> Option<ConversationStall> {
         self.conversations
             .get(conversation_id)?
             .current_stall(&self.shared)
     }
 
     /// Returns a conversation's recovery state, or `None` if it is not recovering.
-    pub fn recovery(&self, conversation_id: &ConversationId) -> Option<RecoveryState> {
+    pub fn recovery_state(&self, conversation_id: &ConversationId) -> Option<RecoveryState> {
         self.conversations
             .get(conversation_id)?
             .recovery_state(&self.shared)
@@ -95,7 +105,7 @@ impl Engine {
 
     /// Returns the Router instance most recently reported by the transport.
     pub fn router_instance(&self) -> Option<RouterInstanceId> {
-        self.shared.instance()
+        self.shared.router_instance()
     }
 
     /// Returns the membership of a stored conversation, a pending invitation or the direct conversation with
@@ -147,7 +157,7 @@ impl Engine {
     pub fn contacts(&self) -> impl Iterator<Item = ContactView<'_>> {
         self.topics
             .iter()
-            .filter_map(|watched| self.contacts.view(watched))
+            .filter_map(|watched| self.contacts.contact_view(watched))
     }
 
     /// Returns the topics whose push notifications should wake the agent, most important first.
@@ -158,7 +168,7 @@ impl Engine {
 
     /// Returns the agent whose exhausted storage quota has stopped the engine from reading a conversation, if
     /// any. See [`Effect::Quota`](crate::engine::Effect::Quota).
-    pub fn quota_exhausted_by(&self, conversation_id: &ConversationId) -> Option<AgentId> {
+    pub fn agent_with_exhausted_quota(&self, conversation_id: &ConversationId) -> Option<AgentId> {
         match self.topics.get(conversation_id)?.read_status()? {
             ReadStatus::QuotaExhausted(agent) => Some(agent),
             _ => None,
@@ -208,15 +218,19 @@ impl Engine {
     /// Extra rows are ignored.
     ///
     /// # Errors
-    /// [`Corruption`] for the first row that is inconsistent or fails verification.
-    pub fn read_history(&mut self, plan: HistoryPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
+    /// [`CorruptRowError`] for the first row that is inconsistent or fails verification.
+    pub fn read_history(
+        &mut self,
+        plan: HistoryPlan,
+        rows: &Snapshot,
+    ) -> Result<HistoryPage, CorruptRowError> {
         plan.build_page(rows, &self.conversations, &mut self.shared.trust_context())
     }
 
     /// Returns whether an envelope is an invitation containing an agent card that no trusted Registry key has
     /// signed. The engine would drop such an invitation, so a shell that is fetching keys should finish doing
     /// so before delivering it. The check costs as much as handling the invitation, and is not rate limited.
-    pub fn may_need_new_key(&self, delivered: &DeliveredEnvelope) -> bool {
+    pub fn may_need_new_registry_key(&self, delivered: &DeliveredEnvelope) -> bool {
         self.parse_invitation(delivered)
             .is_some_and(|invitation| has_unknown_signer(&invitation, self.shared.local()))
     }

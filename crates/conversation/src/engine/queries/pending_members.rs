@@ -64,7 +64,7 @@ impl Engine {
     /// Returns each author's oldest announced post, in the order in which this store first saw them.
     fn oldest_post_per_author(&self, id: &ConversationId) -> Vec<&PostIntent> {
         let mut oldest: Vec<&PostIntent> = Vec::new();
-        for open in self.open_posts(id) {
+        for open in self.announced_posts(id) {
             let author = open.intent.author_agent_id;
             if oldest.iter().all(|post| post.author_agent_id != author) {
                 oldest.push(open.intent);

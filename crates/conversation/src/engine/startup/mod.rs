@@ -1,10 +1,10 @@
-//! Verifies a store and builds the engine from it. Start at `Startup`.
+//! Verifies a store and builds the engine from it. Start at `StartupVerifier`.
 //!
 //! Every row is verified before use. A single invalid row fails the startup; nothing is repaired, skipped or
 //! deleted. Old records have already had their signatures verified, so they are checked against a MAC instead
 //! (decision 0085).
 
-mod early_reader;
+mod early_history_reader;
 mod outbox_and_sequences;
 mod watched_conversations;
 
@@ -13,42 +13,44 @@ use litemap::LiteMap;
 use self::outbox_and_sequences::{load_outbox, load_sequence_numbers};
 use crate::certificates::EvidenceCache;
 use crate::engine::Engine;
-use crate::engine::feeds::Feeds;
+use crate::engine::feeds::FeedManager;
 use crate::engine::io::canonical_text::into_string;
-use crate::engine::io::{Corruption, Effect, LocalAgent, OpenError, Step, StepBuilder, StepContext};
-use crate::engine::notices::Notices;
+use crate::engine::io::{
+    CorruptRowError, Effect, EngineStep, LocalAgent, OpenError, StepBuilder, StepContext,
+};
+use crate::engine::notices::PostNoticeTracker;
 use crate::engine::protocol::stored::{
-    CompletedPosts, ConversationLoader, MacCheck, TrustContext, corrupt, posts_by_conversation,
-    require_matching_page_entry, stored_conversation_ids,
+    CompletedPosts, ConversationLoader, MacCheck, RowVerificationContext, corrupt_row_error,
+    posts_by_conversation, require_matching_page_entry, stored_conversation_ids,
 };
 use crate::engine::protocol::{Conversations, SequenceNumbers, SharedState};
-use crate::engine::topics::{Tombstones, Topics, WatchedConversation};
+use crate::engine::topics::{Tombstones, WatchedConversation, WatchedConversationTable};
 use crate::store::rows::{
-    BucketsRow, CertifiedRecordRow, ConversationStateRow, DeletionRow, IdentityBindingRow, PAGE_RECORDS,
-    PostIntentRow, RecordPageRow, Sequence, TombstoneRow, WatchedConversationRow,
+    CertifiedRecordRow, ConversationStateRow, DeletionProgressRow, IdentityBindingRow, PAGE_RECORDS,
+    PostIntentRow, RateLimitBucketsRow, RecordPageRow, SequenceKind, TombstoneRow, WatchedConversationRow,
 };
-use crate::store::transition::{BindIdentity, PutMac};
+use crate::store::transition::{BindIdentity, PutChainMac};
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
 use crate::values::ConversationId;
 
-pub use self::early_reader::{EarlyReadPlan, EarlyReader, EarlyReaderBuilder};
+pub use self::early_history_reader::{EarlyHistoryPlan, EarlyHistoryReader, EarlyHistoryReaderBuilder};
 pub use self::outbox_and_sequences::check_outbox_versions;
 pub(super) use self::outbox_and_sequences::{load_next_number, load_pending_envelope};
 pub(super) use self::watched_conversations::load_watched_conversation;
 
 impl Engine {
-    /// Opens an engine from all the rows of a store by running [`Startup`] to completion, retrying with its
-    /// [fallback](Startup::fallback_config) if necessary.
+    /// Opens an engine from all the rows of a store by running [`StartupVerifier`] to completion, retrying
+    /// with its [fallback](Startup::fallback_config) if necessary.
     ///
     /// # Errors
-    /// [`OpenError`]; see [`Startup::start`] and [`Startup::finish`].
+    /// [`OpenError`]; see [`StartupVerifier::start`] and [`StartupVerifier::finish`].
     pub fn open(
         local: LocalAgent,
         rows: &Snapshot,
         context: StepContext<'_>,
-    ) -> Result<(Engine, Step), OpenError> {
+    ) -> Result<(Engine, EngineStep), OpenError> {
         let run = |local: LocalAgent| {
-            let mut startup = Startup::start(local, rows)?;
+            let mut startup = StartupVerifier::start(local, rows)?;
             for (key, bytes) in rows.range(Table::CertifiedRecords, &Key::default()) {
                 startup.verify_record(key, bytes)?;
             }
@@ -56,7 +58,7 @@ impl Engine {
             Ok(startup)
         };
         run(local.clone())
-            .or_else(|error| run(Startup::fallback_config(local, &error).ok_or(error)?))?
+            .or_else(|error| run(StartupVerifier::fallback_config(local, &error).ok_or(error)?))?
             .finish(context)
     }
 }
@@ -68,7 +70,7 @@ impl Engine {
 /// retry with the [`fallback_config`](Self::fallback_config).
 ///
 /// This type reads no clock, so the caller decides when to yield. Dropping it has no side effects.
-pub struct Startup<'a> {
+pub struct StartupVerifier<'a> {
     rows: &'a Snapshot,
     local: LocalAgent,
     /// The cache of verified signatures. It is handed over to the engine, because an app reads the newest
@@ -79,11 +81,11 @@ pub struct Startup<'a> {
     unloaded: std::vec::IntoIter<ConversationId>,
     loader: Option<(ConversationLoader, MacCheck)>,
     /// The MACs that this startup has extended or replaced, and that need to be stored.
-    new_macs: Vec<PutMac>,
+    new_macs: Vec<PutChainMac>,
     /// The stored checkpoint page covering the record verified last, if a lazy engine has written one.
     page: Option<RecordPageRow>,
     /// The forgotten conversations that still have records to delete.
-    deletions: Vec<DeletionRow>,
+    deletions: Vec<DeletionProgressRow>,
     completions: CompletedPosts,
     conversations: Conversations,
     unloaded_entries: std::vec::IntoIter<WatchedConversationRow>,
@@ -92,7 +94,7 @@ pub struct Startup<'a> {
     total: u64,
 }
 
-impl<'a> Startup<'a> {
+impl<'a> StartupVerifier<'a> {
     /// Starts verification with the quick checks: that the store belongs to this agent, that the outbox's
     /// wire versions are live, and that no row is orphaned. `rows` are the
     /// [live rows](crate::store::LiveRows); any certified records among them are ignored.
@@ -124,7 +126,7 @@ impl<'a> Startup<'a> {
         check_outbox_versions(rows, &local.live)?;
         let ids = stored_conversation_ids(rows)?;
         require_no_orphans(rows, &ids)?;
-        Ok(Startup {
+        Ok(StartupVerifier {
             rows,
             cache: EvidenceCache::default(),
             identity,
@@ -133,7 +135,7 @@ impl<'a> Startup<'a> {
             loader: None,
             new_macs: Vec::new(),
             page: None,
-            deletions: rows.with_prefix(&DeletionRow::prefix())?,
+            deletions: rows.rows_with_prefix(&DeletionProgressRow::prefix())?,
             conversations: LiteMap::new(),
             unloaded_entries: rows.rows()?.into_iter(),
             watched: LiteMap::new(),
@@ -182,8 +184,9 @@ impl<'a> Startup<'a> {
     /// Returns whether a record belongs to a forgotten conversation and is awaiting deletion. Such a record
     /// is counted but not verified.
     fn skip_if_forgotten(&mut self, row: &CertifiedRecordRow) -> bool {
-        let has_row =
-            |left: &DeletionRow| left.conversation_id == row.conversation_id && row.ordinal < left.records;
+        let has_row = |left: &DeletionProgressRow| {
+            left.conversation_id == row.conversation_id && row.ordinal < left.records
+        };
         let is_forgotten = self.deletions.iter().any(has_row);
         if is_forgotten {
             self.completions.count_forgotten_record(row);
@@ -197,7 +200,7 @@ impl<'a> Startup<'a> {
             if let Some((loader, mac)) = &mut self.loader
                 && *loader.membership().conversation_id() == row.conversation_id
             {
-                let mut trust = TrustContext::new(&self.local, &mut self.cache);
+                let mut trust = RowVerificationContext::new(&self.local, &mut self.cache);
                 let facts =
                     loader.append_record(row, mac.add_record(row), &mut self.completions, &mut trust)?;
                 if row.ordinal.is_multiple_of(PAGE_RECORDS) {
@@ -213,15 +216,15 @@ impl<'a> Startup<'a> {
                 .rows
                 .bytes(Table::Memberships, &Key::single(row.conversation_id))
                 .is_some();
-            if !is_stored || !self.next_conversation()? {
-                return Err(corrupt(row, "the conversation is not stored").into());
+            if !is_stored || !self.advance_to_next_conversation()? {
+                return Err(corrupt_row_error(row, "the conversation is not stored").into());
             }
         }
     }
 
     /// Finishes loading the current conversation and starts the next. Returns `false` if none is left.
-    fn next_conversation(&mut self) -> Result<bool, OpenError> {
-        let mut trust = TrustContext::new(&self.local, &mut self.cache);
+    fn advance_to_next_conversation(&mut self) -> Result<bool, OpenError> {
+        let mut trust = RowVerificationContext::new(&self.local, &mut self.cache);
         if let Some((loader, mac)) = self.loader.take() {
             let conversation_id = *loader.membership().conversation_id();
             let posts = self.posts.remove(&conversation_id).unwrap_or_default();
@@ -230,7 +233,7 @@ impl<'a> Startup<'a> {
             conversation.restore_mac(mac);
             self.conversations.insert(conversation_id, conversation);
             self.new_macs
-                .extend(is_new.then_some(PutMac { conversation_id, mac }));
+                .extend(is_new.then_some(PutChainMac { conversation_id, mac }));
         }
         let Some(id) = self.unloaded.next() else {
             return Ok(false);
@@ -251,25 +254,25 @@ impl<'a> Startup<'a> {
     /// # Errors
     /// [`OpenError::Corrupt`] for the first row that is inconsistent or fails verification.
     pub fn advance(&mut self) -> Result<bool, OpenError> {
-        if self.next_conversation()? {
+        if self.advance_to_next_conversation()? {
             return Ok(false);
         }
         match self.posts.values().flatten().next() {
-            Some(row) => Err(corrupt(row, "the conversation is not stored").into()),
-            None => self.load_next_watched(),
+            Some(row) => Err(corrupt_row_error(row, "the conversation is not stored").into()),
+            None => self.load_next_watched_conversation(),
         }
     }
 
     /// Verifies the next `WatchedConversation` entry (a conversation, pending invitation or contact). Returns
     /// `true` if none is left.
-    fn load_next_watched(&mut self) -> Result<bool, OpenError> {
+    fn load_next_watched_conversation(&mut self) -> Result<bool, OpenError> {
         let Some(row) = self.unloaded_entries.next() else {
             return match self
                 .conversations
                 .keys()
                 .find(|id| !self.watched.contains_key(id))
             {
-                Some(id) => Err(Corruption::at(
+                Some(id) => Err(CorruptRowError::at(
                     Table::WatchedConversations,
                     &Key::single(id),
                     "the row is missing",
@@ -278,7 +281,7 @@ impl<'a> Startup<'a> {
                 None => Ok(true),
             };
         };
-        let trust = TrustContext::new(&self.local, &mut self.cache);
+        let trust = RowVerificationContext::new(&self.local, &mut self.cache);
         let watched = load_watched_conversation(row, &mut self.conversations, &self.local, &trust)?;
         self.watched.insert(watched.id(), Box::new(watched));
         Ok(false)
@@ -292,7 +295,7 @@ impl<'a> Startup<'a> {
     ///
     /// # Errors
     /// The same as `advance`, plus [`OpenError::Corrupt`] for an invalid envelope, counter or cursor.
-    pub fn finish(mut self, context: StepContext<'_>) -> Result<(Engine, Step), OpenError> {
+    pub fn finish(mut self, context: StepContext<'_>) -> Result<(Engine, EngineStep), OpenError> {
         while !self.advance()? {}
         let numbers = load_sequence_numbers(self.rows, &self.completions)?;
         let (engine, builder) = self.build(numbers, context)?;
@@ -305,7 +308,7 @@ impl<'a> Startup<'a> {
         numbers: SequenceNumbers,
         context: StepContext<'_>,
     ) -> Result<(Engine, StepBuilder<'_>), OpenError> {
-        let Startup {
+        let StartupVerifier {
             rows,
             local,
             watched,
@@ -329,16 +332,19 @@ impl<'a> Startup<'a> {
             .effects
             .extend(pending.into_iter().map(Effect::Deliver));
         let shared = SharedState::new(local, numbers, outbox, deliveries, cache);
-        let topics = Topics::new(watched, load_next_number(rows, Sequence::Watch)?);
-        let feeds = Feeds::new(rows.rows()?);
-        let notices = Notices::load(rows.rows()?, &conversations, &shared)?;
+        let topics = WatchedConversationTable::new(watched, load_next_number(rows, SequenceKind::Watch)?);
+        let feeds = FeedManager::new(rows.rows()?);
+        let notices = PostNoticeTracker::load(rows.rows()?, &conversations, &shared)?;
         let mut engine = Engine::new(shared, conversations, notices, topics, feeds, &mut builder);
         engine.tombstones = Tombstones::new(
-            &rows.with_prefix(&TombstoneRow::prefix())?,
+            &rows.rows_with_prefix(&TombstoneRow::prefix())?,
             deletions,
             &mut builder,
         );
-        engine.restore_buckets(rows.row(&BucketsRow::singleton_key())?.unwrap_or_default());
+        engine.restore_buckets(
+            rows.row(&RateLimitBucketsRow::singleton_key())?
+                .unwrap_or_default(),
+        );
         Ok((engine, builder))
     }
 }
@@ -356,7 +362,7 @@ pub(super) const CONVERSATION_TABLES: [Table; 7] = [
 
 /// Checks that every row of the tables in `CONVERSATION_TABLES` belongs to one of the stored
 /// conversations `ids`.
-pub(super) fn require_no_orphans(rows: &Snapshot, ids: &[ConversationId]) -> Result<(), Corruption> {
+pub(super) fn require_no_orphans(rows: &Snapshot, ids: &[ConversationId]) -> Result<(), CorruptRowError> {
     // `ids` were read from a table in key order, so their string forms are sorted.
     let stored: Vec<KeyPart> = ids.iter().map(KeyPart::from).collect();
     for table in CONVERSATION_TABLES {
@@ -366,7 +372,7 @@ pub(super) fn require_no_orphans(rows: &Snapshot, ids: &[ConversationId]) -> Res
                 .first()
                 .is_none_or(|first| stored.binary_search(first).is_err())
             {
-                return Err(Corruption::at(table, key, "the conversation is not stored"));
+                return Err(CorruptRowError::at(table, key, "the conversation is not stored"));
             }
         }
     }

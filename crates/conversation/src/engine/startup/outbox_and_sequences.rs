@@ -1,14 +1,14 @@
 //! Loads and verifies the outbox and the counters at startup.
 
-use conclave_crypto::sealed_body::Seal;
+use conclave_crypto::sealed_body::SealingMaterial;
 use conclave_crypto::{EncodedSignedMessage, WireVersions};
 
 use crate::binding::HintedMessage;
-use crate::engine::io::{Corruption, LocalAgent, OpenError};
+use crate::engine::io::{CorruptRowError, LocalAgent, OpenError};
 use crate::engine::outbox::{MessagePurpose, Outbox};
-use crate::engine::protocol::stored::{CompletedPosts, corrupt, require_consistent};
+use crate::engine::protocol::stored::{CompletedPosts, corrupt_row_error, require_consistent};
 use crate::engine::protocol::{Conversations, SequenceNumbers};
-use crate::store::rows::{OutboundRow, Sequence, SequenceRow, TombstoneRow};
+use crate::store::rows::{OutboundRow, SequenceCounterRow, SequenceKind, TombstoneRow};
 use crate::store::{Key, Snapshot, Table};
 use crate::values::{DirectPacket, Plaintext};
 
@@ -35,9 +35,9 @@ pub fn check_outbox_versions(rows: &Snapshot, live: &WireVersions) -> Result<(),
     Ok(())
 }
 
-fn decode_pending_envelope(row: &OutboundRow) -> Result<EncodedSignedMessage, Corruption> {
+fn decode_pending_envelope(row: &OutboundRow) -> Result<EncodedSignedMessage, CorruptRowError> {
     EncodedSignedMessage::from_canonical_bytes(row.canonical_signed_message.as_bytes())
-        .map_err(|error| corrupt(row, error))
+        .map_err(|error| corrupt_row_error(row, error))
 }
 
 /// Loads the outbox and verifies its pending envelopes. `check_outbox_versions` must already have checked
@@ -47,7 +47,7 @@ pub(super) fn load_outbox(
     local: &LocalAgent,
     conversations: &mut Conversations,
 ) -> Result<Outbox, OpenError> {
-    let mut outbox = Outbox::new(load_next_number(rows, Sequence::Outbound)?);
+    let mut outbox = Outbox::new(load_next_number(rows, SequenceKind::Outbound)?);
     for row in rows.rows::<OutboundRow>()? {
         let (message, hinted, purpose) = load_pending_envelope(&row, local, conversations)?;
         outbox.restore(&row, message, hinted, purpose);
@@ -61,10 +61,10 @@ pub(crate) fn load_pending_envelope(
     row: &OutboundRow,
     local: &LocalAgent,
     conversations: &mut Conversations,
-) -> Result<(EncodedSignedMessage, HintedMessage, MessagePurpose), Corruption> {
+) -> Result<(EncodedSignedMessage, HintedMessage, MessagePurpose), CorruptRowError> {
     let conversation = conversations
         .get_mut(&row.conversation_id)
-        .ok_or_else(|| corrupt(row, "the conversation is not stored"))?;
+        .ok_or_else(|| corrupt_row_error(row, "the conversation is not stored"))?;
     let message = decode_pending_envelope(row)?;
     require_consistent(
         row,
@@ -79,10 +79,11 @@ pub(crate) fn load_pending_envelope(
     )?;
     let verified = message
         .verify(&local.card, &local.live)
-        .map_err(|error| corrupt(row, error))?;
-    let (seal, text) = Seal::open(&local.card, &local.key, &verified).map_err(|error| corrupt(row, error))?;
-    let plaintext =
-        Plaintext::decode_with_versions(&local.history, &text).map_err(|error| corrupt(row, error))?;
+        .map_err(|error| corrupt_row_error(row, error))?;
+    let (seal, text) = SealingMaterial::open(&local.card, &local.key, &verified)
+        .map_err(|error| corrupt_row_error(row, error))?;
+    let plaintext = Plaintext::decode_with_versions(&local.history, &text)
+        .map_err(|error| corrupt_row_error(row, error))?;
     let hinted = HintedMessage::from_signed(&message, &seal, &plaintext, conversation.membership());
     let purpose = match plaintext {
         Plaintext::Packet(DirectPacket::ActionProposal(_)) if !conversation.has_started() => {
@@ -96,9 +97,9 @@ pub(crate) fn load_pending_envelope(
 }
 
 /// Loads the next value of a stored counter, which is 0 if the counter has no row.
-pub(crate) fn load_next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Corruption> {
+pub(crate) fn load_next_number(rows: &Snapshot, sequence: SequenceKind) -> Result<u64, CorruptRowError> {
     Ok(rows
-        .row::<SequenceRow>(&sequence.key())?
+        .row::<SequenceCounterRow>(&sequence.key())?
         .map_or(0, |row| row.next))
 }
 
@@ -108,24 +109,24 @@ pub(crate) fn load_next_number(rows: &Snapshot, sequence: Sequence) -> Result<u6
 pub(super) fn load_sequence_numbers(
     rows: &Snapshot,
     completions: &CompletedPosts,
-) -> Result<SequenceNumbers, Corruption> {
+) -> Result<SequenceNumbers, CorruptRowError> {
     let (mut finished, mut delivered) = completions.post_counts();
-    for tombstone in rows.with_prefix::<TombstoneRow>(&TombstoneRow::prefix())? {
+    for tombstone in rows.rows_with_prefix::<TombstoneRow>(&TombstoneRow::prefix())? {
         finished = finished.saturating_add(tombstone.posts);
         delivered = delivered.saturating_add(tombstone.deliveries);
     }
     let unfinished = rows.count_with_prefix(Table::PostIntents, &Key::default()) as u64;
-    let complete = |sequence: Sequence, count: u64| -> Result<u64, Corruption> {
+    let complete = |sequence: SequenceKind, count: u64| -> Result<u64, CorruptRowError> {
         let next = load_next_number(rows, sequence)?;
         if count != next {
             let problem = "it does not match the number of rows";
-            return Err(Corruption::at(Table::Sequences, &sequence.key(), problem));
+            return Err(CorruptRowError::at(Table::Sequences, &sequence.key(), problem));
         }
         Ok(next)
     };
     Ok(SequenceNumbers {
-        intent: complete(Sequence::Intent, finished.saturating_add(unfinished))?,
-        delivery: complete(Sequence::Delivery, delivered)?,
-        obligation: load_next_number(rows, Sequence::Obligation)?,
+        intent: complete(SequenceKind::Intent, finished.saturating_add(unfinished))?,
+        delivery: complete(SequenceKind::Delivery, delivered)?,
+        obligation: load_next_number(rows, SequenceKind::Obligation)?,
     })
 }

@@ -3,9 +3,11 @@
 use conclave_crypto::base64url;
 
 use crate::binding::TopicContent;
-use crate::engine::io::{Corruption, LocalAgent};
+use crate::engine::io::{CorruptRowError, LocalAgent};
 use crate::engine::protocol::Conversations;
-use crate::engine::protocol::stored::{TrustContext, corrupt, load_membership, require_consistent};
+use crate::engine::protocol::stored::{
+    RowVerificationContext, corrupt_row_error, load_membership, require_consistent,
+};
 use crate::engine::topics::WatchedConversation;
 use crate::store::rows::WatchedConversationRow;
 
@@ -15,13 +17,18 @@ pub(crate) fn load_watched_conversation(
     mut row: WatchedConversationRow,
     conversations: &mut Conversations,
     local: &LocalAgent,
-    trust: &TrustContext<'_>,
-) -> Result<WatchedConversation, Corruption> {
+    trust: &RowVerificationContext<'_>,
+) -> Result<WatchedConversation, CorruptRowError> {
     let conversation = conversations.get_mut(&row.conversation_id);
     let membership = match (&conversation, row.canonical_membership.take()) {
         (Some(conversation), None) => conversation.membership().clone(),
         (None, Some(text)) => load_membership(&row, &text, &row.conversation_id, trust)?,
-        _ => return Err(corrupt(&row, "the membership is stored twice or not at all")),
+        _ => {
+            return Err(corrupt_row_error(
+                &row,
+                "the membership is stored twice or not at all",
+            ));
+        }
     };
     require_consistent(
         &row,

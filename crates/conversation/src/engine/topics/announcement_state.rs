@@ -191,7 +191,7 @@ impl AnnouncementState {
 
     /// Records that a bundle of outbox messages was built for publishing. `purpose` is that of its first
     /// message.
-    pub(super) fn on_bundled(&mut self, purpose: MessagePurpose, now_ms: u64) {
+    pub(super) fn on_bundle_built(&mut self, purpose: MessagePurpose, now_ms: u64) {
         self.has_invited = false;
         if purpose == MessagePurpose::Genesis {
             self.invited_ms = Some(now_ms);

@@ -5,7 +5,7 @@
 //! Announcements bypass the outbox, because they can be due before a conversation is stored or has a topic.
 //! Only the fact that they are due is recorded, so a failed attempt is retried with newly built envelopes.
 
-use super::Topics;
+use super::WatchedConversationTable;
 use super::announcement_state::PendingAnnouncement;
 use super::watched_conversation::WatchedConversation;
 use crate::binding::HeadMessage;
@@ -53,7 +53,7 @@ impl Announcer {
 
     /// Records that the engine has started or resumed reading a conversation's topic. Resets the backoff for
     /// answering requests for the conversation's secret, so that anything due is published promptly.
-    pub(crate) fn on_opened(&mut self, watched: &mut WatchedConversation) {
+    pub(crate) fn on_topic_opened(&mut self, watched: &mut WatchedConversation) {
         watched.announcements_mut().reset_response_backoff();
         self.schedule_check(watched.id());
     }
@@ -187,7 +187,7 @@ impl Announcer {
         &mut self,
         attempt: AttemptId,
         outcome: &SendOutcome,
-        topics: &mut Topics,
+        topics: &mut WatchedConversationTable,
         builder: &mut StepBuilder<'_>,
     ) -> Option<(ConversationId, AnnounceOutcome)> {
         let index = self

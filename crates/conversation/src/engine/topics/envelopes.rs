@@ -7,8 +7,10 @@
 use conclave_crypto::{AgentCard, AgentId, Randomness};
 
 use super::announcement_state::PendingAnnouncement;
-use super::setup::ConversationSetup;
-use crate::binding::{Epoch, Invitation, Publication, PushKey, QuotaFullNotice, TopicKeys, seal_invitation};
+use super::conversation_setup::ConversationSetup;
+use crate::binding::{
+    Invitation, OutgoingEnvelope, PushKey, QuotaFullNotice, RetentionEpoch, TopicKeys, seal_invitation,
+};
 use crate::engine::io::LocalAgent;
 use crate::engine::outbox::MessagePurpose;
 use crate::values::GROUP_MEMBERS_MIN;
@@ -45,13 +47,13 @@ impl<'a> EnvelopeBuilder<'a> {
         purpose: MessagePurpose,
         keys: &TopicKeys,
         randomness: &mut dyn Randomness,
-    ) -> Vec<Publication> {
+    ) -> Vec<OutgoingEnvelope> {
         let mut envelopes = Vec::new();
         if purpose == MessagePurpose::Genesis && !self.setup.watched().announcements().has_invited() {
             envelopes = self.build_invitations(&self.setup.members_to_invite(), true, randomness);
         }
         for signature in self.setup.signatures_to_publish(keys, &self.local.key) {
-            envelopes.push(keys.seal_publication(Epoch::GENESIS, &signature.encode()));
+            envelopes.push(keys.seal_publication(RetentionEpoch::GENESIS, &signature.encode()));
         }
         envelopes
     }
@@ -62,7 +64,7 @@ impl<'a> EnvelopeBuilder<'a> {
         &self,
         due: &PendingAnnouncement,
         randomness: &mut dyn Randomness,
-    ) -> Vec<Publication> {
+    ) -> Vec<OutgoingEnvelope> {
         let watched = self.setup.watched();
         let membership = watched.membership();
         let mut receivers = membership.agent_ids();
@@ -82,14 +84,15 @@ impl<'a> EnvelopeBuilder<'a> {
             envelopes.extend(self.build_invitations(&self.setup.members_to_invite(), true, randomness));
         }
         for message in &due.head_messages {
-            envelopes.push(keys.seal_publication(Epoch::NONE, &message.encode()));
+            envelopes.push(keys.seal_publication(RetentionEpoch::NONE, &message.encode()));
         }
         if due.nudge {
-            envelopes.push(keys.build_nudge(randomness));
+            envelopes.push(keys.build_wake_up_nudge(randomness));
         }
         if due.quota_full_notice && !watched.should_read() {
             let notice = QuotaFullNotice::sign(membership, self.setup.record_count(), &self.local.key);
-            envelopes.extend(notice.map(|notice| keys.seal_publication(Epoch::NONE, &notice.encode())));
+            envelopes
+                .extend(notice.map(|notice| keys.seal_publication(RetentionEpoch::NONE, &notice.encode())));
         }
         envelopes
     }
@@ -106,7 +109,7 @@ impl<'a> EnvelopeBuilder<'a> {
         receivers: &[AgentId],
         with_cards: bool,
         randomness: &mut dyn Randomness,
-    ) -> Vec<Publication> {
+    ) -> Vec<OutgoingEnvelope> {
         let watched = self.setup.watched();
         let has_started = self.setup.has_started();
         let membership = watched.membership();

@@ -3,7 +3,7 @@
 
 use conclave_crypto::AgentId;
 
-use super::setup::ConversationSetup;
+use super::conversation_setup::ConversationSetup;
 use crate::binding::{ConversationSecret, ForgedSenderCache, Invitation, InvitationError, TopicKeys};
 use crate::engine::io::{IgnoreReason, LocalAgent};
 use crate::membership::MembershipError;

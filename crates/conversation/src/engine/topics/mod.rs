@@ -1,10 +1,10 @@
 //! Keeps an entry for each conversation, pending invitation and contact, and gets its members to agree on one
-//! topic. Start at `Topics`.
+//! topic. Start at `WatchedConversationTable`.
 //!
 //! | file | purpose |
 //! | - | - |
 //! | `watched_conversation` | one entry: its row, its secret and its topic signatures |
-//! | `setup` | decides who still needs the secret, an invitation or topic signatures |
+//! | `conversation_setup` | decides who still needs the secret, an invitation or topic signatures |
 //! | `invitation` | decides what a received invitation changes |
 //! | `announcer`, `announcement_state` | decide when to publish envelopes that accompany no message |
 //! | `envelopes` | builds invitations, topic signatures and announcements |
@@ -13,10 +13,10 @@
 
 mod announcement_state;
 mod announcer;
+mod conversation_setup;
 mod envelopes;
 mod invitation;
 mod invitation_preview;
-mod setup;
 mod tombstones;
 mod watched_conversation;
 
@@ -24,23 +24,23 @@ use conclave_crypto::{AgentId, AgentKey};
 use litemap::LiteMap;
 
 use crate::binding::{ForgedSenderCache, Invitation};
-use crate::engine::io::{IgnoreReason, LocalAgent, post_increment};
+use crate::engine::io::{IgnoreReason, LocalAgent, fetch_and_increment};
 use crate::engine::protocol::Conversations;
 use crate::membership::Membership;
 use crate::store::rows::WatchedConversationRow;
 use crate::values::ConversationId;
 
 pub(crate) use self::announcer::{AnnounceOutcome, Announcer};
+pub(crate) use self::conversation_setup::ConversationSetup;
 pub(crate) use self::envelopes::EnvelopeBuilder;
 pub(crate) use self::invitation::{InvitationOutcome, InvitationUpdate, has_unknown_signer};
 pub(crate) use self::invitation_preview::first_post;
-pub(crate) use self::setup::ConversationSetup;
 pub(crate) use self::tombstones::Tombstones;
 pub(crate) use self::watched_conversation::{ReadStatus, WatchedConversation};
 
 /// The `WatchedConversation` entries of all conversations, pending invitations and contacts.
 #[derive(Debug)]
-pub(crate) struct Topics {
+pub(crate) struct WatchedConversationTable {
     /// The entries by conversation id. They are boxed because an insertion shifts all later entries.
     entries: LiteMap<ConversationId, Box<WatchedConversation>>,
     /// The `watch_sequence` to assign to the next entry.
@@ -48,12 +48,12 @@ pub(crate) struct Topics {
     misused_cards: ForgedSenderCache,
 }
 
-impl Topics {
+impl WatchedConversationTable {
     pub(crate) fn new(
         entries: LiteMap<ConversationId, Box<WatchedConversation>>,
         next_sequence: u64,
     ) -> Self {
-        Topics {
+        WatchedConversationTable {
             entries,
             next_sequence,
             misused_cards: ForgedSenderCache::default(),
@@ -132,7 +132,7 @@ impl Topics {
             let row = WatchedConversationRow::for_invitation(
                 id,
                 initiator,
-                post_increment(&mut self.next_sequence),
+                fetch_and_increment(&mut self.next_sequence),
                 now_ms,
             );
             Box::new(WatchedConversation::new(row, membership.clone(), key))

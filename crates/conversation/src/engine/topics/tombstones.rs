@@ -5,7 +5,7 @@ use litemap::LiteMap;
 
 use crate::engine::io::timing::DELETION_PAUSE_MS;
 use crate::engine::io::{StepBuilder, TimerId};
-use crate::store::rows::{DeletionRow, TombstoneRow};
+use crate::store::rows::{DeletionProgressRow, TombstoneRow};
 use crate::store::transition::{DeleteRecords, ForgetConversation};
 use crate::values::ConversationId;
 
@@ -15,14 +15,14 @@ pub(crate) struct Tombstones {
     /// The ids of the forgotten conversations. A lazy engine holds only those forgotten since it was opened.
     ids: LiteMap<ConversationId, ()>,
     /// The conversations that still have records to delete, processed from last to first.
-    deletions: Vec<DeletionRow>,
+    deletions: Vec<DeletionProgressRow>,
 }
 
 impl Tombstones {
     /// Restores the tombstones from their stored rows, and resumes any deletions that a crash interrupted.
     pub(crate) fn new(
         stored: &[TombstoneRow],
-        deletions: Vec<DeletionRow>,
+        deletions: Vec<DeletionProgressRow>,
         builder: &mut StepBuilder<'_>,
     ) -> Self {
         let mut ids = LiteMap::new();
@@ -56,7 +56,7 @@ impl Tombstones {
             records,
         });
         if records > 0 {
-            self.deletions.push(DeletionRow {
+            self.deletions.push(DeletionProgressRow {
                 conversation_id,
                 records,
             });

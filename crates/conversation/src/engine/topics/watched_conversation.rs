@@ -7,15 +7,15 @@
 use conclave_crypto::{AgentCard, AgentId, AgentKey, RouterInstanceId, base64url};
 
 use super::announcement_state::{AnnouncementState, PendingAnnouncement};
+use super::conversation_setup::needs_topic_signatures;
 use super::invitation::{InvitationOutcome, InvitationUpdate};
-use super::setup::needs_topic_signatures;
 use crate::binding::{TopicKeys, TopicSignature};
 use crate::engine::io::IgnoreReason;
 use crate::engine::io::canonical_text::to_canonical_text;
 use crate::engine::outbox::MessagePurpose;
 use crate::engine::protocol::TopicState;
 use crate::membership::Membership;
-use crate::store::rows::{Consent, WatchedConversationRow};
+use crate::store::rows::{ConversationConsent, WatchedConversationRow};
 use crate::values::ConversationId;
 
 /// Whether the engine reads a conversation, and if not, why.
@@ -124,12 +124,12 @@ impl WatchedConversation {
     }
 
     /// Returns the size in bytes of the next post, if that post is waiting for storage space.
-    pub(crate) fn needed_bytes(&self) -> Option<u64> {
+    pub(crate) fn bytes_awaiting_quota(&self) -> Option<u64> {
         self.needed_bytes
     }
 
     /// Records that the next post must wait until the store has space for `bytes` more bytes.
-    pub(crate) fn set_needed_bytes(&mut self, bytes: u64) {
+    pub(crate) fn set_bytes_awaiting_quota(&mut self, bytes: u64) {
         self.needed_bytes = Some(bytes);
     }
 
@@ -160,7 +160,7 @@ impl WatchedConversation {
 
     /// Sets the host's consent to the conversation. Returns whether the row changed.
     #[must_use]
-    pub(crate) fn set_consent(&mut self, consent: Consent) -> bool {
+    pub(crate) fn set_consent(&mut self, consent: ConversationConsent) -> bool {
         std::mem::replace(&mut self.row.consent, consent) != consent
     }
 
@@ -169,11 +169,11 @@ impl WatchedConversation {
     /// itself. Modifies the row, which the caller must persist.
     pub(crate) fn mark_peer_known(&mut self) {
         self.row.is_met = true;
-        if self.row.consent == Consent::Blocked {
+        if self.row.consent == ConversationConsent::Blocked {
             self.row.consent = if self.row.has_signed {
-                Consent::Admitted
+                ConversationConsent::Admitted
             } else {
-                Consent::Invited
+                ConversationConsent::Invited
             };
         }
     }
@@ -181,7 +181,9 @@ impl WatchedConversation {
     /// Returns whether the other agent has been [marked as known](Self::mark_peer_known), but neither side has started
     /// the direct conversation. Its topic is still read, because that agent sends its invitations there.
     pub(crate) fn is_contact_only(&self, local: &AgentId) -> bool {
-        self.row.is_met && self.row.consent == Consent::Invited && self.row.beginner_agent_id == *local
+        self.row.is_met
+            && self.row.consent == ConversationConsent::Invited
+            && self.row.beginner_agent_id == *local
     }
 
     /// Turns a direct conversation that [neither side had started](Self::is_contact_only) into an invitation
@@ -247,8 +249,8 @@ impl WatchedConversation {
 
     /// Records that a bundle of outbox messages was built, so that the next GENESIS proposal includes
     /// invitations again.
-    pub(crate) fn on_bundled(&mut self, purpose: MessagePurpose, now_ms: u64) {
-        self.announcements.on_bundled(purpose, now_ms);
+    pub(crate) fn on_bundle_built(&mut self, purpose: MessagePurpose, now_ms: u64) {
+        self.announcements.on_bundle_built(purpose, now_ms);
     }
 
     /// Records that a post was signed or certified, which makes the secret final. Also drops the topic

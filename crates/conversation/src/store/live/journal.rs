@@ -12,7 +12,7 @@ use conclave_crypto::canonical_json;
 use serde_json::Value;
 
 use super::is_covered_by_reads;
-use crate::store::{Corruption, Key, KeyPart, Read, Snapshot, Table, TablePage, Write};
+use crate::store::{CorruptRowError, Key, KeyPart, RowRead, RowWrite, Snapshot, Table, TablePage};
 
 /// The size in bytes above which the journal is flushed. It is kept small because most commits rewrite it,
 /// and because Chromium would store a 64 KiB value in a separate file.
@@ -47,7 +47,7 @@ pub struct Journal {
 
 #[derive(Clone, Debug)]
 struct RowChange {
-    write: Write,
+    write: RowWrite,
     /// Whether the table may still hold an older version of the row, which this change shadows.
     hides_row: bool,
 }
@@ -57,9 +57,10 @@ impl Journal {
     /// write targets may exist in its table.
     pub(super) fn take_from(
         tables: &mut Snapshot,
-        exists: fn(&Snapshot, &Write) -> bool,
-    ) -> Result<Self, Corruption> {
-        let corrupt = |name: &str, problem: &str| Corruption::at(Table::Journal, &Key::single(name), problem);
+        exists: fn(&Snapshot, &RowWrite) -> bool,
+    ) -> Result<Self, CorruptRowError> {
+        let corrupt =
+            |name: &str, problem: &str| CorruptRowError::at(Table::Journal, &Key::single(name), problem);
         let commits =
             stored_commit_count(tables).ok_or_else(|| corrupt(COMMITS_KEY, "it is not a number"))?;
         tables.remove(Table::Journal, &Key::single(COMMITS_KEY));
@@ -84,10 +85,10 @@ impl Journal {
     /// whether the row that a write targets existed before the commit.
     pub(super) fn append(
         &mut self,
-        decided: Vec<Write>,
+        decided: Vec<RowWrite>,
         flush: FlushMode,
-        existed: impl Fn(&Write) -> bool,
-    ) -> Vec<Write> {
+        existed: impl Fn(&RowWrite) -> bool,
+    ) -> Vec<RowWrite> {
         if decided.is_empty() && (flush == FlushMode::WhenDue || self.is_empty()) {
             return Vec::new();
         }
@@ -124,12 +125,12 @@ impl Journal {
 
     /// Returns the read that fetches the stored journal. Include it with other reads so that
     /// [`MirroredRows::new`](super::MirroredRows::new) can replay the journal over their results.
-    pub fn journal_read() -> Read {
-        Read::Row(Table::Journal, Key::single(CHANGES_KEY))
+    pub fn journal_read() -> RowRead {
+        RowRead::Row(Table::Journal, Key::single(CHANGES_KEY))
     }
 
     /// Applies the journal's changes to `found`, the rows that the tables returned for `reads`.
-    pub fn overlay(&self, reads: &[Read], mut found: Snapshot) -> Snapshot {
+    pub fn overlay(&self, reads: &[RowRead], mut found: Snapshot) -> Snapshot {
         for write in self.writes().filter(|write| is_covered_by_reads(reads, write)) {
             found.apply(std::slice::from_ref(write));
         }
@@ -147,7 +148,7 @@ impl Journal {
     ) -> TablePage {
         let last = rows.last().filter(|_| rows.len() >= rows_max as usize);
         let next = last.map(|(key, _)| key.clone());
-        let all = Read::Prefix(table, Key::default());
+        let all = RowRead::Prefix(table, Key::default());
         let mut found = Snapshot::new();
         found.add_read_result(&all, rows);
         let mut rows = self.overlay(std::slice::from_ref(&all), found).read(&all);
@@ -155,8 +156,8 @@ impl Journal {
         TablePage { rows, next }
     }
 
-    pub(super) fn commit_count_read() -> Read {
-        Read::Row(Table::Journal, Key::single(COMMITS_KEY))
+    pub(super) fn commit_count_read() -> RowRead {
+        RowRead::Row(Table::Journal, Key::single(COMMITS_KEY))
     }
 
     /// Returns whether the stored commit count matches this journal's, meaning that no other writer has
@@ -165,20 +166,20 @@ impl Journal {
         stored_commit_count(found) == Some(self.commits)
     }
 
-    pub(super) fn put_commit_count(&self) -> Write {
+    pub(super) fn put_commit_count(&self) -> RowWrite {
         put_journal_row(COMMITS_KEY, self.commits.to_string().into_bytes())
     }
 
     /// Adds a change to the journal. `existed` indicates whether the row existed before the change.
     ///
     /// A row that is created and then deleted between flushes leaves no entry, so it never reaches its table.
-    fn add(&mut self, write: Write, existed: bool) {
+    fn add(&mut self, write: RowWrite, existed: bool) {
         let earlier = self
             .changes
             .iter()
             .position(|change| change.write.target() == write.target());
         let hides_row = earlier.map_or(existed, |index| self.changes[index].hides_row);
-        let is_needed = hides_row || matches!(write, Write::Put { .. });
+        let is_needed = hides_row || matches!(write, RowWrite::Put { .. });
         match (earlier, is_needed) {
             (Some(index), true) => self.changes[index].write = write,
             (Some(index), false) => drop(self.changes.remove(index)),
@@ -187,7 +188,7 @@ impl Journal {
         }
     }
 
-    pub(super) fn writes(&self) -> impl Iterator<Item = &Write> {
+    pub(super) fn writes(&self) -> impl Iterator<Item = &RowWrite> {
         self.changes.iter().map(|change| &change.write)
     }
 
@@ -202,7 +203,7 @@ impl Journal {
             let parts = key.parts().iter().cloned().map(Value::from);
             let target: Value = [Value::from(table.name())].into_iter().chain(parts).collect();
             text.extend_from_slice(target.to_string().as_bytes());
-            if let Write::Put { bytes, .. } = write {
+            if let RowWrite::Put { bytes, .. } = write {
                 text.push(b'\t');
                 text.extend_from_slice(bytes);
             }
@@ -212,7 +213,7 @@ impl Journal {
     }
 }
 
-fn decode_line(line: &[u8]) -> Option<Write> {
+fn decode_line(line: &[u8]) -> Option<RowWrite> {
     let mut halves = line.strip_suffix(b"\n")?.splitn(2, |byte| *byte == b'\t');
     let target: Value = canonical_json::parse_lenient(halves.next()?).ok()?;
     let (name, parts) = target.as_array()?.split_first()?;
@@ -222,19 +223,19 @@ fn decode_line(line: &[u8]) -> Option<Write> {
     let part = |part: &Value| KeyPart::try_from(part.clone()).ok();
     let key = Key::new(parts.iter().map(part).collect::<Option<Vec<_>>>()?);
     Some(match halves.next() {
-        Some(bytes) => Write::Put {
+        Some(bytes) => RowWrite::Put {
             table,
             key,
             bytes: bytes.to_vec(),
         },
-        None => Write::Delete { table, key },
+        None => RowWrite::Delete { table, key },
     })
 }
 
-fn put_journal_row(name: &str, bytes: Vec<u8>) -> Write {
+fn put_journal_row(name: &str, bytes: Vec<u8>) -> RowWrite {
     let table = Table::Journal;
     let key = Key::single(name);
-    Write::Put { table, key, bytes }
+    RowWrite::Put { table, key, bytes }
 }
 
 /// Returns the stored commit count (0 if absent), or `None` if it is malformed.

@@ -6,7 +6,10 @@
 
 use super::{BatchDecision, FlushMode, Journal, LiveRows, PreparedCommit, has_target_row};
 use crate::store::transition::decide_batch;
-use crate::store::{Corruption, Outcome, Read, ReadSet, Rejection, Snapshot, Table, Transition, Write};
+use crate::store::{
+    CorruptRowError, ReadSet, RowRead, RowWrite, Snapshot, Table, Transition, TransitionOutcome,
+    TransitionRejection,
+};
 
 /// [`LiveRows`] that serve a transition's reads from an in-memory copy of the tables.
 #[derive(Clone, Debug, Default)]
@@ -19,8 +22,8 @@ impl MirroredRows {
     /// Creates the in-memory copy from a store's rows, replaying the stored journal over the other tables.
     ///
     /// # Errors
-    /// [`Corruption`] if a row of [`Table::Journal`] is malformed.
-    pub fn new(mut rows: Snapshot) -> Result<Self, Corruption> {
+    /// [`CorruptRowError`] if a row of [`Table::Journal`] is malformed.
+    pub fn new(mut rows: Snapshot) -> Result<Self, CorruptRowError> {
         let journal = Journal::take_from(&mut rows, has_target_row)?;
         for write in journal.writes() {
             rows.apply(std::slice::from_ref(write));
@@ -40,7 +43,7 @@ impl MirroredRows {
 }
 
 impl LiveRows for MirroredRows {
-    fn required_reads(&self, transitions: &[Transition]) -> Vec<Read> {
+    fn required_reads(&self, transitions: &[Transition]) -> Vec<RowRead> {
         let mut reads = vec![Journal::commit_count_read()];
         reads.extend(transitions.iter().flat_map(Transition::record_reads));
         reads
@@ -48,17 +51,17 @@ impl LiveRows for MirroredRows {
 
     fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: FlushMode) -> BatchDecision {
         if !self.journal.matches_commit_count(found) {
-            return Err((0, Rejection::ConcurrentWriter));
+            return Err((0, TransitionRejection::ConcurrentWriter));
         }
         let mut reads = ReadSet::new();
         for read in transitions.iter().flat_map(Transition::reads) {
-            let (Read::Row(table, _) | Read::Prefix(table, _)) = read;
+            let (RowRead::Row(table, _) | RowRead::Prefix(table, _)) = read;
             reads.perform_read(read, if is_mirrored(table) { &self.rows } else { found });
         }
         let (outcomes, decided) = decide_batch(transitions, reads)?;
         let mirrored = decided.iter().filter(|write| is_mirrored(write.target().0));
         let changes = mirrored.cloned().collect();
-        let existed = |write: &Write| has_target_row(&self.rows, write);
+        let existed = |write: &RowWrite| has_target_row(&self.rows, write);
         let mut journal = self.journal.clone();
         let mut writes = journal.append(decided, flush, existed);
         if !writes.is_empty() {
@@ -72,7 +75,7 @@ impl LiveRows for MirroredRows {
         Ok((commit, writes))
     }
 
-    fn apply(&mut self, commit: PreparedCommit) -> Vec<Outcome> {
+    fn apply(&mut self, commit: PreparedCommit) -> Vec<TransitionOutcome> {
         self.rows.apply(&commit.changes);
         self.journal = commit.journal;
         commit.outcomes

@@ -15,7 +15,7 @@ pub use journal::{FlushMode, Journal};
 pub use mirrored_rows::MirroredRows;
 pub use read_through::ReadThroughRows;
 
-use super::{Outcome, Read, Rejection, Snapshot, Transition, Write};
+use super::{RowRead, RowWrite, Snapshot, Transition, TransitionOutcome, TransitionRejection};
 
 /// The current rows of a store, as seen by its only writer.
 ///
@@ -23,7 +23,7 @@ use super::{Outcome, Read, Rejection, Snapshot, Transition, Write};
 /// [`decide`](Self::decide) returns, all in one transaction. Then call [`apply`](Self::apply).
 pub trait LiveRows: Debug + Send {
     /// Returns the database reads that [`decide`](Self::decide) needs for these transitions.
-    fn required_reads(&self, transitions: &[Transition]) -> Vec<Read>;
+    fn required_reads(&self, transitions: &[Transition]) -> Vec<RowRead>;
 
     /// Computes the writes for a batch of transitions. `found` holds the results of the
     /// [`required_reads`](Self::required_reads).
@@ -35,7 +35,7 @@ pub trait LiveRows: Debug + Send {
 
     /// Updates the in-memory state once a commit's writes are durable, and returns the outcome of each
     /// transition.
-    fn apply(&mut self, commit: PreparedCommit) -> Vec<Outcome>;
+    fn apply(&mut self, commit: PreparedCommit) -> Vec<TransitionOutcome>;
 
     /// Returns the journal of committed changes that have not yet been flushed to their tables.
     fn journal(&self) -> &Journal;
@@ -53,24 +53,24 @@ impl Default for Box<dyn LiveRows> {
 
 /// The result of deciding a batch: a commit and its database writes, or the index of the refused transition
 /// and the reason.
-pub type BatchDecision = Result<(PreparedCommit, Vec<Write>), (usize, Rejection)>;
+pub type BatchDecision = Result<(PreparedCommit, Vec<RowWrite>), (usize, TransitionRejection)>;
 
 /// A batch of transitions whose writes have been computed. Pass it to [`LiveRows::apply`] once those writes
 /// are durable.
 #[derive(Debug)]
 pub struct PreparedCommit {
-    outcomes: Vec<Outcome>,
+    outcomes: Vec<TransitionOutcome>,
     /// The changes to apply to the in-memory copy of the rows.
-    changes: Vec<Write>,
+    changes: Vec<RowWrite>,
     journal: Journal,
 }
 
-fn is_covered_by_reads(reads: &[Read], write: &Write) -> bool {
+fn is_covered_by_reads(reads: &[RowRead], write: &RowWrite) -> bool {
     let (table, key) = write.target();
     reads.iter().any(|read| read.covers(table, key))
 }
 
-fn has_target_row(rows: &Snapshot, write: &Write) -> bool {
+fn has_target_row(rows: &Snapshot, write: &RowWrite) -> bool {
     let (table, key) = write.target();
     rows.bytes(table, key).is_some()
 }

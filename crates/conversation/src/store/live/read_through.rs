@@ -9,7 +9,7 @@ use super::{
     BatchDecision, FlushMode, Journal, LiveRows, PreparedCommit, has_target_row, is_covered_by_reads,
 };
 use crate::store::transition::decide_batch;
-use crate::store::{Corruption, Outcome, Read, ReadSet, Snapshot, Transition, Write};
+use crate::store::{CorruptRowError, ReadSet, RowRead, RowWrite, Snapshot, Transition, TransitionOutcome};
 
 /// The size in bytes up to which the journal is left unflushed when the store closes. Most of its rows are
 /// deleted after the store is next opened anyway.
@@ -25,8 +25,8 @@ impl ReadThroughRows {
     /// Loads the journal from the rows of [its table](crate::store::Table::Journal).
     ///
     /// # Errors
-    /// [`Corruption`] if one of those rows is malformed.
-    pub fn new(mut rows: Snapshot) -> Result<Self, Corruption> {
+    /// [`CorruptRowError`] if one of those rows is malformed.
+    pub fn new(mut rows: Snapshot) -> Result<Self, CorruptRowError> {
         // The other tables were not read, so assume that any row may exist in them.
         let journal = Journal::take_from(&mut rows, |_, _| true)?;
         Ok(ReadThroughRows { journal })
@@ -34,11 +34,11 @@ impl ReadThroughRows {
 }
 
 impl LiveRows for ReadThroughRows {
-    fn required_reads(&self, transitions: &[Transition]) -> Vec<Read> {
+    fn required_reads(&self, transitions: &[Transition]) -> Vec<RowRead> {
         let mut reads = Vec::new();
         for read in transitions.iter().flat_map(Transition::reads) {
             // Most reads for a post in progress can be served from the journal.
-            let is_journaled = matches!(&read, Read::Row(table, key)
+            let is_journaled = matches!(&read, RowRead::Row(table, key)
                 if self.journal.writes().any(|write| write.target() == (*table, key)));
             if !is_journaled && !reads.contains(&read) {
                 reads.push(read);
@@ -48,7 +48,7 @@ impl LiveRows for ReadThroughRows {
     }
 
     fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: FlushMode) -> BatchDecision {
-        let asked: Vec<Read> = transitions.iter().flat_map(Transition::reads).collect();
+        let asked: Vec<RowRead> = transitions.iter().flat_map(Transition::reads).collect();
         let rows = self.journal.overlay(&asked, found.clone());
         let mut reads = ReadSet::new();
         for read in &asked {
@@ -56,7 +56,7 @@ impl LiveRows for ReadThroughRows {
         }
         let (outcomes, decided) = decide_batch(transitions, reads)?;
         // If no transition read a row, we cannot tell whether it exists, so assume that it does.
-        let existed = |write: &Write| !is_covered_by_reads(&asked, write) || has_target_row(&rows, write);
+        let existed = |write: &RowWrite| !is_covered_by_reads(&asked, write) || has_target_row(&rows, write);
         let mut journal = self.journal.clone();
         let writes = journal.append(decided, flush, existed);
         let commit = PreparedCommit {
@@ -67,7 +67,7 @@ impl LiveRows for ReadThroughRows {
         Ok((commit, writes))
     }
 
-    fn apply(&mut self, commit: PreparedCommit) -> Vec<Outcome> {
+    fn apply(&mut self, commit: PreparedCommit) -> Vec<TransitionOutcome> {
         self.journal = commit.journal;
         commit.outcomes
     }

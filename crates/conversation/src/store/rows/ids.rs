@@ -40,7 +40,7 @@ impl TryFrom<String> for Party {
 /// The hash of the action, record or anchor that a stored signature or vote refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(untagged, try_from = "String")]
-pub enum SubjectId {
+pub enum EvidenceSubjectId {
     /// The subject of an action signature.
     Action(ActionHash),
     /// The subject of a durability vote.
@@ -49,7 +49,7 @@ pub enum SubjectId {
     Anchor(AnchorHash),
 }
 
-impl SubjectId {
+impl EvidenceSubjectId {
     /// Returns the kind of signature or vote that applies to this subject.
     pub const fn kind(self) -> EvidenceKind {
         match self {
@@ -60,25 +60,25 @@ impl SubjectId {
     }
 }
 
-impl From<ActionHash> for SubjectId {
+impl From<ActionHash> for EvidenceSubjectId {
     fn from(hash: ActionHash) -> Self {
         Self::Action(hash)
     }
 }
 
-impl From<RecordHash> for SubjectId {
+impl From<RecordHash> for EvidenceSubjectId {
     fn from(hash: RecordHash) -> Self {
         Self::Record(hash)
     }
 }
 
-impl From<AnchorHash> for SubjectId {
+impl From<AnchorHash> for EvidenceSubjectId {
     fn from(hash: AnchorHash) -> Self {
         Self::Anchor(hash)
     }
 }
 
-impl TryFrom<String> for SubjectId {
+impl TryFrom<String> for EvidenceSubjectId {
     type Error = IdentifierError;
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
@@ -90,7 +90,7 @@ impl TryFrom<String> for SubjectId {
     }
 }
 
-impl fmt::Display for SubjectId {
+impl fmt::Display for EvidenceSubjectId {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(formatter)
     }

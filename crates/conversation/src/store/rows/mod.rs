@@ -4,16 +4,16 @@
 //! as text. `canonical_*` fields contain a value's exact RFC 8785 text. A decoded row is untrusted until
 //! startup or a history read has verified it.
 
-mod buckets;
-mod certified;
+mod certified_record;
 mod chain_mac;
+mod checkpoint_page;
+mod conversation_summary;
+mod idempotency_key;
 mod ids;
-mod notice;
-mod page;
-mod send_key;
-mod summary;
+mod outbox_and_cursors;
+mod post_notice;
+mod rate_limit_buckets;
 mod tombstone;
-mod traffic;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 use serde::{Deserialize, Serialize};
@@ -21,18 +21,20 @@ use serde::{Deserialize, Serialize};
 use super::{Key, Row, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, MembershipHash, PostId, RecordHash};
 
-pub use buckets::{BucketsRow, StoredBucket, TrafficKind};
-pub use certified::{
+pub use certified_record::{
     CertifiedRecordRow, DeliveryState, PackedAction, PackedRecord, PackedStatement, PostOrigin, StatementForm,
 };
 pub use chain_mac::{ChainMac, MacTag};
-pub use ids::{Feed, Party, SubjectId};
-pub use notice::NoticeRow;
-pub use page::{PAGE_RECORDS, RecordMetadata, RecordPageRow};
-pub use send_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
-pub use summary::{IndexRange, IndexRow, LoadSchedule, ReadPosition, SummaryRow, UsageRow};
-pub use tombstone::{DeletionRow, TombstoneRow};
-pub use traffic::*;
+pub use checkpoint_page::{PAGE_RECORDS, RecordMetadata, RecordPageRow};
+pub use conversation_summary::{
+    ConversationSummaryRow, IndexRange, IndexRow, LoadSchedule, PartyUsageRow, ReadPosition,
+};
+pub use idempotency_key::{SEND_KEY_BYTES_MAX, SendKey, SendKeyError};
+pub use ids::{EvidenceSubjectId, Feed, Party};
+pub use outbox_and_cursors::*;
+pub use post_notice::NoticeRow;
+pub use rate_limit_buckets::{RateLimitBucketsRow, StoredLeakyBucket, TrafficKind};
+pub use tombstone::{DeletionProgressRow, TombstoneRow};
 
 /// The agent this store belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -251,7 +253,7 @@ pub struct EvidenceRow {
     /// The kind of signature or vote.
     pub evidence_kind: EvidenceKind,
     /// The hash of the action, record or anchor that was signed or voted for.
-    pub subject_id: SubjectId,
+    pub subject_id: EvidenceSubjectId,
     /// The signer's agent id.
     pub evidence_key: AgentId,
     /// The complete signed message.
@@ -270,13 +272,13 @@ impl EvidenceRow {
     }
 
     /// Returns the key prefix of all signatures or votes on `subject`.
-    pub fn subject_prefix(conversation_id: ConversationId, subject: impl Into<SubjectId>) -> Key {
+    pub fn subject_prefix(conversation_id: ConversationId, subject: impl Into<EvidenceSubjectId>) -> Key {
         let subject = subject.into();
         Self::kind_prefix(conversation_id, subject.kind()).with(subject)
     }
 
     /// Returns whether this row is stored as a signature or vote on `subject`.
-    pub fn has_subject(&self, subject: impl Into<SubjectId>) -> bool {
+    pub fn has_subject(&self, subject: impl Into<EvidenceSubjectId>) -> bool {
         self.subject_id == subject.into() && self.evidence_kind == self.subject_id.kind()
     }
 }

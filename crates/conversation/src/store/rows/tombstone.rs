@@ -42,17 +42,18 @@ impl TombstoneRow {
 /// the last record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct DeletionRow {
+pub struct DeletionProgressRow {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The number of records left to delete. Deletion starts from the head, so the remaining records are a
     /// prefix of the chain.
     pub records: u64,
 }
-row!(DeletionRow, Tombstones, |row| DeletionRow::prefix()
-    .with(row.conversation_id));
+row!(DeletionProgressRow, Tombstones, |row| {
+    DeletionProgressRow::prefix().with(row.conversation_id)
+});
 
-impl DeletionRow {
+impl DeletionProgressRow {
     /// Returns the key prefix shared by all deletion rows.
     pub fn prefix() -> Key {
         Key::single("deletion")

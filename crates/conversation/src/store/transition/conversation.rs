@@ -2,8 +2,8 @@
 
 use super::tombstone::{is_forgotten, tombstone_read};
 use super::{
-    Decision, Read, ReadSet, Rejection, Sequence, Table, Write, advance_sequence, put_once, row_read,
-    sequence_read,
+    ReadSet, RowRead, RowWrite, SequenceKind, Table, TransitionDecision, TransitionRejection,
+    advance_sequence, put_once, row_read, sequence_read,
 };
 use crate::store::rows::{
     AnchorRow, ChainMac, ConversationStateRow, IdentityBindingRow, MembershipRow, PostIntentRow,
@@ -19,11 +19,11 @@ pub struct BindIdentity {
 }
 
 impl BindIdentity {
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         vec![row_read(&self.identity)]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         put_once(reads, &self.identity, "the store is bound to another identity")
     }
 }
@@ -33,20 +33,20 @@ impl BindIdentity {
 pub struct RetireKey;
 
 impl RetireKey {
-    pub(super) fn reads(&self) -> Vec<Read> {
-        vec![Read::Row(
+    pub(super) fn reads(&self) -> Vec<RowRead> {
+        vec![RowRead::Row(
             Table::IdentityBinding,
             IdentityBindingRow::singleton_key(),
         )]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
-        let mut identity = identity.ok_or(Rejection::InvalidInput("the store has no identity"))?;
+        let mut identity = identity.ok_or(TransitionRejection::InvalidInput("the store has no identity"))?;
         if std::mem::replace(&mut identity.key_used_elsewhere, true) {
-            return Ok(Decision::already_applied());
+            return Ok(TransitionDecision::already_applied());
         }
-        Ok(Decision::applied(vec![identity.put()]))
+        Ok(TransitionDecision::applied(vec![identity.put()]))
     }
 }
 
@@ -72,7 +72,7 @@ impl GenesisRows {
         }
     }
 
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         vec![
             row_read(&self.membership),
             row_read(&self.anchor),
@@ -82,21 +82,23 @@ impl GenesisRows {
     }
 
     /// Returns the writes that store the foundation, or none if it is already stored.
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Vec<Write>, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Vec<RowWrite>, TransitionRejection> {
         if !self.anchor.is_genesis() || self.anchor.conversation_id != self.membership.conversation_id {
-            return Err(Rejection::InvalidInput(
+            return Err(TransitionRejection::InvalidInput(
                 "a foundation needs its own genesis anchor",
             ));
         }
         if is_forgotten(reads, self.membership.conversation_id)? {
-            return Err(Rejection::Conflict("the conversation was forgotten"));
+            return Err(TransitionRejection::Conflict("the conversation was forgotten"));
         }
         match reads.get::<MembershipRow>(&self.membership.key())? {
             None => Ok(vec![self.membership.put(), self.anchor.put(), self.state().put()]),
-            Some(existing) if existing != self.membership => Err(Rejection::Conflict("membership mismatch")),
+            Some(existing) if existing != self.membership => {
+                Err(TransitionRejection::Conflict("membership mismatch"))
+            }
             Some(_) => match reads.get::<AnchorRow>(&self.anchor.key())? {
                 Some(existing) if existing == self.anchor => Ok(Vec::new()),
-                _ => Err(Rejection::Conflict("genesis anchor mismatch")),
+                _ => Err(TransitionRejection::Conflict("genesis anchor mismatch")),
             },
         }
     }
@@ -112,25 +114,27 @@ pub struct BindPostIntent {
 }
 
 impl BindPostIntent {
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         let mut reads = vec![
-            Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
-            Read::Row(Table::ConversationState, Key::single(self.intent.conversation_id)),
+            RowRead::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
+            RowRead::Row(Table::ConversationState, Key::single(self.intent.conversation_id)),
             row_read(&self.intent),
-            sequence_read(Sequence::Intent),
+            sequence_read(SequenceKind::Intent),
         ];
         reads.extend(self.genesis_rows.iter().flat_map(GenesisRows::reads));
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
         if identity.is_none_or(|identity| identity.agent_id != self.intent.author_agent_id) {
-            return Err(Rejection::InvalidInput("only its author can bind a post intent"));
+            return Err(TransitionRejection::InvalidInput(
+                "only its author can bind a post intent",
+            ));
         }
         let mut writes = match &self.genesis_rows {
             Some(genesis_rows) if genesis_rows.membership.conversation_id != self.intent.conversation_id => {
-                return Err(Rejection::InvalidInput(
+                return Err(TransitionRejection::InvalidInput(
                     "the foundation is for another conversation",
                 ));
             }
@@ -144,25 +148,31 @@ impl BindPostIntent {
                 .map(|state| state.membership_hash),
         };
         match membership_hash {
-            None => return Err(Rejection::InvalidInput("the conversation has no foundation")),
+            None => {
+                return Err(TransitionRejection::InvalidInput(
+                    "the conversation has no foundation",
+                ));
+            }
             Some(hash) if hash != self.intent.membership_hash => {
-                return Err(Rejection::Conflict("membership mismatch"));
+                return Err(TransitionRejection::Conflict("membership mismatch"));
             }
             Some(_) => {}
         }
         match reads.get::<PostIntentRow>(&self.intent.key())? {
             Some(existing) if existing.canonical_intent == self.intent.canonical_intent => {
-                Ok(Decision::already_applied())
+                Ok(TransitionDecision::already_applied())
             }
-            Some(_) => Err(Rejection::Conflict("the post was bound to another intent")),
+            Some(_) => Err(TransitionRejection::Conflict(
+                "the post was bound to another intent",
+            )),
             None => {
                 writes.push(advance_sequence(
                     reads,
-                    Sequence::Intent,
+                    SequenceKind::Intent,
                     self.intent.intent_sequence,
                 )?);
                 writes.push(self.intent.put());
-                Ok(Decision::applied(writes))
+                Ok(TransitionDecision::applied(writes))
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Mark a delivery as acknowledged by the host.
 
-use super::{Decision, Read, ReadSet, Rejection, Table};
+use super::{ReadSet, RowRead, Table, TransitionDecision, TransitionRejection};
 use crate::store::rows::{CertifiedRecordRow, PostOrigin};
 use crate::store::{Key, Row};
 use crate::values::{ConversationId, DeliveryToken};
@@ -21,16 +21,16 @@ impl AcknowledgeDelivery {
         CertifiedRecordRow::key_for(self.conversation_id, self.ordinal)
     }
 
-    pub(super) fn record_read(&self) -> Read {
-        Read::Row(Table::CertifiedRecords, self.key())
+    pub(super) fn record_read(&self) -> RowRead {
+        RowRead::Row(Table::CertifiedRecords, self.key())
     }
 
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         vec![self.record_read()]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
-        let unknown = || Rejection::InvalidInput("there is no such delivery");
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
+        let unknown = || TransitionRejection::InvalidInput("there is no such delivery");
         let mut row = reads
             .get::<CertifiedRecordRow>(&self.key())?
             .ok_or_else(unknown)?;
@@ -38,13 +38,13 @@ impl AcknowledgeDelivery {
             return Err(unknown());
         };
         if delivery.delivery_token != self.delivery_token {
-            return Err(Rejection::Conflict(
+            return Err(TransitionRejection::Conflict(
                 "the record was delivered under another token",
             ));
         }
         if std::mem::replace(&mut delivery.acknowledged, true) {
-            return Ok(Decision::already_applied());
+            return Ok(TransitionDecision::already_applied());
         }
-        Ok(Decision::applied(vec![row.put()]))
+        Ok(TransitionDecision::applied(vec![row.put()]))
     }
 }

@@ -2,10 +2,12 @@
 
 use conclave_crypto::AgentId;
 
-use super::{Decision, Read, ReadSet, Rejection, Table, put_once, require_state, row_read};
+use super::{
+    ReadSet, RowRead, Table, TransitionDecision, TransitionRejection, put_once, require_state, row_read,
+};
 use crate::store::rows::{
-    CertifiedRecordRow, EvidenceKind, EvidenceRow, IdentityBindingRow, PackedStatement, ProposalLockRow,
-    ReanchorRow, StagedRecordRow, SubjectId,
+    CertifiedRecordRow, EvidenceKind, EvidenceRow, EvidenceSubjectId, IdentityBindingRow, PackedStatement,
+    ProposalLockRow, ReanchorRow, StagedRecordRow,
 };
 use crate::store::{Key, Row};
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordHash};
@@ -36,26 +38,28 @@ impl MergeEvidence {
         Key::single(self.evidence.conversation_id)
     }
 
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         vec![
-            Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
-            Read::Row(Table::ConversationState, self.conversation_key()),
-            Read::Row(Table::ProposalLocks, self.lock_key()),
-            Read::Row(Table::StagedRecords, self.record_key()),
-            Read::Prefix(Table::Reanchors, self.conversation_key()),
+            RowRead::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
+            RowRead::Row(Table::ConversationState, self.conversation_key()),
+            RowRead::Row(Table::ProposalLocks, self.lock_key()),
+            RowRead::Row(Table::StagedRecords, self.record_key()),
+            RowRead::Prefix(Table::Reanchors, self.conversation_key()),
             row_read(&self.evidence),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         require_state(reads, self.evidence.conversation_id)?;
         if self.evidence.evidence_kind != self.evidence.subject_id.kind() {
-            return Err(Rejection::InvalidInput("the subject is of the wrong kind"));
+            return Err(TransitionRejection::InvalidInput(
+                "the subject is of the wrong kind",
+            ));
         }
         match self.evidence.subject_id {
-            SubjectId::Action(action_hash) => self.require_lock(reads, action_hash)?,
-            SubjectId::Record(_) => self.require_staged(reads)?,
-            SubjectId::Anchor(_) => self.require_candidate(reads)?,
+            EvidenceSubjectId::Action(action_hash) => self.require_lock(reads, action_hash)?,
+            EvidenceSubjectId::Record(_) => self.require_staged_record(reads)?,
+            EvidenceSubjectId::Anchor(_) => self.require_staged_reanchor(reads)?,
         }
         put_once(
             reads,
@@ -64,31 +68,39 @@ impl MergeEvidence {
         )
     }
 
-    fn require_lock(&self, reads: &ReadSet, action_hash: ActionHash) -> Result<(), Rejection> {
+    fn require_lock(&self, reads: &ReadSet, action_hash: ActionHash) -> Result<(), TransitionRejection> {
         match reads.get::<ProposalLockRow>(&self.lock_key())? {
             Some(lock) if lock.action_hash == action_hash => Ok(()),
-            _ => Err(Rejection::InvalidInput("the statement's action is not locked")),
+            _ => Err(TransitionRejection::InvalidInput(
+                "the statement's action is not locked",
+            )),
         }
     }
 
-    fn require_candidate(&self, reads: &ReadSet) -> Result<(), Rejection> {
-        let candidates = reads.with_prefix::<ReanchorRow>(&self.conversation_key())?;
+    fn require_staged_reanchor(&self, reads: &ReadSet) -> Result<(), TransitionRejection> {
+        let candidates = reads.rows_with_prefix::<ReanchorRow>(&self.conversation_key())?;
         if candidates
             .iter()
             .any(|row| self.evidence.has_subject(row.anchor_hash))
         {
             Ok(())
         } else {
-            Err(Rejection::InvalidInput("the vote's re-anchor is not staged"))
+            Err(TransitionRejection::InvalidInput(
+                "the vote's re-anchor is not staged",
+            ))
         }
     }
 
-    fn require_staged(&self, reads: &ReadSet) -> Result<(), Rejection> {
+    fn require_staged_record(&self, reads: &ReadSet) -> Result<(), TransitionRejection> {
         let Some(record) = reads.get::<StagedRecordRow>(&self.record_key())? else {
-            return Err(Rejection::InvalidInput("the vote's record is not staged"));
+            return Err(TransitionRejection::InvalidInput(
+                "the vote's record is not staged",
+            ));
         };
         if record.previous_record_hash != self.previous_record_hash {
-            return Err(Rejection::InvalidInput("the vote's predecessor does not match"));
+            return Err(TransitionRejection::InvalidInput(
+                "the vote's predecessor does not match",
+            ));
         }
         if is_local(reads, self.evidence.evidence_key)? {
             self.require_lock(reads, record.action_hash)?;
@@ -122,22 +134,22 @@ impl AddLateEvidence {
         CertifiedRecordRow::key_for(self.conversation_id, self.ordinal)
     }
 
-    pub(super) fn record_read(&self) -> Read {
-        Read::Row(Table::CertifiedRecords, self.key())
+    pub(super) fn record_read(&self) -> RowRead {
+        RowRead::Row(Table::CertifiedRecords, self.key())
     }
 
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         vec![
             self.record_read(),
-            Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
-            Read::Prefix(Table::Reanchors, Key::single(self.conversation_id)),
+            RowRead::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
+            RowRead::Prefix(Table::Reanchors, Key::single(self.conversation_id)),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let row = reads.get::<CertifiedRecordRow>(&self.key())?;
         let Some(mut row) = row.filter(|row| row.record_hash == self.record_hash) else {
-            return Err(Rejection::InvalidInput(
+            return Err(TransitionRejection::InvalidInput(
                 "the statement's record is not certified at that position",
             ));
         };
@@ -145,25 +157,31 @@ impl AddLateEvidence {
             EvidenceKind::Action => &mut row.packed.signatures,
             EvidenceKind::Durability => &mut row.packed.votes,
             EvidenceKind::Reanchor => {
-                return Err(Rejection::InvalidInput("the subject is of the wrong kind"));
+                return Err(TransitionRejection::InvalidInput(
+                    "the subject is of the wrong kind",
+                ));
             }
         };
         match existing.binary_search_by_key(&self.statement.member, |existing| existing.member) {
-            Ok(index) if existing[index] == self.statement => return Ok(Decision::already_applied()),
+            Ok(index) if existing[index] == self.statement => {
+                return Ok(TransitionDecision::already_applied());
+            }
             Ok(_) => {
-                return Err(Rejection::Conflict("a different copy of the statement is stored"));
+                return Err(TransitionRejection::Conflict(
+                    "a different copy of the statement is stored",
+                ));
             }
             Err(index) => existing.insert(index, self.statement.clone()),
         }
         if self.kind == EvidenceKind::Durability && is_local(reads, self.signer)? {
             require_no_staged_reanchor(reads, &Key::single(self.conversation_id), row.anchor_hash)?;
         }
-        Ok(Decision::applied(vec![row.put()]))
+        Ok(TransitionDecision::applied(vec![row.put()]))
     }
 }
 
 /// Returns whether the store is bound to `agent`.
-fn is_local(reads: &ReadSet, agent: AgentId) -> Result<bool, Rejection> {
+fn is_local(reads: &ReadSet, agent: AgentId) -> Result<bool, TransitionRejection> {
     let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
     Ok(identity.is_some_and(|identity| identity.agent_id == agent))
 }
@@ -174,13 +192,13 @@ pub(super) fn require_no_staged_reanchor(
     reads: &ReadSet,
     conversation: &Key,
     anchor_hash: AnchorHash,
-) -> Result<(), Rejection> {
-    let candidates = reads.with_prefix::<ReanchorRow>(conversation)?;
+) -> Result<(), TransitionRejection> {
+    let candidates = reads.rows_with_prefix::<ReanchorRow>(conversation)?;
     let away = |row: &ReanchorRow| {
         row.previous_anchor_hash == anchor_hash && row.canonical_completed_reanchor.is_none()
     };
     if candidates.iter().any(away) {
-        return Err(Rejection::Conflict(
+        return Err(TransitionRejection::Conflict(
             "a re-anchor from the record's anchor is staged",
         ));
     }

@@ -1,36 +1,38 @@
 //! The transitions: the atomic changes that a store supports. Start at `Transition` and `decide_batch`.
 
-mod buckets;
 mod conversation;
+mod conversation_summary;
+mod cursors_and_watches;
 mod delivery;
 mod evidence;
-mod lock;
-mod notice;
 mod outbox;
+mod post_notice;
+mod proposal_lock;
+mod rate_limit_buckets;
 mod reanchor;
 mod record;
-mod summary;
 mod tombstone;
-mod transport;
 
 use std::collections::BTreeSet;
 
-use super::rows::{ConversationStateRow, Sequence, SequenceRow};
-use super::{Decision, Key, Outcome, Read, ReadSet, Rejection, Row, Table, Write};
+use super::rows::{ConversationStateRow, SequenceCounterRow, SequenceKind};
+use super::{
+    Key, ReadSet, Row, RowRead, RowWrite, Table, TransitionDecision, TransitionOutcome, TransitionRejection,
+};
 use crate::values::ConversationId;
 
-pub use buckets::PutBuckets;
 pub use conversation::{BindIdentity, BindPostIntent, GenesisRows, RetireKey};
+pub use conversation_summary::PutConversationSummary;
+pub use cursors_and_watches::{AdvanceCursor, UnwatchConversation, WatchConversation};
 pub use delivery::AcknowledgeDelivery;
 pub use evidence::{AddLateEvidence, MergeEvidence};
-pub use lock::{LockGenesis, LockProposal, SupersedeLock};
-pub use notice::{CloseNotice, PutNotice};
-pub use outbox::{AttachObligation, CompleteOutbound, DiscardOutbound, Enqueue, StartOutbound};
-pub use reanchor::{HeadLock, RestartEmpty, StageReanchor, SwitchAnchor};
-pub use record::{CertifyRecord, DropPage, PostCompletion, PutMac, PutPage, StageRecord};
-pub use summary::PutSummary;
+pub use outbox::{CompleteOutbound, DiscardOutbound, EnqueueOutbound, EnqueueRecordCopy, StartOutbound};
+pub use post_notice::{ClosePostNotice, PutPostNotice};
+pub use proposal_lock::{LockGenesis, LockProposal, SupersedeLock};
+pub use rate_limit_buckets::PutRateLimitBuckets;
+pub use reanchor::{HeadLock, ReplaceGenesisAnchor, StageReanchor, SwitchAnchor};
+pub use record::{CertifyRecord, DeleteRecordPage, PostCompletion, PutChainMac, PutRecordPage, StageRecord};
 pub use tombstone::{DeleteRecords, ForgetConversation};
-pub use transport::{AdvanceCursor, UnwatchConversation, WatchConversation};
 
 macro_rules! transitions {
     ($($name:ident,)+) => {
@@ -42,7 +44,7 @@ macro_rules! transitions {
 
         impl Transition {
             /// Returns the reads whose results [`Transition::decide`] needs.
-            pub fn reads(&self) -> Vec<Read> {
+            pub fn reads(&self) -> Vec<RowRead> {
                 match self {
                     $(Self::$name(inner) => inner.reads(),)+
                 }
@@ -50,7 +52,7 @@ macro_rules! transitions {
 
             /// Checks every precondition and returns the writes. If the transition is refused, the caller
             /// must write nothing.
-            pub fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+            pub fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
                 match self {
                     $(Self::$name(inner) => inner.decide(reads),)+
                 }
@@ -76,14 +78,14 @@ transitions! {
     AddLateEvidence,
     StageRecord,
     CertifyRecord,
-    PutMac,
-    PutPage,
-    DropPage,
+    PutChainMac,
+    PutRecordPage,
+    DeleteRecordPage,
     StageReanchor,
     SwitchAnchor,
-    RestartEmpty,
-    Enqueue,
-    AttachObligation,
+    ReplaceGenesisAnchor,
+    EnqueueOutbound,
+    EnqueueRecordCopy,
     StartOutbound,
     CompleteOutbound,
     DiscardOutbound,
@@ -91,17 +93,17 @@ transitions! {
     AdvanceCursor,
     WatchConversation,
     UnwatchConversation,
-    PutNotice,
-    CloseNotice,
-    PutBuckets,
-    PutSummary,
+    PutPostNotice,
+    ClosePostNotice,
+    PutRateLimitBuckets,
+    PutConversationSummary,
     ForgetConversation,
     DeleteRecords,
 }
 
 impl Transition {
     /// Returns the conversation whose summary this transition may change, if any.
-    pub(crate) fn affected_summary(&self) -> Option<ConversationId> {
+    pub(crate) fn conversation_to_resummarize(&self) -> Option<ConversationId> {
         Some(match self {
             Self::BindPostIntent(bind) => bind.intent.conversation_id,
             Self::LockProposal(LockProposal { lock, .. })
@@ -109,18 +111,18 @@ impl Transition {
             | Self::SupersedeLock(SupersedeLock { lock, .. }) => lock.conversation_id,
             Self::CertifyRecord(certify) => certify.record.conversation_id,
             Self::SwitchAnchor(SwitchAnchor { anchor, .. })
-            | Self::RestartEmpty(RestartEmpty { anchor, .. }) => anchor.conversation_id,
+            | Self::ReplaceGenesisAnchor(ReplaceGenesisAnchor { anchor, .. }) => anchor.conversation_id,
             Self::WatchConversation(watch) => watch.watched.conversation_id,
-            Self::PutNotice(keep) => keep.notice.conversation_id,
+            Self::PutPostNotice(keep) => keep.notice.conversation_id,
             Self::UnwatchConversation(UnwatchConversation { conversation_id })
-            | Self::CloseNotice(CloseNotice { conversation_id, .. })
+            | Self::ClosePostNotice(ClosePostNotice { conversation_id, .. })
             | Self::AcknowledgeDelivery(AcknowledgeDelivery { conversation_id, .. }) => *conversation_id,
             _ => return None,
         })
     }
 
     /// Returns the subset of [`reads`](Self::reads) that fetches certified records.
-    pub(super) fn record_reads(&self) -> Vec<Read> {
+    pub(super) fn record_reads(&self) -> Vec<RowRead> {
         match self {
             Self::AddLateEvidence(late) => vec![late.record_read()],
             Self::AcknowledgeDelivery(acknowledge) => vec![acknowledge.record_read()],
@@ -138,7 +140,7 @@ impl Transition {
 pub(super) fn decide_batch(
     transitions: &[Transition],
     mut reads: ReadSet,
-) -> Result<(Vec<Outcome>, Vec<Write>), (usize, Rejection)> {
+) -> Result<(Vec<TransitionOutcome>, Vec<RowWrite>), (usize, TransitionRejection)> {
     let mut outcomes = Vec::with_capacity(transitions.len());
     let mut writes = Vec::new();
     for (index, transition) in transitions.iter().enumerate() {
@@ -154,34 +156,40 @@ pub(super) fn decide_batch(
 
 /// Keeps only the last write to each row, because a batch may write a row many times. For example, it updates
 /// its cursor once per message.
-fn keep_last_write_per_row(mut writes: Vec<Write>) -> Vec<Write> {
+fn keep_last_write_per_row(mut writes: Vec<RowWrite>) -> Vec<RowWrite> {
     let mut rows = BTreeSet::new();
     writes.reverse();
-    writes.retain(|(Write::Put { table, key, .. } | Write::Delete { table, key })| {
-        rows.insert(Read::Row(*table, key.clone()))
-    });
+    writes.retain(
+        |(RowWrite::Put { table, key, .. } | RowWrite::Delete { table, key })| {
+            rows.insert(RowRead::Row(*table, key.clone()))
+        },
+    );
     writes.reverse();
     writes
 }
 
-fn row_read<R: Row>(row: &R) -> Read {
-    Read::Row(R::TABLE, row.key())
+fn row_read<R: Row>(row: &R) -> RowRead {
+    RowRead::Row(R::TABLE, row.key())
 }
 
-fn sequence_read(sequence: Sequence) -> Read {
-    Read::Row(Table::Sequences, sequence.key())
+fn sequence_read(sequence: SequenceKind) -> RowRead {
+    RowRead::Row(Table::Sequences, sequence.key())
 }
 
 /// Returns the write that advances `sequence` past `number`, which must be its next number. The engine is the
 /// only writer, so a mismatch means that this is not the store from which the engine loaded its state.
-fn advance_sequence(reads: &ReadSet, sequence: Sequence, number: u64) -> Result<Write, Rejection> {
+fn advance_sequence(
+    reads: &ReadSet,
+    sequence: SequenceKind,
+    number: u64,
+) -> Result<RowWrite, TransitionRejection> {
     let next = reads
-        .get::<SequenceRow>(&sequence.key())?
+        .get::<SequenceCounterRow>(&sequence.key())?
         .map_or(0, |row| row.next);
     if next != number {
-        return Err(Rejection::Conflict("unexpected sequence number"));
+        return Err(TransitionRejection::Conflict("unexpected sequence number"));
     }
-    Ok(SequenceRow {
+    Ok(SequenceCounterRow {
         name: sequence.name().to_owned(),
         next: number + 1,
     }
@@ -193,17 +201,19 @@ fn put_once<R: Row + PartialEq>(
     reads: &ReadSet,
     row: &R,
     conflict: &'static str,
-) -> Result<Decision, Rejection> {
+) -> Result<TransitionDecision, TransitionRejection> {
     match reads.get::<R>(&row.key())? {
-        None => Ok(Decision::applied(vec![row.put()])),
-        Some(stored) if stored == *row => Ok(Decision::already_applied()),
-        Some(_) => Err(Rejection::Conflict(conflict)),
+        None => Ok(TransitionDecision::applied(vec![row.put()])),
+        Some(stored) if stored == *row => Ok(TransitionDecision::already_applied()),
+        Some(_) => Err(TransitionRejection::Conflict(conflict)),
     }
 }
 
 /// Returns a conversation's state row, or refuses the transition if the conversation is not stored.
-fn require_state(reads: &ReadSet, id: ConversationId) -> Result<ConversationStateRow, Rejection> {
+fn require_state(reads: &ReadSet, id: ConversationId) -> Result<ConversationStateRow, TransitionRejection> {
     reads
         .get(&Key::single(id))?
-        .ok_or(Rejection::InvalidInput("the conversation has no foundation"))
+        .ok_or(TransitionRejection::InvalidInput(
+            "the conversation has no foundation",
+        ))
 }

@@ -3,49 +3,56 @@
 use conclave_crypto::MessageId;
 
 use super::{
-    Decision, Read, ReadSet, Rejection, Sequence, Table, advance_sequence, require_state, row_read,
-    sequence_read,
+    ReadSet, RowRead, SequenceKind, Table, TransitionDecision, TransitionRejection, advance_sequence,
+    require_state, row_read, sequence_read,
 };
-use crate::store::rows::{DisseminationObligationRow, OutboundRow, SequenceRow};
+use crate::store::rows::{DisseminationObligationRow, OutboundRow, SequenceCounterRow};
 use crate::store::{Key, Row};
 use crate::values::{ConversationId, RecordHash};
 
-fn decide_enqueue(outbound: &OutboundRow, reads: &ReadSet) -> Result<Decision, Rejection> {
+fn decide_enqueue(
+    outbound: &OutboundRow,
+    reads: &ReadSet,
+) -> Result<TransitionDecision, TransitionRejection> {
     if outbound.attempted {
-        return Err(Rejection::InvalidInput("a new envelope is marked as attempted"));
+        return Err(TransitionRejection::InvalidInput(
+            "a new envelope is marked as attempted",
+        ));
     }
     require_state(reads, outbound.conversation_id)?;
     match reads.get::<OutboundRow>(&outbound.key())? {
-        Some(existing) if existing.outbound_id == outbound.outbound_id => Ok(Decision::already_applied()),
-        Some(_) => Err(Rejection::Conflict("another envelope has this number")),
-        None => Ok(Decision::applied(vec![
-            advance_sequence(reads, Sequence::Outbound, outbound.outbound_sequence)?,
+        Some(existing) if existing.outbound_id == outbound.outbound_id => {
+            Ok(TransitionDecision::already_applied())
+        }
+        Some(_) => Err(TransitionRejection::Conflict("another envelope has this number")),
+        None => Ok(TransitionDecision::applied(vec![
+            advance_sequence(reads, SequenceKind::Outbound, outbound.outbound_sequence)?,
             outbound.put(),
         ])),
     }
 }
 
-fn enqueue_reads(outbound: &OutboundRow) -> Vec<Read> {
+fn enqueue_reads(outbound: &OutboundRow) -> Vec<RowRead> {
     vec![
-        Read::Row(Table::ConversationState, Key::single(outbound.conversation_id)),
+        RowRead::Row(Table::ConversationState, Key::single(outbound.conversation_id)),
         row_read(outbound),
-        sequence_read(Sequence::Outbound),
+        sequence_read(SequenceKind::Outbound),
     ]
 }
 
 /// Add a signed envelope to the outbox.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Enqueue {
+pub struct EnqueueOutbound {
     /// The envelope.
     pub outbound: OutboundRow,
 }
 
-impl Enqueue {
-    pub(super) fn reads(&self) -> Vec<Read> {
+impl EnqueueOutbound {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         enqueue_reads(&self.outbound)
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         decide_enqueue(&self.outbound, reads)
     }
 }
@@ -53,31 +60,38 @@ impl Enqueue {
 /// Queue the envelope that fulfils an obligation to send a record copy. An obligation has at most one
 /// envelope at a time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AttachObligation {
+pub struct EnqueueRecordCopy {
     /// The record whose copy the envelope carries.
     pub record_hash: RecordHash,
     /// The envelope.
     pub outbound: OutboundRow,
 }
 
-impl AttachObligation {
+impl EnqueueRecordCopy {
     fn obligation_key(&self) -> Key {
         Key::single(self.outbound.conversation_id).with(self.record_hash)
     }
 
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         let mut reads = enqueue_reads(&self.outbound);
-        reads.push(Read::Row(Table::DisseminationObligations, self.obligation_key()));
+        reads.push(RowRead::Row(
+            Table::DisseminationObligations,
+            self.obligation_key(),
+        ));
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let Some(obligation) = reads.get::<DisseminationObligationRow>(&self.obligation_key())? else {
-            return Err(Rejection::InvalidInput("this record has no obligation"));
+            return Err(TransitionRejection::InvalidInput("this record has no obligation"));
         };
         match &obligation.outbound_id {
-            Some(id) if *id == self.outbound.outbound_id => return Ok(Decision::already_applied()),
-            Some(_) => return Err(Rejection::Conflict("another envelope serves the obligation")),
+            Some(id) if *id == self.outbound.outbound_id => return Ok(TransitionDecision::already_applied()),
+            Some(_) => {
+                return Err(TransitionRejection::Conflict(
+                    "another envelope serves the obligation",
+                ));
+            }
             None => {}
         }
         let mut decision = decide_enqueue(&self.outbound, reads)?;
@@ -88,7 +102,7 @@ impl AttachObligation {
             }
             .put(),
         );
-        Ok(Decision::applied(decision.writes))
+        Ok(TransitionDecision::applied(decision.writes))
     }
 }
 
@@ -105,30 +119,32 @@ pub struct StartOutbound {
 }
 
 impl StartOutbound {
-    pub(super) fn reads(&self) -> Vec<Read> {
-        vec![Read::Row(
+    pub(super) fn reads(&self) -> Vec<RowRead> {
+        vec![RowRead::Row(
             Table::OutboundMessages,
             OutboundRow::key_for(self.conversation_id, self.outbound_sequence),
         )]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         match reads.get::<OutboundRow>(&OutboundRow::key_for(
             self.conversation_id,
             self.outbound_sequence,
         ))? {
             Some(row) if row.outbound_id != self.outbound_id => {
-                Err(Rejection::Conflict("another envelope has this number"))
+                Err(TransitionRejection::Conflict("another envelope has this number"))
             }
-            Some(row) if row.attempted => Ok(Decision::already_applied()),
-            Some(row) => Ok(Decision::applied(vec![
+            Some(row) if row.attempted => Ok(TransitionDecision::already_applied()),
+            Some(row) => Ok(TransitionDecision::applied(vec![
                 OutboundRow {
                     attempted: true,
                     ..row
                 }
                 .put(),
             ])),
-            None => Err(Rejection::InvalidInput("the envelope is no longer pending")),
+            None => Err(TransitionRejection::InvalidInput(
+                "the envelope is no longer pending",
+            )),
         }
     }
 }
@@ -145,33 +161,35 @@ pub struct CompleteOutbound {
 }
 
 impl CompleteOutbound {
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         vec![
-            Read::Row(
+            RowRead::Row(
                 Table::OutboundMessages,
                 OutboundRow::key_for(self.conversation_id, self.outbound_sequence),
             ),
-            sequence_read(Sequence::Outbound),
+            sequence_read(SequenceKind::Outbound),
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         match reads.get::<OutboundRow>(&OutboundRow::key_for(
             self.conversation_id,
             self.outbound_sequence,
         ))? {
             Some(row) if row.outbound_id != self.outbound_id => {
-                Err(Rejection::Conflict("another envelope has this number"))
+                Err(TransitionRejection::Conflict("another envelope has this number"))
             }
-            Some(row) => Ok(Decision::applied(vec![row.delete()])),
+            Some(row) => Ok(TransitionDecision::applied(vec![row.delete()])),
             None => {
                 let next = reads
-                    .get::<SequenceRow>(&Sequence::Outbound.key())?
+                    .get::<SequenceCounterRow>(&SequenceKind::Outbound.key())?
                     .map_or(0, |row| row.next);
                 if self.outbound_sequence < next {
-                    Ok(Decision::already_applied())
+                    Ok(TransitionDecision::already_applied())
                 } else {
-                    Err(Rejection::InvalidInput("no envelope ever had this number"))
+                    Err(TransitionRejection::InvalidInput(
+                        "no envelope ever had this number",
+                    ))
                 }
             }
         }
@@ -188,7 +206,7 @@ pub struct DiscardOutbound {
 }
 
 impl DiscardOutbound {
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         self.outbound
             .iter()
             .map(row_read)
@@ -196,11 +214,13 @@ impl DiscardOutbound {
             .collect()
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let mut writes = Vec::new();
         for row in &self.outbound {
             if reads.get::<OutboundRow>(&row.key())?.as_ref() != Some(row) {
-                return Err(Rejection::Conflict("an envelope differs from the stored one"));
+                return Err(TransitionRejection::Conflict(
+                    "an envelope differs from the stored one",
+                ));
             }
             writes.push(row.delete());
         }
@@ -210,11 +230,13 @@ impl DiscardOutbound {
                 .as_ref()
                 != Some(obligation)
             {
-                return Err(Rejection::Conflict("an obligation differs from the stored one"));
+                return Err(TransitionRejection::Conflict(
+                    "an obligation differs from the stored one",
+                ));
             }
             let served = |row: &OutboundRow| Some(row.outbound_id) == obligation.outbound_id;
             if !self.outbound.iter().any(served) {
-                return Err(Rejection::InvalidInput(
+                return Err(TransitionRejection::InvalidInput(
                     "an obligation is served by an envelope outside the set",
                 ));
             }
@@ -226,6 +248,6 @@ impl DiscardOutbound {
                 .put(),
             );
         }
-        Ok(Decision::applied(writes))
+        Ok(TransitionDecision::applied(writes))
     }
 }

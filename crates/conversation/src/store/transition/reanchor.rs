@@ -3,7 +3,9 @@
 //! Completing a re-anchor deletes all candidates that leave the same anchor, and their votes. They can never
 //! complete once that anchor is no longer current.
 
-use super::{Decision, Read, ReadSet, Rejection, Table, Write, require_state, row_read};
+use super::{
+    ReadSet, RowRead, RowWrite, Table, TransitionDecision, TransitionRejection, require_state, row_read,
+};
 use crate::store::rows::{
     AnchorRow, ConversationStateRow, DisseminationObligationRow, EvidenceKind, EvidenceRow, MembershipRow,
     ProposalLockRow, ReanchorRow, StagedRecordRow,
@@ -31,27 +33,33 @@ pub struct StageReanchor {
 }
 
 impl StageReanchor {
-    pub(super) fn reads(&self) -> Vec<Read> {
-        let mut reads = position_reads(&self.candidate);
+    pub(super) fn reads(&self) -> Vec<RowRead> {
+        let mut reads = chain_position_reads(&self.candidate);
         reads.extend(
             self.locked
                 .iter()
-                .map(|locked| staged_read(&self.candidate, locked)),
+                .map(|locked| staged_record_read(&self.candidate, locked)),
         );
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let candidate = &self.candidate;
         if candidate.canonical_completed_reanchor.is_some() {
-            return Err(Rejection::InvalidInput("a new candidate is already completed"));
+            return Err(TransitionRejection::InvalidInput(
+                "a new candidate is already completed",
+            ));
         }
         let of_scope = competing_candidates(reads, candidate)?
             .into_iter()
             .find(|existing| existing.router_instance_id == candidate.router_instance_id);
         match of_scope {
-            Some(existing) if existing == *candidate => return Ok(Decision::already_applied()),
-            Some(_) => return Err(Rejection::Conflict("another candidate is staged in this scope")),
+            Some(existing) if existing == *candidate => return Ok(TransitionDecision::already_applied()),
+            Some(_) => {
+                return Err(TransitionRejection::Conflict(
+                    "another candidate is staged in this scope",
+                ));
+            }
             None => {}
         }
         require_at_head(reads, candidate)?;
@@ -61,9 +69,11 @@ impl StageReanchor {
                 .get::<StagedRecordRow>(&Key::single(candidate.conversation_id).with(locked.record_hash))?
                 .is_some()
         {
-            return Err(Rejection::Conflict("a successor of the selected head is staged"));
+            return Err(TransitionRejection::Conflict(
+                "a successor of the selected head is staged",
+            ));
         }
-        Ok(Decision::applied(vec![candidate.put()]))
+        Ok(TransitionDecision::applied(vec![candidate.put()]))
     }
 }
 
@@ -83,23 +93,23 @@ pub struct SwitchAnchor {
 }
 
 impl SwitchAnchor {
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         let conversation = Key::single(self.reanchor.conversation_id);
-        let mut reads = position_reads(&self.reanchor);
-        reads.push(Read::Prefix(Table::Anchors, conversation.clone()));
-        reads.push(Read::Prefix(
+        let mut reads = chain_position_reads(&self.reanchor);
+        reads.push(RowRead::Prefix(Table::Anchors, conversation.clone()));
+        reads.push(RowRead::Prefix(
             Table::ProtocolEvidence,
             conversation.with(EvidenceKind::Reanchor.name()),
         ));
         if let Some(released) = &self.released {
-            reads.push(staged_read(&self.reanchor, released));
-            reads.push(Read::Row(
+            reads.push(staged_record_read(&self.reanchor, released));
+            reads.push(RowRead::Row(
                 Table::DisseminationObligations,
                 Key::single(self.reanchor.conversation_id).with(released.record_hash),
             ));
             reads.extend(
                 self.released_evidence_prefixes(released)
-                    .map(|prefix| Read::Prefix(Table::ProtocolEvidence, prefix)),
+                    .map(|prefix| RowRead::Prefix(Table::ProtocolEvidence, prefix)),
             );
         }
         reads
@@ -113,7 +123,7 @@ impl SwitchAnchor {
         ]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let SwitchAnchor {
             reanchor,
             anchor,
@@ -126,26 +136,26 @@ impl SwitchAnchor {
             && anchor.previous_anchor_hash == Some(reanchor.previous_anchor_hash)
             && anchor.selected_record_hash == Some(reanchor.selected_record_hash);
         if !consistent {
-            return Err(Rejection::InvalidInput(
+            return Err(TransitionRejection::InvalidInput(
                 "the anchor is not the completed re-anchor",
             ));
         }
         let conversation = Key::single(reanchor.conversation_id);
-        let anchors = reads.with_prefix::<AnchorRow>(&conversation)?;
+        let anchors = reads.rows_with_prefix::<AnchorRow>(&conversation)?;
         if anchors.contains(anchor) {
-            return Ok(Decision::already_applied());
+            return Ok(TransitionDecision::already_applied());
         }
         let state = require_at_head(reads, reanchor)?;
         require_lock(reads, reanchor, released.as_ref())?;
         if anchor.position != anchors.len() as u64 {
-            return Err(Rejection::Conflict("anchor index mismatch"));
+            return Err(TransitionRejection::Conflict("anchor index mismatch"));
         }
         let left = competing_candidates(reads, reanchor)?;
         let same = |existing: &ReanchorRow| {
             existing.anchor_hash == reanchor.anchor_hash && existing.canonical_body == reanchor.canonical_body
         };
         if !adopted && !left.iter().any(same) {
-            return Err(Rejection::InvalidInput("the candidate is not staged"));
+            return Err(TransitionRejection::InvalidInput("the candidate is not staged"));
         }
         let mut writes = vec![
             anchor.put(),
@@ -158,14 +168,14 @@ impl SwitchAnchor {
         for candidate in left {
             let of_it = |row: &EvidenceRow| row.has_subject(candidate.anchor_hash);
             let prefix = conversation.clone().with(EvidenceKind::Reanchor.name());
-            let votes = reads.with_prefix::<EvidenceRow>(&prefix)?;
+            let votes = reads.rows_with_prefix::<EvidenceRow>(&prefix)?;
             writes.extend(votes.iter().filter(|row| of_it(row)).map(Row::delete));
             writes.push(candidate.delete());
         }
         if let Some(released) = released {
             self.release_lock(reads, released, &mut writes)?;
         }
-        Ok(Decision::applied(writes))
+        Ok(TransitionDecision::applied(writes))
     }
 
     /// Appends the writes that delete the lock at the selected head, the locked action's signatures, and its
@@ -174,15 +184,20 @@ impl SwitchAnchor {
         &self,
         reads: &ReadSet,
         released: &HeadLock,
-        writes: &mut Vec<Write>,
-    ) -> Result<(), Rejection> {
+        writes: &mut Vec<RowWrite>,
+    ) -> Result<(), TransitionRejection> {
         let id = self.reanchor.conversation_id;
         let record = Key::single(id).with(released.record_hash);
         if let Some(lock) = reads.get::<ProposalLockRow>(&lock_key(&self.reanchor))? {
             writes.push(lock.delete());
         }
         for prefix in self.released_evidence_prefixes(released) {
-            writes.extend(reads.with_prefix::<EvidenceRow>(&prefix)?.iter().map(Row::delete));
+            writes.extend(
+                reads
+                    .rows_with_prefix::<EvidenceRow>(&prefix)?
+                    .iter()
+                    .map(Row::delete),
+            );
         }
         if let Some(staged) = reads.get::<StagedRecordRow>(&record)? {
             writes.push(staged.delete());
@@ -197,7 +212,7 @@ impl SwitchAnchor {
 /// Replace the genesis anchor of a conversation that has no certified record. Keeps its pending posts, and
 /// deletes its locks, staged records and evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RestartEmpty {
+pub struct ReplaceGenesisAnchor {
     /// The membership, exactly as stored.
     pub membership: MembershipRow,
     /// The current genesis anchor, exactly as stored.
@@ -215,45 +230,45 @@ const TABLES_CLEARED_ON_RESTART: [Table; 5] = [
     Table::Reanchors,
 ];
 
-impl RestartEmpty {
+impl ReplaceGenesisAnchor {
     fn conversation_key(&self) -> Key {
         Key::single(self.membership.conversation_id)
     }
 
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         let mut reads = vec![
             row_read(&self.membership),
-            Read::Prefix(Table::Anchors, self.conversation_key()),
-            Read::Row(Table::ConversationState, self.conversation_key()),
+            RowRead::Prefix(Table::Anchors, self.conversation_key()),
+            RowRead::Row(Table::ConversationState, self.conversation_key()),
         ];
-        reads.extend(TABLES_CLEARED_ON_RESTART.map(|table| Read::Prefix(table, self.conversation_key())));
+        reads.extend(TABLES_CLEARED_ON_RESTART.map(|table| RowRead::Prefix(table, self.conversation_key())));
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let key = self.conversation_key();
         let genesis =
             |row: &AnchorRow| row.conversation_id == self.membership.conversation_id && row.is_genesis();
         if !genesis(&self.anchor) || !genesis(&self.expected) {
-            return Err(Rejection::InvalidInput(
+            return Err(TransitionRejection::InvalidInput(
                 "an empty conversation needs a genesis anchor",
             ));
         }
         if reads.get::<MembershipRow>(&self.membership.key())?.as_ref() != Some(&self.membership) {
-            return Err(Rejection::Conflict("membership mismatch"));
+            return Err(TransitionRejection::Conflict("membership mismatch"));
         }
         let state = require_state(reads, self.membership.conversation_id)?;
         if state.head_record_hash.is_some() || state.head_ordinal != -1 {
-            return Err(Rejection::Conflict("the conversation is not empty"));
+            return Err(TransitionRejection::Conflict("the conversation is not empty"));
         }
-        let anchors = reads.with_prefix::<AnchorRow>(&key)?;
+        let anchors = reads.rows_with_prefix::<AnchorRow>(&key)?;
         if anchors == [self.anchor.clone()] {
-            return Ok(Decision::already_applied());
+            return Ok(TransitionDecision::already_applied());
         }
         if anchors != [self.expected.clone()] || state.current_anchor_hash != self.expected.anchor_hash {
-            return Err(Rejection::Conflict("genesis anchor mismatch"));
+            return Err(TransitionRejection::Conflict("genesis anchor mismatch"));
         }
-        let mut writes: Vec<Write> = Vec::new();
+        let mut writes: Vec<RowWrite> = Vec::new();
         for table in TABLES_CLEARED_ON_RESTART {
             writes.extend(reads.delete_with_prefix(table, &key)?);
         }
@@ -266,7 +281,7 @@ impl RestartEmpty {
             }
             .put(),
         );
-        Ok(Decision::applied(writes))
+        Ok(TransitionDecision::applied(writes))
     }
 }
 
@@ -274,48 +289,58 @@ fn lock_key(reanchor: &ReanchorRow) -> Key {
     ProposalLockRow::key_for(reanchor.conversation_id, Some(reanchor.selected_record_hash))
 }
 
-fn staged_read(reanchor: &ReanchorRow, locked: &HeadLock) -> Read {
-    Read::Row(
+fn staged_record_read(reanchor: &ReanchorRow, locked: &HeadLock) -> RowRead {
+    RowRead::Row(
         Table::StagedRecords,
         Key::single(reanchor.conversation_id).with(locked.record_hash),
     )
 }
 
-fn position_reads(reanchor: &ReanchorRow) -> Vec<Read> {
+fn chain_position_reads(reanchor: &ReanchorRow) -> Vec<RowRead> {
     let conversation = Key::single(reanchor.conversation_id);
     vec![
-        Read::Row(Table::ConversationState, conversation.clone()),
-        Read::Row(Table::ProposalLocks, lock_key(reanchor)),
-        Read::Prefix(Table::Reanchors, conversation),
+        RowRead::Row(Table::ConversationState, conversation.clone()),
+        RowRead::Row(Table::ProposalLocks, lock_key(reanchor)),
+        RowRead::Prefix(Table::Reanchors, conversation),
     ]
 }
 
 /// Returns the stored re-anchor candidates that would replace the same previous anchor as `reanchor`.
-fn competing_candidates(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Vec<ReanchorRow>, Rejection> {
-    let mut existing = reads.with_prefix::<ReanchorRow>(&Key::single(reanchor.conversation_id))?;
+fn competing_candidates(
+    reads: &ReadSet,
+    reanchor: &ReanchorRow,
+) -> Result<Vec<ReanchorRow>, TransitionRejection> {
+    let mut existing = reads.rows_with_prefix::<ReanchorRow>(&Key::single(reanchor.conversation_id))?;
     existing.retain(|row| row.previous_anchor_hash == reanchor.previous_anchor_hash);
     Ok(existing)
 }
 
 /// Checks that the re-anchor replaces the conversation's current anchor and is placed at its current head.
-fn require_at_head(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<ConversationStateRow, Rejection> {
+fn require_at_head(
+    reads: &ReadSet,
+    reanchor: &ReanchorRow,
+) -> Result<ConversationStateRow, TransitionRejection> {
     let state = require_state(reads, reanchor.conversation_id)?;
     if state.current_anchor_hash != reanchor.previous_anchor_hash {
-        return Err(Rejection::Conflict("anchor mismatch"));
+        return Err(TransitionRejection::Conflict("anchor mismatch"));
     }
     if state.head_record_hash != Some(reanchor.selected_record_hash) {
-        return Err(Rejection::Conflict("head mismatch"));
+        return Err(TransitionRejection::Conflict("head mismatch"));
     }
     Ok(state)
 }
 
 /// Checks that `named` matches the lock that is stored at the head where the re-anchor is placed.
-fn require_lock(reads: &ReadSet, reanchor: &ReanchorRow, named: Option<&HeadLock>) -> Result<(), Rejection> {
+fn require_lock(
+    reads: &ReadSet,
+    reanchor: &ReanchorRow,
+    named: Option<&HeadLock>,
+) -> Result<(), TransitionRejection> {
     let existing = reads.get::<ProposalLockRow>(&lock_key(reanchor))?;
     if existing.map(|lock| lock.action_hash) == named.map(|lock| lock.action_hash) {
         Ok(())
     } else {
-        Err(Rejection::Conflict(
+        Err(TransitionRejection::Conflict(
             "another action is locked at the selected head",
         ))
     }

@@ -2,8 +2,8 @@
 
 use super::evidence::require_no_staged_reanchor;
 use super::{
-    Decision, Read, ReadSet, Rejection, Sequence, Table, Write, advance_sequence, require_state, row_read,
-    sequence_read,
+    ReadSet, RowRead, RowWrite, SequenceKind, Table, TransitionDecision, TransitionRejection,
+    advance_sequence, require_state, row_read, sequence_read,
 };
 use crate::store::rows::{
     CertifiedRecordRow, ChainMac, ConversationStateRow, DeliveryState, DisseminationObligationRow,
@@ -23,29 +23,39 @@ pub struct StageRecord {
 }
 
 impl StageRecord {
-    pub(super) fn reads(&self) -> Vec<Read> {
-        let mut reads = position_reads(&self.record);
+    pub(super) fn reads(&self) -> Vec<RowRead> {
+        let mut reads = chain_position_reads(&self.record);
         reads.push(row_read(&self.record));
         reads.push(row_read(&self.obligation));
-        reads.push(sequence_read(Sequence::Obligation));
+        reads.push(sequence_read(SequenceKind::Obligation));
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let owed = self.obligation.conversation_id == self.record.conversation_id
             && self.obligation.record_hash == self.record.record_hash
             && self.obligation.outbound_id.is_none();
         if !owed {
-            return Err(Rejection::InvalidInput("the obligation is for another record"));
+            return Err(TransitionRejection::InvalidInput(
+                "the obligation is for another record",
+            ));
         }
         match reads.get::<StagedRecordRow>(&self.record.key())? {
-            Some(existing) if existing == self.record => return Ok(Decision::already_applied()),
-            Some(_) => return Err(Rejection::Conflict("a different version of the record is staged")),
+            Some(existing) if existing == self.record => return Ok(TransitionDecision::already_applied()),
+            Some(_) => {
+                return Err(TransitionRejection::Conflict(
+                    "a different version of the record is staged",
+                ));
+            }
             None => {}
         }
-        require_position(reads, &self.record)?;
-        Ok(Decision::applied(vec![
-            advance_sequence(reads, Sequence::Obligation, self.obligation.obligation_sequence)?,
+        require_valid_chain_position(reads, &self.record)?;
+        Ok(TransitionDecision::applied(vec![
+            advance_sequence(
+                reads,
+                SequenceKind::Obligation,
+                self.obligation.obligation_sequence,
+            )?,
             self.record.put(),
             self.obligation.put(),
         ]))
@@ -89,43 +99,49 @@ impl CertifyRecord {
         ]
     }
 
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         let record = &self.record;
-        let mut reads = position_reads(record);
+        let mut reads = chain_position_reads(record);
         reads.extend([
             row_read(record),
-            Read::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
-            Read::Row(Table::PostIntents, intent_key(record)),
-            sequence_read(Sequence::Delivery),
+            RowRead::Row(Table::IdentityBinding, IdentityBindingRow::singleton_key()),
+            RowRead::Row(Table::PostIntents, intent_key(record)),
+            sequence_read(SequenceKind::Delivery),
         ]);
         reads.extend(
             self.evidence_prefixes()
-                .map(|prefix| Read::Prefix(Table::ProtocolEvidence, prefix)),
+                .map(|prefix| RowRead::Prefix(Table::ProtocolEvidence, prefix)),
         );
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let record = &self.record;
         let ordinal = i64::try_from(self.ordinal).ok();
         let state = require_state(reads, record.conversation_id)?;
         if state.head_record_hash == Some(record.record_hash) && ordinal == Some(state.head_ordinal) {
-            return Ok(Decision::already_applied());
+            return Ok(TransitionDecision::already_applied());
         }
         let local = reads
             .get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?
-            .ok_or(Rejection::InvalidInput("the store has no identity"))?
+            .ok_or(TransitionRejection::InvalidInput("the store has no identity"))?
             .agent_id;
         require_extends_head(&state, record)?;
         if ordinal != state.head_ordinal.checked_add(1) {
-            return Err(Rejection::Conflict("the record is not next in the chain"));
+            return Err(TransitionRejection::Conflict(
+                "the record is not next in the chain",
+            ));
         }
         require_lock(reads, record)?;
         match reads.get::<StagedRecordRow>(&record.key())? {
             Some(existing) if existing != *record => {
-                return Err(Rejection::Conflict("a different version of the record is staged"));
+                return Err(TransitionRejection::Conflict(
+                    "a different version of the record is staged",
+                ));
             }
-            None if !self.received_whole => return Err(Rejection::InvalidInput("the record is not staged")),
+            None if !self.received_whole => {
+                return Err(TransitionRejection::InvalidInput("the record is not staged"));
+            }
             _ => {}
         }
         let is_own_vote =
@@ -154,20 +170,22 @@ impl CertifyRecord {
             (Table::StagedRecords, record.key()),
             (Table::DisseminationObligations, record.key()),
         ];
-        writes.extend(replaced.map(|(table, key)| Write::Delete { table, key }));
-        Ok(Decision::applied(writes))
+        writes.extend(replaced.map(|(table, key)| RowWrite::Delete { table, key }));
+        Ok(TransitionDecision::applied(writes))
     }
 
     /// Returns the writes that delete the record's evidence rows. Fails if the certificates would lose or
     /// replace a stored signature or vote.
-    fn replace_evidence(&self, reads: &ReadSet) -> Result<Vec<Write>, Rejection> {
+    fn replace_evidence(&self, reads: &ReadSet) -> Result<Vec<RowWrite>, TransitionRejection> {
         let record = &self.record;
         let is_about_it = |row: &EvidenceRow| {
             row.conversation_id == record.conversation_id
                 && (row.has_subject(record.action_hash) || row.has_subject(record.record_hash))
         };
         if !self.evidence.iter().all(is_about_it) {
-            return Err(Rejection::InvalidInput("the evidence is for another record"));
+            return Err(TransitionRejection::InvalidInput(
+                "the evidence is for another record",
+            ));
         }
         for (kind, packed) in [
             (EvidenceKind::Action, &self.packed.signatures),
@@ -179,16 +197,18 @@ impl CertifyRecord {
                 .filter(|row| row.evidence_kind == kind)
                 .count();
             if count == 0 || count != packed.len() {
-                return Err(Rejection::InvalidInput(
+                return Err(TransitionRejection::InvalidInput(
                     "a certified record needs both complete certificates",
                 ));
             }
         }
         let mut writes = Vec::new();
         for prefix in self.evidence_prefixes() {
-            for existing in reads.with_prefix::<EvidenceRow>(&prefix)? {
+            for existing in reads.rows_with_prefix::<EvidenceRow>(&prefix)? {
                 if !self.evidence.contains(&existing) {
-                    return Err(Rejection::Conflict("the certificates omit a stored statement"));
+                    return Err(TransitionRejection::Conflict(
+                        "the certificates omit a stored statement",
+                    ));
                 }
                 writes.push(existing.delete());
             }
@@ -198,26 +218,32 @@ impl CertifyRecord {
 
     /// Returns the record's origin, and the write that either deletes the local post's intent or advances the
     /// delivery counter.
-    fn complete_post(&self, reads: &ReadSet, is_local: bool) -> Result<(PostOrigin, Write), Rejection> {
+    fn complete_post(
+        &self,
+        reads: &ReadSet,
+        is_local: bool,
+    ) -> Result<(PostOrigin, RowWrite), TransitionRejection> {
         match self.completion {
             PostCompletion::LocalPost if !is_local => {
-                Err(Rejection::InvalidInput("remote post without delivery"))
+                Err(TransitionRejection::InvalidInput("remote post without delivery"))
             }
-            PostCompletion::Delivery(_) if is_local => Err(Rejection::InvalidInput(
+            PostCompletion::Delivery(_) if is_local => Err(TransitionRejection::InvalidInput(
                 "a local post cannot be delivered to its author",
             )),
-            PostCompletion::Delivery(delivery) if delivery.acknowledged => {
-                Err(Rejection::InvalidInput("a new delivery is already acknowledged"))
-            }
+            PostCompletion::Delivery(delivery) if delivery.acknowledged => Err(
+                TransitionRejection::InvalidInput("a new delivery is already acknowledged"),
+            ),
             PostCompletion::LocalPost => {
                 let Some(intent) = reads.get::<PostIntentRow>(&intent_key(&self.record))? else {
-                    return Err(Rejection::Conflict("the store has no such unfinished post"));
+                    return Err(TransitionRejection::Conflict(
+                        "the store has no such unfinished post",
+                    ));
                 };
                 let finished = intent.delete();
                 Ok((PostOrigin::Local(intent.send_key), finished))
             }
             PostCompletion::Delivery(delivery) => {
-                let counted = advance_sequence(reads, Sequence::Delivery, delivery.delivery_sequence)?;
+                let counted = advance_sequence(reads, SequenceKind::Delivery, delivery.delivery_sequence)?;
                 Ok((PostOrigin::Remote(delivery), counted))
             }
         }
@@ -227,65 +253,65 @@ impl CertifyRecord {
 /// Replace the MAC that covers a conversation's old records, which lets startup skip verifying their
 /// signatures.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PutMac {
+pub struct PutChainMac {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The new MAC.
     pub mac: ChainMac,
 }
 
-impl PutMac {
-    pub(super) fn reads(&self) -> Vec<Read> {
-        vec![Read::Row(
+impl PutChainMac {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
+        vec![RowRead::Row(
             Table::ConversationState,
             Key::single(self.conversation_id),
         )]
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let state = ConversationStateRow {
             mac: self.mac,
             ..require_state(reads, self.conversation_id)?
         };
-        Ok(Decision::applied(vec![state.put()]))
+        Ok(TransitionDecision::applied(vec![state.put()]))
     }
 }
 
 /// Store a page row, which summarises 64 certified records. The page is derived from those records, so it is
 /// written without checking any preconditions.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PutPage {
+pub struct PutRecordPage {
     /// The page.
     pub page: RecordPageRow,
 }
 
-impl PutPage {
-    pub(super) fn reads(&self) -> Vec<Read> {
+impl PutRecordPage {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         Vec::new()
     }
 
-    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Rejection> {
-        Ok(Decision::applied(vec![self.page.put()]))
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
+        Ok(TransitionDecision::applied(vec![self.page.put()]))
     }
 }
 
 /// Delete an invalid page row (a summary of 64 certified records), so that the next load verifies those
 /// records themselves.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DropPage {
+pub struct DeleteRecordPage {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The page's number.
     pub number: u64,
 }
 
-impl DropPage {
-    pub(super) fn reads(&self) -> Vec<Read> {
+impl DeleteRecordPage {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         Vec::new()
     }
 
-    pub(super) fn decide(&self, _: &ReadSet) -> Result<Decision, Rejection> {
-        Ok(Decision::applied(vec![Write::Delete {
+    pub(super) fn decide(&self, _: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
+        Ok(TransitionDecision::applied(vec![RowWrite::Delete {
             table: Table::RecordPages,
             key: RecordPageRow::key_for(self.conversation_id, self.number),
         }]))
@@ -304,41 +330,49 @@ fn intent_key(record: &StagedRecordRow) -> Key {
     PostIntentRow::key_for(record.conversation_id, record.author_agent_id, record.post_id)
 }
 
-fn position_reads(record: &StagedRecordRow) -> Vec<Read> {
+fn chain_position_reads(record: &StagedRecordRow) -> Vec<RowRead> {
     vec![
-        Read::Row(Table::ConversationState, conversation_key(record)),
-        Read::Row(Table::ProposalLocks, lock_key(record)),
-        Read::Prefix(Table::Reanchors, conversation_key(record)),
+        RowRead::Row(Table::ConversationState, conversation_key(record)),
+        RowRead::Row(Table::ProposalLocks, lock_key(record)),
+        RowRead::Prefix(Table::Reanchors, conversation_key(record)),
     ]
 }
 
 /// Checks that the record extends the head under the current anchor, that its action is locked, and that no
 /// re-anchor is staged.
-fn require_position(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), Rejection> {
+fn require_valid_chain_position(
+    reads: &ReadSet,
+    record: &StagedRecordRow,
+) -> Result<(), TransitionRejection> {
     require_extends_head(&require_state(reads, record.conversation_id)?, record)?;
     require_lock(reads, record)?;
     require_no_staged_reanchor(reads, &conversation_key(record), record.anchor_hash)
 }
 
-fn require_extends_head(state: &ConversationStateRow, record: &StagedRecordRow) -> Result<(), Rejection> {
+fn require_extends_head(
+    state: &ConversationStateRow,
+    record: &StagedRecordRow,
+) -> Result<(), TransitionRejection> {
     if state.membership_hash != record.membership_hash {
-        return Err(Rejection::Conflict("membership mismatch"));
+        return Err(TransitionRejection::Conflict("membership mismatch"));
     }
     if state.current_anchor_hash != record.anchor_hash {
-        return Err(Rejection::Conflict("anchor mismatch"));
+        return Err(TransitionRejection::Conflict("anchor mismatch"));
     }
     if state.head_record_hash != record.previous_record_hash {
-        return Err(Rejection::Conflict("head mismatch"));
+        return Err(TransitionRejection::Conflict("head mismatch"));
     }
     Ok(())
 }
 
-fn require_lock(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), Rejection> {
+fn require_lock(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), TransitionRejection> {
     match reads.get::<ProposalLockRow>(&lock_key(record))? {
         Some(lock) if lock.action_hash == record.action_hash => Ok(()),
-        Some(_) => Err(Rejection::Conflict(
+        Some(_) => Err(TransitionRejection::Conflict(
             "another action is locked at this predecessor",
         )),
-        None => Err(Rejection::InvalidInput("the record's action is not locked")),
+        None => Err(TransitionRejection::InvalidInput(
+            "the record's action is not locked",
+        )),
     }
 }

@@ -3,9 +3,9 @@
 //!
 //! Both transitions tolerate damaged rows in the conversation, so a corrupt conversation can be deleted too.
 
-use super::{Decision, Read, ReadSet, Rejection, Table, Write, row_read};
+use super::{ReadSet, RowRead, RowWrite, Table, TransitionDecision, TransitionRejection, row_read};
 use crate::store::rows::{
-    CertifiedRecordRow, DeletionRow, PAGE_RECORDS, PostOrigin, RecordPageRow, TombstoneRow,
+    CertifiedRecordRow, DeletionProgressRow, PAGE_RECORDS, PostOrigin, RecordPageRow, TombstoneRow,
 };
 use crate::store::{Key, Row};
 use crate::values::ConversationId;
@@ -21,35 +21,35 @@ pub struct ForgetConversation {
 }
 
 impl ForgetConversation {
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         let id = self.conversation_id;
-        let rows = tables_deleted_at_once().map(|table| Read::Prefix(table, Key::single(id)));
+        let rows = tables_deleted_at_once().map(|table| RowRead::Prefix(table, Key::single(id)));
         rows.chain([tombstone_read(id)]).collect()
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let conversation_id = self.conversation_id;
         let records = self.records;
         if is_forgotten(reads, conversation_id)? {
-            return Ok(Decision::already_applied());
+            return Ok(TransitionDecision::already_applied());
         }
         let mut writes = Vec::new();
         for table in tables_deleted_at_once() {
             writes.extend(reads.delete_with_prefix(table, &Key::single(conversation_id))?);
         }
-        let is_post = |write: &&Write| write.target().0 == Table::PostIntents;
+        let is_post = |write: &&RowWrite| write.target().0 == Table::PostIntents;
         let tombstone = TombstoneRow {
             conversation_id,
             posts: writes.iter().filter(is_post).count() as u64,
             deliveries: 0,
         };
-        let deletion = DeletionRow {
+        let deletion = DeletionProgressRow {
             conversation_id,
             records,
         };
         writes.push(tombstone.put());
         writes.extend((records > 0).then(|| deletion.put()));
-        Ok(Decision::applied(writes))
+        Ok(TransitionDecision::applied(writes))
     }
 }
 
@@ -58,14 +58,14 @@ impl ForgetConversation {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeleteRecords {
     /// The conversation's deletion row, exactly as stored.
-    pub deletion: DeletionRow,
+    pub deletion: DeletionProgressRow,
 }
 
 impl DeleteRecords {
     /// Returns the deletion row as it will be after this transition, or `None` if no records will remain.
-    pub(crate) fn remaining_deletion(&self) -> Option<DeletionRow> {
+    pub(crate) fn remaining_deletion(&self) -> Option<DeletionProgressRow> {
         let records = self.last_page_number() * PAGE_RECORDS;
-        (records > 0).then_some(DeletionRow {
+        (records > 0).then_some(DeletionProgressRow {
             records,
             ..self.deletion
         })
@@ -80,12 +80,12 @@ impl DeleteRecords {
         ordinals.map(|ordinal| CertifiedRecordRow::key_for(self.deletion.conversation_id, ordinal))
     }
 
-    pub(super) fn record_reads(&self) -> Vec<Read> {
-        let read = |key| Read::Row(Table::CertifiedRecords, key);
+    pub(super) fn record_reads(&self) -> Vec<RowRead> {
+        let read = |key| RowRead::Row(Table::CertifiedRecords, key);
         self.record_keys().map(read).collect()
     }
 
-    pub(super) fn reads(&self) -> Vec<Read> {
+    pub(super) fn reads(&self) -> Vec<RowRead> {
         let mut reads = self.record_reads();
         reads.extend([
             row_read(&self.deletion),
@@ -94,16 +94,18 @@ impl DeleteRecords {
         reads
     }
 
-    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Rejection> {
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<TransitionDecision, TransitionRejection> {
         let id = self.deletion.conversation_id;
         let tombstone = reads.get::<TombstoneRow>(&TombstoneRow::key_for(id))?;
-        let mut tombstone = tombstone.ok_or(Rejection::InvalidInput("the conversation is not forgotten"))?;
+        let mut tombstone = tombstone.ok_or(TransitionRejection::InvalidInput(
+            "the conversation is not forgotten",
+        ))?;
         if reads.get(&self.deletion.key())? != Some(self.deletion) {
-            return Err(Rejection::Conflict("deletion progress mismatch"));
+            return Err(TransitionRejection::Conflict("deletion progress mismatch"));
         }
         let table = Table::RecordPages;
         let key = RecordPageRow::key_for(id, self.last_page_number());
-        let mut writes = vec![Write::Delete { table, key }];
+        let mut writes = vec![RowWrite::Delete { table, key }];
         for key in self.record_keys() {
             // Expected: decoding fails for a damaged row, which is then deleted without being counted in the
             // tombstone. That is harmless, because only a lazy engine can run with a damaged row, and it
@@ -116,22 +118,22 @@ impl DeleteRecords {
                 *count = count.saturating_add(1);
             }
             let table = Table::CertifiedRecords;
-            writes.push(Write::Delete { table, key });
+            writes.push(RowWrite::Delete { table, key });
         }
         writes.push(tombstone.put());
         writes.push(
             self.remaining_deletion()
                 .map_or(self.deletion.delete(), |rest| rest.put()),
         );
-        Ok(Decision::applied(writes))
+        Ok(TransitionDecision::applied(writes))
     }
 }
 
-pub(super) fn tombstone_read(id: ConversationId) -> Read {
-    Read::Row(Table::Tombstones, TombstoneRow::key_for(id))
+pub(super) fn tombstone_read(id: ConversationId) -> RowRead {
+    RowRead::Row(Table::Tombstones, TombstoneRow::key_for(id))
 }
 
-pub(super) fn is_forgotten(reads: &ReadSet, id: ConversationId) -> Result<bool, Rejection> {
+pub(super) fn is_forgotten(reads: &ReadSet, id: ConversationId) -> Result<bool, TransitionRejection> {
     Ok(reads.get::<TombstoneRow>(&TombstoneRow::key_for(id))?.is_some())
 }
 
@@ -152,7 +154,7 @@ fn tables_deleted_at_once() -> impl Iterator<Item = Table> {
         | Table::TransportCursors
         | Table::WatchedConversations
         | Table::Notices => true,
-        // `DeleteRecords` and `PutSummary` delete the conversation's rows from these tables.
+        // `DeleteRecords` and `PutConversationSummary` delete the conversation's rows from these tables.
         Table::CertifiedRecords | Table::RecordPages | Table::Summaries => false,
         Table::SchemaMeta
         | Table::IdentityBinding

@@ -1,6 +1,6 @@
 //! Lets tests inspect sent messages and stored history, and inject hand-built messages.
 
-use conclave_conversation::binding::{Epoch, HintedMessage, TopicKeys, TopicSignature};
+use conclave_conversation::binding::{HintedMessage, RetentionEpoch, TopicKeys, TopicSignature};
 use conclave_conversation::engine::history;
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::{open_outer_message, seal_outer_message};
@@ -91,8 +91,10 @@ impl World {
     pub(crate) fn sign_topic(&mut self, signer: usize, membership: &Membership, keys: &TopicKeys) {
         let signature =
             TopicSignature::sign(membership, keys, &self.members[signer].agent.key).expect("a member");
-        self.router
-            .append(keys.seal_publication(Epoch::GENESIS, &signature.encode()), None);
+        self.router.append(
+            keys.seal_publication(RetentionEpoch::GENESIS, &signature.encode()),
+            None,
+        );
     }
 
     /// Returns the topic keys that honest members use for the conversation.
@@ -128,7 +130,9 @@ impl World {
     ) -> EncodedSignedMessage {
         let whole = self.seal_outer(sender, membership, plaintext);
         let Agent { card, key } = &self.members[sender].agent;
-        let verified = whole.verify(card, &WireVersions::live()).expect("own message");
+        let verified = whole
+            .verify(card, &WireVersions::for_live_messages())
+            .expect("own message");
         let mut body: serde_json::Value = serde_json::from_slice(verified.body()).expect("a sealed body");
         for member in away {
             let id = self.members[*member].id();
@@ -159,7 +163,7 @@ impl World {
 }
 
 pub(crate) fn statement(message: &EncodedSignedMessage) -> EvidenceStatement {
-    use conclave_conversation::values::ClosedValue;
+    use conclave_conversation::values::ClosedSchemaValue;
     let card = (0..64)
         .map(Agent::new)
         .find(|agent| agent.id() == message.sender())

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use conclave_conversation::engine::{
-    CacheEvent, ConversationStatus, Delivery, Effect, Engine, FatalError, Feed, IgnoreReason, LocalAgent,
-    Policy, ProtocolStage, PublishAttempt, ReadId, RecoveryState, RequestId, SendError, SentPost, Stall,
-    TimerId,
+    CacheEvent, ConversationStall, ConversationStatus, Delivery, Effect, Engine, FatalError, Feed,
+    IgnoreReason, LocalAgent, ProtocolStage, PublishAttempt, ReadId, RecoveryState, RequestId,
+    ResourcePolicy, SendError, SentPost, TimerId,
 };
 use conclave_conversation::membership::Membership;
-use conclave_conversation::store::{MemoryStore, Read};
+use conclave_conversation::store::{MemoryStore, RowRead};
 use conclave_conversation::test_support::{self, Agent, router_instance};
 use conclave_conversation::values::{ConversationId, PostId, PostIntent};
 use conclave_crypto::randomness::SeededRandomness;
@@ -27,7 +27,7 @@ impl Release {
     pub(crate) fn current() -> Self {
         Release {
             emits: WIRE_VERSION,
-            live: WireVersions::live(),
+            live: WireVersions::for_live_messages(),
         }
     }
 }
@@ -39,7 +39,7 @@ pub(crate) struct Member {
     pub(crate) engine: Option<Engine>,
     pub(crate) randomness: SeededRandomness,
     pub(crate) release: Release,
-    pub(crate) policy: Policy,
+    pub(crate) policy: ResourcePolicy,
     /// The feed and reader id of each watched topic. The id comes from the `Watch` effect, and is passed back
     /// to the engine with each envelope.
     pub(crate) readers: BTreeMap<Vec<u8>, (Feed, u64)>,
@@ -58,10 +58,10 @@ pub(crate) struct Member {
     /// The Router instance that the positions in `feeds` belong to.
     pub(super) feeds_of: RouterInstanceId,
     /// The store reads that the engine is waiting for.
-    pub(super) reads: VecDeque<(ReadId, Vec<Read>)>,
+    pub(super) reads: VecDeque<(ReadId, Vec<RowRead>)>,
     /// All recovery reports, in order.
     pub(crate) recoveries: Vec<(ConversationId, Option<RecoveryState>)>,
-    pub(crate) stalls: Vec<(ConversationId, Option<Stall>)>,
+    pub(crate) stalls: Vec<(ConversationId, Option<ConversationStall>)>,
     pub(crate) timers: BTreeMap<TimerId, u64>,
     /// All deliveries in order, including repeats after restarts.
     pub(crate) delivered: Vec<Delivery>,
@@ -89,9 +89,9 @@ impl Member {
             randomness: SeededRandomness::new(number as u64),
             release: Release::current(),
             // Disable pacing, because the clock does not advance while the world settles.
-            policy: Policy {
+            policy: ResourcePolicy {
                 is_rate_limited: false,
-                ..Policy::default()
+                ..ResourcePolicy::default()
             },
             readers: BTreeMap::new(),
             notices: Vec::new(),
@@ -200,7 +200,7 @@ impl Member {
     }
 
     /// Returns the last reported stall, unless it has ended.
-    pub(crate) fn stall(&self, of: &Membership) -> Option<Stall> {
+    pub(crate) fn stall(&self, of: &Membership) -> Option<ConversationStall> {
         last_report(&self.stalls, of).flatten()
     }
 

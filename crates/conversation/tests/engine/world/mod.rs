@@ -18,8 +18,8 @@ mod transport;
 use std::collections::BTreeMap;
 
 use conclave_conversation::engine::{
-    ConsentChoice, Delivery, Engine, Input, Policy, RequestId, RouterKind, SendKey, SendRequest, Step,
-    StepContext, TimerId,
+    ConsentChoice, Delivery, Engine, EngineStep, Input, RequestId, ResourcePolicy, RouterKind, SendKey,
+    SendRequest, StepContext, TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::test_support::{self, Agent, router_instance};
@@ -190,7 +190,7 @@ impl World {
     }
 
     /// Handles one input and starts the resulting publishes, but returns the step without committing it.
-    pub(crate) fn step(&mut self, member: usize, input: Input) -> Step {
+    pub(crate) fn step(&mut self, member: usize, input: Input) -> EngineStep {
         let unread = self.unread(member);
         let heads = matches!(input, Input::Timer(TimerId::CacheTick)).then(|| self.heads(member));
         let step = self.call_engine(member, |engine, context| match heads {
@@ -212,7 +212,7 @@ impl World {
         due_ms
     }
 
-    fn end_batch(&mut self, member: usize, mut step: Step) -> Step {
+    fn end_batch(&mut self, member: usize, mut step: EngineStep) -> EngineStep {
         let started = self.call_engine(member, Engine::start_publishes);
         step.transitions.extend(started.transitions);
         step.effects.extend(started.effects);
@@ -223,8 +223,8 @@ impl World {
     pub(crate) fn call_engine(
         &mut self,
         member: usize,
-        call: impl FnOnce(&mut Engine, StepContext<'_>) -> Step,
-    ) -> Step {
+        call: impl FnOnce(&mut Engine, StepContext<'_>) -> EngineStep,
+    ) -> EngineStep {
         self.router.now_ms = self.now_ms;
         let this = &mut self.members[member];
         let context = StepContext {
@@ -235,7 +235,7 @@ impl World {
     }
 
     /// Commits a step and carries out its effects.
-    pub(crate) fn commit(&mut self, member: usize, step: Step) {
+    pub(crate) fn commit(&mut self, member: usize, step: EngineStep) {
         let this = &mut self.members[member];
         this.store.apply(&step.transitions).unwrap_or_else(|error| {
             panic!("member {member}: {error}");
@@ -261,7 +261,7 @@ impl World {
     }
 
     /// Applies `change` to a member's policy and restarts the member.
-    pub(crate) fn set_policy(&mut self, member: usize, change: impl FnOnce(&mut Policy)) {
+    pub(crate) fn set_policy(&mut self, member: usize, change: impl FnOnce(&mut ResourcePolicy)) {
         change(&mut self.members[member].policy);
         self.restart(member);
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use conclave_conversation::binding::Publication;
+use conclave_conversation::binding::OutgoingEnvelope;
 use conclave_conversation::engine::{PublishAttempt, RouterKind, SendMode, SendOutcome};
 use conclave_conversation::test_support::router_instance;
 use conclave_crypto::{EncodedSignedMessage, MessageId, RouterInstanceId};
@@ -14,7 +14,7 @@ pub(crate) struct LogEntry {
     pub(crate) instance: RouterInstanceId,
     pub(crate) position: u64,
     pub(crate) stored_ms: u64,
-    pub(crate) envelope: Publication,
+    pub(crate) envelope: OutgoingEnvelope,
     /// The outer messages in the envelope.
     pub(crate) messages: Vec<EncodedSignedMessage>,
 }
@@ -39,7 +39,7 @@ pub(crate) struct Router {
 impl Router {
     pub(crate) fn append(
         &mut self,
-        envelope: Publication,
+        envelope: OutgoingEnvelope,
         messages: impl IntoIterator<Item = EncodedSignedMessage>,
     ) {
         let of_instance = |ordered: &&LogEntry| ordered.instance == self.instance;

@@ -15,7 +15,7 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 
 pub(crate) use conclave_identity::builder::{
-    Account, ActionSpec, Installation, Passkey, Signer, Wallet, build_update,
+    ActionSpec, EthereumAccountSigner, Installation, Passkey, Signer, Wallet, build_update,
 };
 
 /// Seven days, in nanoseconds.

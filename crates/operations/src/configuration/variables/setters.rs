@@ -1,7 +1,7 @@
 //! The table that maps each variable's name to its setting and its valid range.
 
-use conclave_envelope::Editions;
-use conclave_identity::handle::MAX_NAME_LENGTH;
+use conclave_envelope::WireFormatEditions;
+use conclave_identity::inbox_handle::MAX_NAME_LENGTH;
 use conclave_push::settings::{ATTEMPTS_MAX, RECIPIENT_TTL_SECONDS_MIN, parse_contact};
 use conclave_registry::AdmissionToken;
 use conclave_topiclog::{
@@ -12,7 +12,7 @@ use conclave_topiclog::{
 };
 
 use super::{IDENTIFIER, MAX_PONG_WAIT_MS, OPERATOR_TOKEN, SettingsBuilder};
-use crate::configuration::{ObjectPlacement, Privilege, access_policy::OriginPattern, parse};
+use crate::configuration::{DurableObjectPlacement, Privilege, access_policy::OriginPattern, parse};
 
 /// The maximum value of the published limit on members per group.
 const GROUP_MEMBERS_MAX: u32 = 65_535;
@@ -38,7 +38,13 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
         )
     }),
     ("SIGNED_GROUPS", |builder, value| {
-        let editions = |is_on| if is_on { Editions::Both } else { Editions::Contract };
+        let editions = |is_on| {
+            if is_on {
+                WireFormatEditions::Both
+            } else {
+                WireFormatEditions::Contract
+            }
+        };
         set(
             &mut builder.backend.limits.editions,
             parse::boolean(value).map(editions),
@@ -298,13 +304,13 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
     ("LOCATION_HINT", |builder, value| {
         set(
             &mut builder.placement.location_hint,
-            parse::one_of(value, ObjectPlacement::LOCATION_HINTS),
+            parse::one_of(value, DurableObjectPlacement::LOCATION_HINTS),
         )
     }),
     ("JURISDICTION", |builder, value| {
         set(
             &mut builder.placement.jurisdiction,
-            parse::one_of(value, ObjectPlacement::JURISDICTIONS),
+            parse::one_of(value, DurableObjectPlacement::JURISDICTIONS),
         )
     }),
     ("REGISTRY_ADMISSION_TOKEN", |builder, value| {

@@ -5,7 +5,7 @@ use std::{cell::RefCell, ops::Deref};
 use conclave_limits::{Evictable, EvictionLevel, has_stalled};
 
 use super::SharedState;
-use crate::{platform::Platform, status::busy_error};
+use crate::{grpc_status::busy_error, platform::Platform};
 
 /// A stream's state, shared by its client side, its background task and the isolate's memory pool.
 pub(super) struct SharedStateCell<P: Platform>(RefCell<SharedState<P>>);

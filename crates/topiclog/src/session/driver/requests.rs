@@ -91,7 +91,7 @@ impl<P: Platform> RequestSender<P> {
             Ok(()) => Vec::new(),
             Err(failure) => state.fail(failure),
         };
-        state.wake();
+        state.wake_ready_waiters();
         state.wake_task();
         drop(state);
         drop(links);

@@ -11,7 +11,7 @@ use futures_util::future::{Either, select};
 use prost::Message as _;
 
 use super::{LinkState, SharedStateCell};
-use crate::platform::{CallError, Platform, Upstream as _};
+use crate::platform::{CallError, Platform, ShardStream as _};
 
 /// Maximum size of a publish request sent over a stream's shard connection. Larger requests are sent as
 /// separate calls, so that they do not delay the stream's reads.

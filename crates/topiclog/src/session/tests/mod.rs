@@ -22,7 +22,7 @@ use conclave_proto::{
 use prost::Message as _;
 
 use super::state_machine::Session;
-use crate::{Configuration, routing::Routing};
+use crate::{Configuration, routing::ShardRouting};
 
 /// An encoded ClientEnvelope with an empty group message.
 const EMPTY_GROUP_MESSAGE: &[u8] = &[0x0a, 0];
@@ -118,7 +118,7 @@ impl Stream {
     }
 
     fn open_with(configuration: &Configuration) -> Self {
-        let routing = Routing::initial(configuration.shard_count);
+        let routing = ShardRouting::initial(configuration.shard_count);
         let session = Session::new_bidirectional(configuration, &routing, 0).expect("opens");
         let mut stream = Self { session, now_ns: 0 };
         assert_eq!(
@@ -137,7 +137,8 @@ impl Stream {
         let plan = SubscribeStaticPlan {
             positions: positions.collect(),
         };
-        let session = Session::new_static(plan, &configuration(), &Routing::initial(1), 0).expect("opens");
+        let session =
+            Session::new_static(plan, &configuration(), &ShardRouting::initial(1), 0).expect("opens");
         Self { session, now_ns: 0 }
     }
 

@@ -15,7 +15,7 @@ fn registered_stream(adds: &[(u8, u64)], heads: &[u64]) -> Stream {
 #[test]
 fn started_is_there_before_anything_is_read() {
     let mut stream = Stream {
-        session: Session::new_bidirectional(&configuration(), &Routing::initial(1), 0).expect("opens"),
+        session: Session::new_bidirectional(&configuration(), &ShardRouting::initial(1), 0).expect("opens"),
         now_ns: 0,
     };
     assert!(stream.session.is_started());

@@ -13,9 +13,9 @@ use prost::Message as _;
 use crate::{
     archive::catalog::{self, integer_params},
     call_result::decode_message,
+    grpc_status::from_sql_error,
     platform::ObjectPlatform,
     shard::Shard,
-    status::from_sql_error,
 };
 
 /// The schema of the `loan` table, which has one row while other shards may be borrowing this shard's archive

@@ -10,9 +10,9 @@ use conclave_sql::Sql as _;
 use super::{load_bodies, move_bodies::SegmentEntry};
 use crate::{
     archive::catalog::{self, Segment, integer_params},
+    grpc_status::from_sql_error,
     platform::ObjectPlatform,
     shard::Shard,
-    status::from_sql_error,
 };
 
 const RELINK: &str = "UPDATE envelope SET segment = ?, archived_start = ? WHERE seq = ?";
@@ -21,12 +21,14 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Rewrites or deletes one archive segment that is due for compaction, if there is one.
     pub(super) async fn compact_segment(&self) -> Result<(), Status> {
         let sql = self.platform.sql();
-        match catalog::take_due_segment(sql, self.archive_now_ms(), self.retry_at_ms())
+        match catalog::take_due_segment(sql, self.archive_now_ms(), self.archive_retry_at_ms())
             .map_err(from_sql_error)?
         {
             None => Ok(()),
             Some(segment) if segment.is_used => self.rewrite_segment(&segment).await,
-            Some(segment) if segment.is_borrowed() => catalog::remove(sql, &segment).map_err(from_sql_error),
+            Some(segment) if segment.is_stored_by_other_shard() => {
+                catalog::remove(sql, &segment).map_err(from_sql_error)
+            }
             Some(_) if !self.may_delete_segments().await? => Ok(()),
             Some(segment) => {
                 // Syncing fails if a newer instance of this shard has taken over, in which case this

@@ -17,11 +17,11 @@ use sha2::{Digest as _, Sha256};
 use crate::{
     archive::{
         catalog::{COLUMNS, Segment},
-        store::{Location, corrupt_segment_error},
+        store::{SegmentLocation, corrupt_segment_error},
     },
+    grpc_status::{self, from_sql_error},
     platform::ObjectPlatform,
-    shard::{Shard, history_runs, read::json_list},
-    status::{self, from_sql_error},
+    shard::{Shard, read::json_list, stream_history_reads},
 };
 
 /// The number of archived envelopes after which a stream's history read includes no further topics.
@@ -46,7 +46,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Reads a page of history for a stream, including archived bodies. If the reader has hit a rate or
     /// memory limit, returns an empty page with a retry delay, so that its stream stays open.
     pub(in crate::shard) async fn read_history_runs(&self, request: &Read) -> Result<Page, Status> {
-        let mut runs = history_runs::read(self.platform.sql(), request).map_err(from_sql_error)?;
+        let mut runs = stream_history_reads::read(self.platform.sql(), request).map_err(from_sql_error)?;
         let mut archived = 0;
         runs.retain(|run| {
             let has_room = archived < STREAM_BODIES;
@@ -138,8 +138,8 @@ impl<P: ObjectPlatform> Shard<P> {
         } else {
             pool_bytes / 2
         };
-        if self.memory.used() + bytes > used_max || !memory.try_resize(bytes, 0) {
-            return Err(status::busy_error("memory"));
+        if self.memory.used_units() + bytes > used_max || !memory.try_resize(bytes, 0) {
+            return Err(grpc_status::busy_error("memory"));
         }
         if let Some(reader) = reader {
             let rates = self
@@ -212,7 +212,7 @@ fn group_adjacent(locations: &[BodyLocation], gap_bytes: u64) -> impl Iterator<I
     })
 }
 
-fn covering_range(neighbours: &[BodyLocation]) -> (Location, SegmentRange) {
+fn covering_range(neighbours: &[BodyLocation]) -> (SegmentLocation, SegmentRange) {
     let first = &neighbours[0];
     let last = &neighbours[neighbours.len() - 1];
     let range = SegmentRange {

@@ -25,8 +25,8 @@ use crate::{
         orphan_search,
         store::SegmentStore,
     },
+    grpc_status::from_sql_error,
     platform::ObjectPlatform,
-    status::from_sql_error,
 };
 
 /// The pause between archiving steps, in milliseconds. It leaves most of the shard's time for serving calls.
@@ -37,13 +37,13 @@ const RETRY_MS_MAX: u64 = 60_000;
 const READERS_MAX: usize = 1_024;
 
 #[derive(Clone, Copy, Debug)]
-enum Task {
+enum ArchiveTask {
     Search,
     Compact,
     Move,
 }
 
-const TASKS: [Task; 3] = [Task::Search, Task::Compact, Task::Move];
+const TASKS: [ArchiveTask; 3] = [ArchiveTask::Search, ArchiveTask::Compact, ArchiveTask::Move];
 
 /// A shard's in-memory archiving state. Losing it only causes some work to be repeated.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ pub(super) struct ArchiveState<P> {
     /// Whether an archiving step is running. Only one runs at a time, so a segment cannot be deleted while it
     /// is being written.
     is_running: Cell<bool>,
-    /// The earliest time at which each task may be retried after a failure, indexed by `Task`.
+    /// The earliest time at which each task may be retried after a failure, indexed by `ArchiveTask`.
     retry_at_ms: [Cell<u64>; TASKS.len()],
     readers: RefCell<BucketTable<CallerId>>,
 }
@@ -82,15 +82,19 @@ impl<P: ObjectPlatform> Shard<P> {
         let _running = RunningGuard(&archiving.is_running);
         for task in TASKS {
             if self
-                .due_ms(task)
+                .archive_task_due_ms(task)
                 .is_none_or(|due_ms| due_ms > self.archive_now_ms())
             {
                 continue;
             }
             // Set the retry alarm first, in case the shard crashes during the step.
-            self.schedule_alarm_at(self.retry_at_ms());
-            let failure = self.run_task(task).await.err().map(|status| status.message);
-            let retry_at_ms = failure.as_ref().map_or(0, |_| self.retry_at_ms());
+            self.schedule_alarm_at(self.archive_retry_at_ms());
+            let failure = self
+                .run_archive_task(task)
+                .await
+                .err()
+                .map(|status| status.message);
+            let retry_at_ms = failure.as_ref().map_or(0, |_| self.archive_retry_at_ms());
             archiving.retry_at_ms[task as usize].set(retry_at_ms);
             if failure.is_some()
                 || archiving
@@ -107,14 +111,16 @@ impl<P: ObjectPlatform> Shard<P> {
             }
             // If reloading fails, the cached progress stays stale, which only makes the next step repeat a
             // scan.
-            let _ = self.reload_progress();
+            let _ = self.reload_archive_progress();
         }
         self.schedule_archiving();
     }
 
     /// Sets the alarm for the next archiving step, if any work is left. Call this after deleting envelopes.
     pub(crate) fn schedule_archiving(&self) {
-        TASKS.into_iter().for_each(|task| self.schedule_task(task));
+        TASKS
+            .into_iter()
+            .for_each(|task| self.schedule_archive_task(task));
     }
 
     /// Returns how full the archive is, in whole tenths of its capacity, or 0 if archiving is disabled.
@@ -125,44 +131,44 @@ impl<P: ObjectPlatform> Shard<P> {
             .unwrap_or(0)
     }
 
-    async fn run_task(&self, task: Task) -> Result<(), Status> {
+    async fn run_archive_task(&self, task: ArchiveTask) -> Result<(), Status> {
         match task {
-            Task::Search => {
+            ArchiveTask::Search => {
                 orphan_search::scan_next_batch(&self.platform, &self.archiving.store, &self.configuration)
                     .await
             }
-            Task::Compact => self.compact_segment().await,
-            Task::Move => self.move_bodies().await,
+            ArchiveTask::Compact => self.compact_segment().await,
+            ArchiveTask::Move => self.move_bodies_to_archive().await,
         }
     }
 
-    fn schedule_task(&self, task: Task) {
-        if let Some(due_ms) = self.due_ms(task) {
+    fn schedule_archive_task(&self, task: ArchiveTask) {
+        if let Some(due_ms) = self.archive_task_due_ms(task) {
             self.schedule_alarm_at(due_ms.max(self.archive_now_ms() + STEP_PAUSE_MS));
         }
     }
 
-    fn due_ms(&self, task: Task) -> Option<u64> {
+    fn archive_task_due_ms(&self, task: ArchiveTask) -> Option<u64> {
         let progress = self.archiving.progress.borrow();
         let due_ms = match task {
-            Task::Search => progress
+            ArchiveTask::Search => progress
                 .needs_orphan_search(&self.configuration.restored)
                 .then_some(0),
-            Task::Compact if !self.may_clean_up() => None,
+            ArchiveTask::Compact if !self.may_expire_or_compact() => None,
             // If the query fails, treat the task as due, so that its step reports the failure and backs off.
-            Task::Compact => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
-            Task::Move => self.move_due_ms(&progress),
+            ArchiveTask::Compact => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
+            ArchiveTask::Move => self.body_archiving_due_ms(&progress),
         };
         Some(due_ms?.max(self.archiving.retry_at_ms[task as usize].get()))
     }
 
-    fn reload_progress(&self) -> Result<(), Status> {
+    fn reload_archive_progress(&self) -> Result<(), Status> {
         let progress = ArchiveProgress::load(self.platform.sql()).map_err(from_sql_error)?;
         self.archiving.progress.replace(progress);
         Ok(())
     }
 
-    fn retry_at_ms(&self) -> u64 {
+    fn archive_retry_at_ms(&self) -> u64 {
         self.archive_now_ms() + self.configuration.archive.archive_after_ms().min(RETRY_MS_MAX)
     }
 

@@ -1,5 +1,5 @@
 //! Moves old envelope bodies from the shard to the archive, in sequence id order. Start at
-//! `Shard::move_bodies`.
+//! `Shard::move_bodies_to_archive`.
 //!
 //! Each step adds a new segment to the catalogue, writes the segment, and then replaces the envelopes' rows
 //! in one transaction. Until that transaction commits, the bodies remain in the shard and the segment is
@@ -10,16 +10,16 @@ use conclave_envelope::topic::TopicKind;
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::{ABANDONED_MS, Task};
+use super::{ABANDONED_MS, ArchiveTask};
 use crate::{
     archive::{
         archive_due_ms,
         catalog::{self, ArchiveProgress, integer_params},
     },
-    budgets::FREE_TENTHS,
+    grpc_status::from_sql_error,
     platform::ObjectPlatform,
-    shard::{Shard, batch::InsertedEnvelope, envelope_rows, read::json_list, recover::NS_PER_MS},
-    status::from_sql_error,
+    resource_budgets::FREE_TENTHS,
+    shard::{Shard, envelope_rows, read::json_list, recover::NS_PER_MS, write_batch::InsertedEnvelope},
 };
 
 /// Maximum envelopes scanned by one archiving step.
@@ -51,12 +51,12 @@ pub(super) struct SegmentEntry {
 
 /// A callback that points envelope rows at their entries in the archive segment with the given id. The
 /// entries are sorted by sequence id.
-type LinkRowsFn<'a> = &'a dyn Fn(u64, &[SegmentEntry]) -> Result<(), SqlError>;
+type LinkRowsToSegmentFn<'a> = &'a dyn Fn(u64, &[SegmentEntry]) -> Result<(), SqlError>;
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Schedules archiving for the bodies of newly stored envelopes. Runs no SQL if older bodies are already
     /// waiting to be archived.
-    pub(in crate::shard) fn schedule_body_move(&self, fresh: &[InsertedEnvelope]) {
+    pub(in crate::shard) fn schedule_body_archiving(&self, fresh: &[InsertedEnvelope]) {
         let is_archivable =
             |new: &&InsertedEnvelope| self.is_archivable(&new.envelope.topic, new.envelope.body.len() as u64);
         let Some(first) = fresh.iter().find(is_archivable) else {
@@ -74,12 +74,12 @@ impl<P: ObjectPlatform> Shard<P> {
             // If this update fails, a later envelope will schedule the archiving.
             let _ = integer_params([before, stored_ms])
                 .and_then(|values| self.platform.sql().execute(statement, &values));
-            let _ = self.reload_progress();
+            let _ = self.reload_archive_progress();
         }
-        self.schedule_task(Task::Move);
+        self.schedule_archive_task(ArchiveTask::Move);
     }
 
-    pub(super) fn move_due_ms(&self, progress: &ArchiveProgress) -> Option<u64> {
+    pub(super) fn body_archiving_due_ms(&self, progress: &ArchiveProgress) -> Option<u64> {
         let has_room = progress.bytes < self.configuration.archive.capacity_bytes();
         let oldest_ms = progress.oldest_ms.filter(|_| has_room)?;
         // An envelope dated far in the future by a faulty clock must not block the archiving of all later
@@ -93,7 +93,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     /// Moves the oldest envelope bodies into one new archive segment.
-    pub(super) async fn move_bodies(&self) -> Result<(), Status> {
+    pub(super) async fn move_bodies_to_archive(&self) -> Result<(), Status> {
         let sql = self.platform.sql();
         let bodies = self.oldest_bodies().map_err(from_sql_error)?;
         let written = self
@@ -102,7 +102,9 @@ impl<P: ObjectPlatform> Shard<P> {
             })
             .await;
         self.usage.invalidate_size();
-        self.advance_watermark().map_err(from_sql_error).and(written)
+        self.advance_archive_watermark()
+            .map_err(from_sql_error)
+            .and(written)
     }
 
     /// Writes `bodies`, each paired with its sequence id, as a new archive segment, and calls `link` once the
@@ -110,7 +112,7 @@ impl<P: ObjectPlatform> Shard<P> {
     pub(super) async fn write_segment(
         &self,
         bodies: Vec<(u64, Bytes)>,
-        link: LinkRowsFn<'_>,
+        link: LinkRowsToSegmentFn<'_>,
     ) -> Result<(), Status> {
         let sql = self.platform.sql();
         let store = &self.archiving.store;
@@ -170,7 +172,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Persists the archive watermark: the sequence id up to which no body still needs archiving. Rescans
     /// first, because envelopes may have arrived during the step.
-    fn advance_watermark(&self) -> Result<(), SqlError> {
+    fn advance_archive_watermark(&self) -> Result<(), SqlError> {
         let scanned = self.scan_unarchived()?;
         let (through, oldest_ms) = match (scanned.iter().find(|next| next.is_archivable), scanned.last()) {
             (Some(next), _) => (Some(next.sequence_id - 1), Some(next.stored_ms)),

@@ -7,7 +7,7 @@ use conclave_conversation::values::{
     ActionHash, ActionProposal, ActionProposalKind, AnchorBody, CatchUpAttestationKind,
     CatchUpAttestationStatement, CatchUpIncomplete, CatchUpIncompleteKind, CatchUpItem, CatchUpItemHash,
     CatchUpItemKind, CatchUpPage, CatchUpPageKind, CatchUpRequest, CatchUpRequestKind, CertifiedRecord,
-    CertifiedRecordKind, ClosedValue, Content, ConversationId, DirectPacket, DurabilityCertificate,
+    CertifiedRecordKind, ClosedSchemaValue, Content, ConversationId, DirectPacket, DurabilityCertificate,
     DurabilityCertificateKind, DurabilityVoteKind, DurabilityVoteStatement, EvidenceMessages, PostActionCore,
     PostActionKind, PostId, PostIntent, PostIntentKind, ReanchorBody, ReanchorVoteKind,
     ReanchorVoteStatement, RecordCore, RecordHash,
@@ -100,7 +100,7 @@ impl World {
         if !actions.is_empty() {
             let action_hash = self.pick_last_or_random(last_action, &actions);
             if let Some(signed) = self.sign_action(member, action_hash) {
-                self.send_to_some(member, conversation, &ClosedValue::encode(&signed));
+                self.send_to_some(member, conversation, &ClosedSchemaValue::encode(&signed));
             }
         }
         if !records.is_empty() {

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::{
-    binding::{HintedMessage, MessageHint},
+    binding::{HintedMessage, MessageKindHint},
     compact,
-    engine::{Effect, Input, PublishAttempt, Step},
+    engine::{Effect, EngineStep, Input, PublishAttempt},
     test_support::wire,
     values::{ConversationId, Plaintext, RecordHash},
 };
@@ -26,7 +26,7 @@ pub(in crate::conversation) struct Forgeries {
     pub(in crate::conversation) has_forger: bool,
     envelopes: BTreeSet<Vec<u8>>,
     /// The hint under which each form was published.
-    hints: BTreeMap<Vec<u8>, MessageHint>,
+    hints: BTreeMap<Vec<u8>, MessageKindHint>,
 }
 
 impl World {
@@ -67,10 +67,10 @@ impl World {
         let unknown = RecordHash::from_bytes([0xee; 32]);
         let head = self.tips.get(id).map_or(unknown, |(record, _)| *record);
         let mut hints = vec![
-            MessageHint::Copy(head),
-            MessageHint::Head(head),
-            MessageHint::Vote(unknown),
-            MessageHint::Other,
+            MessageKindHint::Copy(head),
+            MessageKindHint::Head(head),
+            MessageKindHint::Vote(unknown),
+            MessageKindHint::Other,
         ];
         hints.retain(|hint| *hint != message.hint());
         HintedMessage::new(*self.random.pick(&hints), message.wire_form().to_vec())
@@ -107,7 +107,7 @@ impl World {
             wire::unsigned_short_form(&membership, sender, &summary, &mut self.members[liar].randomness);
         self.publish_forgery(
             id,
-            HintedMessage::new(MessageHint::for_plaintext(&plaintext), form),
+            HintedMessage::new(MessageKindHint::for_plaintext(&plaintext), form),
         );
         if let Some(knowledge) = self.knowledge() {
             knowledge.sent_count += 1;
@@ -128,7 +128,7 @@ impl World {
     }
 
     /// Reports a member whose step for a forgery shows or advances a post.
-    pub(in crate::conversation) fn check_forgery_rejected(&mut self, member: usize, step: &Step) {
+    pub(in crate::conversation) fn check_forgery_rejected(&mut self, member: usize, step: &EngineStep) {
         let advances = |effect: &Effect| matches!(effect, Effect::Progress { .. } | Effect::Notice(_));
         // Any envelope may wake a conversation, which then advances by itself.
         if step.ignored.is_empty() && step.effects.iter().any(advances) {

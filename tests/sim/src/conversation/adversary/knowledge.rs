@@ -8,7 +8,7 @@ use conclave_conversation::{
     test_support::history_versions,
     values::{
         ActionCertifiedRecord, ActionCore, ActionHash, AnchorBody, AnchorHash, CatchUpItem, CatchUpRequest,
-        CertifiedRecord, ClosedValue, ConversationId, DirectPacket, EvidenceStatement, Plaintext,
+        CertifiedRecord, ClosedSchemaValue, ConversationId, DirectPacket, EvidenceStatement, Plaintext,
         ReanchorBody, RecordCore, RecordHash, RouterAnchor,
     },
 };

@@ -3,12 +3,12 @@
 use super::{Adversary, SharedKnowledge};
 use crate::conversation::world::{MS, SECOND, ScheduledEvent, World};
 use conclave_conversation::{
-    binding::{Epoch, HintedMessage},
+    binding::{HintedMessage, RetentionEpoch},
     certificates::VerifiedEvidence,
     engine::PublishAttempt,
     outer_message::{open_outer_message, seal_outer_message},
     test_support::wire,
-    values::{ClosedValue, ConversationId, EvidenceStatement},
+    values::{ClosedSchemaValue, ConversationId, EvidenceStatement},
 };
 use conclave_crypto::{
     EncodedSignedMessage, Randomness, SignedMessage, WIRE_VERSION, WireVersions, randomness::random_array,
@@ -42,7 +42,7 @@ impl World {
         let epoch = self
             .adversary
             .as_ref()
-            .map_or(Epoch::NONE, Adversary::false_epoch);
+            .map_or(RetentionEpoch::NONE, Adversary::false_epoch);
         let content = HintedMessage::encode_all([&message]);
         let envelope = self.true_keys(conversation).seal_publication(epoch, &content);
         self.router
@@ -113,7 +113,7 @@ impl World {
         let mut resealed = Vec::new();
         for message in &transmit.messages {
             let agent = &self.members[member].agent;
-            let live = WireVersions::live();
+            let live = WireVersions::for_live_messages();
             let membership = self.membership(&conversation)?;
             let outer = open_outer_message(message, membership, &agent.card, &agent.key, &live).ok()?;
             resealed.push(self.seal(member, &conversation, &outer.plaintext.encode(), away)?);
@@ -164,7 +164,7 @@ impl World {
         statement: impl Into<EvidenceStatement>,
     ) {
         if let Some(signed) = self.sign(member, statement) {
-            self.send_to_some(member, conversation, &ClosedValue::encode(&signed));
+            self.send_to_some(member, conversation, &ClosedSchemaValue::encode(&signed));
         }
     }
 

@@ -15,7 +15,7 @@ mod split;
 use std::rc::Rc;
 
 use conclave_conversation::{
-    binding::{Epoch, HintedMessage},
+    binding::{HintedMessage, RetentionEpoch},
     engine::{DeliveredEnvelope, PublishAttempt},
     outer_message::OuterMessage,
     values::{ConversationId, DirectPacket, Plaintext},
@@ -134,11 +134,11 @@ impl Adversary {
 
     /// Picks a false epoch: none, that of some nearby post, or one so high that the backend spares nothing
     /// else.
-    fn false_epoch(&self) -> Epoch {
+    fn false_epoch(&self) -> RetentionEpoch {
         match self.epochs.below(4) {
-            0 => Epoch::NONE,
-            1 => Epoch::for_post(u64::MAX),
-            _ => Epoch::for_post(self.epochs.between(0, 12)),
+            0 => RetentionEpoch::NONE,
+            1 => RetentionEpoch::for_post(u64::MAX),
+            _ => RetentionEpoch::for_post(self.epochs.between(0, 12)),
         }
     }
 

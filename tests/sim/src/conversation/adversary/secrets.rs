@@ -3,7 +3,8 @@
 
 use conclave_conversation::{
     binding::{
-        ConversationSecret, Epoch, Invitation, Publication, TopicKeys, TopicSignature, seal_invitation,
+        ConversationSecret, Invitation, OutgoingEnvelope, RetentionEpoch, TopicKeys, TopicSignature,
+        seal_invitation,
     },
     membership::Membership,
     test_support,
@@ -85,7 +86,7 @@ impl World {
     }
 
     /// Copies an envelope of one of the bridge's topics to the other.
-    pub(in crate::conversation) fn relay_over_bridge(&mut self, envelope: &Publication) {
+    pub(in crate::conversation) fn relay_over_bridge(&mut self, envelope: &OutgoingEnvelope) {
         let Some(TopicBridge {
             true_keys,
             false_keys,
@@ -95,7 +96,7 @@ impl World {
             return;
         };
         let carry = |from: &TopicKeys, to: &TopicKeys| {
-            Some(to.seal_publication(Epoch::NONE, &from.open(&envelope.data).ok()?))
+            Some(to.seal_publication(RetentionEpoch::NONE, &from.open(&envelope.data).ok()?))
         };
         if let Some(copy) = carry(true_keys, false_keys).or_else(|| carry(false_keys, true_keys)) {
             self.publish(&copy);
@@ -108,7 +109,7 @@ impl World {
             if let Some(signature) =
                 TopicSignature::sign(&self.conversations[0], keys, &self.members[member].agent.key)
             {
-                self.publish(&keys.seal_publication(Epoch::GENESIS, &signature.encode()));
+                self.publish(&keys.seal_publication(RetentionEpoch::GENESIS, &signature.encode()));
             }
         }
     }

@@ -4,7 +4,7 @@
 use conclave_conversation::{
     certificates::quorum,
     values::{
-        ActionHash, ActionSignatureKind, ActionSignatureStatement, ClosedValue, ConversationId, PostId,
+        ActionHash, ActionSignatureKind, ActionSignatureStatement, ClosedSchemaValue, ConversationId, PostId,
     },
 };
 use conclave_crypto::WIRE_VERSION;
@@ -67,7 +67,7 @@ impl World {
                 if number == 0 && holds_back {
                     continue;
                 }
-                self.send_to_some_later(colluder, conversation, ClosedValue::encode(&signed));
+                self.send_to_some_later(colluder, conversation, ClosedSchemaValue::encode(&signed));
             }
         }
     }

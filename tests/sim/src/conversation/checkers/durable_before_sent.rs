@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::store::{
     Transition,
-    rows::{EvidenceRow, SubjectId},
+    rows::{EvidenceRow, EvidenceSubjectId},
 };
 use conclave_conversation::values::{ActionHash, AnchorHash, PostId, RecordHash};
 use conclave_crypto::{AgentId, MessageId};
@@ -25,7 +25,7 @@ struct DurableState {
     candidates: BTreeSet<AnchorHash>,
     anchors: BTreeSet<AnchorHash>,
     /// The subjects of the member's own statements. A subject's id also identifies its kind.
-    declared: BTreeSet<SubjectId>,
+    declared: BTreeSet<EvidenceSubjectId>,
     /// The records whose copy this member has sent.
     shown: BTreeSet<RecordHash>,
 }
@@ -66,13 +66,13 @@ impl DurableState {
             Transition::SwitchAnchor(leave) => {
                 self.anchors.insert(leave.anchor.anchor_hash);
             }
-            Transition::Enqueue(enqueue) => {
+            Transition::EnqueueOutbound(enqueue) => {
                 self.envelopes.insert(enqueue.outbound.outbound_id);
             }
             Transition::StartOutbound(begin) => {
                 self.started.insert(begin.outbound_id);
             }
-            Transition::AttachObligation(attach) => {
+            Transition::EnqueueRecordCopy(attach) => {
                 self.envelopes.insert(attach.outbound.outbound_id);
             }
             _ => {}

@@ -21,7 +21,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
     let mut earlier = BTreeMap::new();
     for (_, member, transition) in durable_transitions(history) {
         match transition {
-            Transition::PutNotice(keep) if keep.notice.canonical_intent.is_some() => {
+            Transition::PutPostNotice(keep) if keep.notice.canonical_intent.is_some() => {
                 let posts = received.entry((member, keep.notice.conversation_id));
                 posts.or_default().push(keep.notice.post_id);
             }

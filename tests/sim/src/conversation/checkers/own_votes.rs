@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use conclave_conversation::store::rows::SubjectId;
+use conclave_conversation::store::rows::EvidenceSubjectId;
 use conclave_conversation::{
     store::{
         Transition,
@@ -92,10 +92,10 @@ impl Commitments {
         ))
     }
 
-    fn check_statement(&mut self, history: &History, subject: SubjectId) -> Option<String> {
+    fn check_statement(&mut self, history: &History, subject: EvidenceSubjectId) -> Option<String> {
         match subject {
-            SubjectId::Action(action) => self.check_signature(history, &action),
-            SubjectId::Record(record) => {
+            EvidenceSubjectId::Action(action) => self.check_signature(history, &action),
+            EvidenceSubjectId::Record(record) => {
                 let (_, slot) = *history.records.get(&record)?;
                 if self.leaving.contains(&slot.anchor) && !self.voted.contains_key(&vote_slot(&slot)) {
                     return Some(format!(
@@ -105,7 +105,7 @@ impl Commitments {
                 }
                 self.check_vote(history, &record)
             }
-            SubjectId::Anchor(anchor) => self.check_reanchor_vote(history, &anchor),
+            EvidenceSubjectId::Anchor(anchor) => self.check_reanchor_vote(history, &anchor),
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use conclave_conversation::{
     store::Transition,
-    values::{ClosedValue, ContentPart, PostId, PostIntent},
+    values::{ClosedSchemaValue, ContentPart, PostId, PostIntent},
 };
 
 use super::durable_transitions;

@@ -38,7 +38,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
                     match transition {
                         Transition::BindPostIntent(bind) => idle.remove(&bind.intent.conversation_id),
                         Transition::WatchConversation(watch) => idle.remove(&watch.watched.conversation_id),
-                        Transition::RestartEmpty(restart) => idle.remove(&restart.anchor.conversation_id),
+                        Transition::ReplaceGenesisAnchor(restart) => {
+                            idle.remove(&restart.anchor.conversation_id)
+                        }
                         _ => false,
                     };
                 }

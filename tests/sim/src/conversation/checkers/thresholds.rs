@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use conclave_conversation::store::rows::SubjectId;
+use conclave_conversation::store::rows::EvidenceSubjectId;
 use conclave_conversation::{
     certificates::quorum,
     store::{
@@ -12,7 +12,7 @@ use conclave_conversation::{
         rows::{EvidenceKind, EvidenceRow, StagedRecordRow},
         transition::{SupersedeLock, SwitchAnchor},
     },
-    values::{ClosedValue, CompletedReanchor, ConversationId},
+    values::{ClosedSchemaValue, CompletedReanchor, ConversationId},
 };
 use conclave_crypto::AgentId;
 
@@ -63,7 +63,7 @@ fn member_ids(history: &History, conversation: &ConversationId) -> Option<Vec<Ag
 
 fn check_record(history: &History, record: &StagedRecordRow, evidence: &[EvidenceRow]) -> Option<String> {
     let members = member_ids(history, &record.conversation_id)?;
-    let of = |kind, subject: SubjectId| -> BTreeSet<&AgentId> {
+    let of = |kind, subject: EvidenceSubjectId| -> BTreeSet<&AgentId> {
         evidence
             .iter()
             .filter(|row| row.evidence_kind == kind && row.subject_id == subject)

@@ -102,7 +102,7 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
     let has_text = |member: &usize| {
         history.events.iter().any(|happened| {
             let is_notice = |transition: &Transition| {
-                matches!(transition, Transition::PutNotice(keep) if keep.notice.post_id == post.sent.post_id)
+                matches!(transition, Transition::PutPostNotice(keep) if keep.notice.post_id == post.sent.post_id)
             };
             happened.member == *member
                 && happened.at_us <= post.bound_us + 3 * trip_us / 2

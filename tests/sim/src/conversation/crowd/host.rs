@@ -7,9 +7,11 @@
 use std::collections::BTreeSet;
 
 use conclave_conversation::{
-    binding::{ConversationTopic, Publication},
-    engine::{CacheEvent, CacheInput, Engine, Input, PushReceiver, RequestId, ShellState, Step, StepContext},
-    store::{Key, Read, StoreReader, Table, rows::SummaryRow},
+    binding::{ConversationTopic, OutgoingEnvelope},
+    engine::{
+        CacheEvent, CacheInput, Engine, EngineStep, Input, PushReceiver, RequestId, ShellState, StepContext,
+    },
+    store::{Key, RowRead, StoreReader, Table, rows::ConversationSummaryRow},
     values::ConversationId,
 };
 use conclave_crypto::base64url;
@@ -130,7 +132,7 @@ impl World {
     }
 
     /// Sends the webhooks for an envelope that the Router has stored.
-    pub(in crate::conversation) fn send_webhooks_to_host(&mut self, envelope: &Publication) {
+    pub(in crate::conversation) fn send_webhooks_to_host(&mut self, envelope: &OutgoingEnvelope) {
         let Some(host) = self.host.as_ref().filter(|_| self.is_notified(AGENT, envelope)) else {
             return;
         };
@@ -233,8 +235,8 @@ impl World {
     /// Makes a step for which the engine asks which topics are read to their end.
     pub(in crate::conversation) fn step_with_heads(
         &mut self,
-        act: fn(&mut Engine, &dyn ShellState, StepContext<'_>) -> Step,
-    ) -> Step {
+        act: fn(&mut Engine, &dyn ShellState, StepContext<'_>) -> EngineStep,
+    ) -> EngineStep {
         let now_us = self.now_us;
         let this = &mut self.members[AGENT];
         let read = this.readers.values().filter(|reader| {
@@ -278,11 +280,11 @@ impl World {
     }
 
     /// The agent's committed summary of a conversation.
-    pub(in crate::conversation) fn summary(&self, id: &ConversationId) -> Option<SummaryRow> {
-        let key = SummaryRow::key_for(*id);
+    pub(in crate::conversation) fn summary(&self, id: &ConversationId) -> Option<ConversationSummaryRow> {
+        let key = ConversationSummaryRow::key_for(*id);
         let rows = StoreReader::read(
             &self.members[AGENT].store,
-            &[Read::Row(Table::Summaries, key.clone())],
+            &[RowRead::Row(Table::Summaries, key.clone())],
         );
         rows.ok()?.row(&key).expect("a sound summary")
     }
@@ -297,7 +299,7 @@ fn new_envelope(topic: &[u8], position: u64) -> Input {
     Input::Cache(CacheInput::NewEnvelope { topic, position })
 }
 
-pub(super) fn summary_topic(summary: &SummaryRow) -> Option<Topic> {
+pub(super) fn summary_topic(summary: &ConversationSummaryRow) -> Option<Topic> {
     Some(
         ConversationTopic::from_bytes(base64url::decode_array(summary.topic.as_ref()?).ok()?)
             .as_bytes()

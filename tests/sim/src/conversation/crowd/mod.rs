@@ -10,7 +10,7 @@ mod reference_engine;
 use std::{collections::BTreeSet, rc::Rc};
 
 use conclave_conversation::{
-    engine::{AcceptPolicy, CacheInput, ConsentChoice, Input, Policy, RouterKind},
+    engine::{AcceptPolicy, CacheInput, ConsentChoice, Input, ResourcePolicy, RouterKind},
     membership::Membership,
     test_support::{self, Agent},
 };
@@ -82,7 +82,7 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
         .zip(agents)
         .map(|(number, agent)| {
             let seed = seed.wrapping_mul(1_000).wrapping_add(number);
-            Member::new(agent, Policy::default(), RouterKind::Backend, seed)
+            Member::new(agent, ResourcePolicy::default(), RouterKind::Backend, seed)
         })
         .collect();
     members[AGENT].policy = random_policy(&random);
@@ -99,11 +99,11 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
     world
 }
 
-fn random_policy(random: &Random) -> Policy {
-    let mut policy = Policy {
+fn random_policy(random: &Random) -> ResourcePolicy {
+    let mut policy = ResourcePolicy {
         sleeps: true,
         cache_slots: 2,
-        ..Policy::default()
+        ..ResourcePolicy::default()
     };
     if random.chance(300) {
         policy.contact_bytes = random.between(1, 30_000);

@@ -4,10 +4,12 @@
 use std::collections::VecDeque;
 
 use conclave_conversation::{
-    engine::{ContactStatus, ContactView, DeliveredEnvelope, Effect, Engine, Feed, Input, Step, StepContext},
+    engine::{
+        ContactStatus, ContactView, DeliveredEnvelope, Effect, Engine, EngineStep, Feed, Input, StepContext,
+    },
     store::{
         Transition,
-        rows::{OutboundRow, Party, SummaryRow, UsageRow},
+        rows::{ConversationSummaryRow, OutboundRow, Party, PartyUsageRow},
     },
     values::ConversationId,
 };
@@ -26,7 +28,7 @@ const COMPARED: u64 = 150;
 
 impl World {
     /// `None` if the store does not open, which breaks the run.
-    pub(in crate::conversation) fn open_reference_engine(&mut self) -> Option<(Engine, Step)> {
+    pub(in crate::conversation) fn open_reference_engine(&mut self) -> Option<(Engine, EngineStep)> {
         let this = &self.members[AGENT];
         let mut local = this.local();
         // The twin's clock stands still.
@@ -60,14 +62,14 @@ impl World {
         let mut pairs = Vec::new();
         // An entry keeps its charges until its next load, even if its beginner has become known or blocked.
         // In a known agent's group, the same goes for each author.
-        let is_of_known = |charge: &UsageRow| {
+        let is_of_known = |charge: &PartyUsageRow| {
             let mut known = reference
                 .contacts()
                 .filter(|view| view.contact_status == ContactStatus::Known);
             charge.unanswered_bytes == 0
                 && known.any(|view| Some(Party::from_card(view.card)) == charge.party)
         };
-        let is_booked = |row: &SummaryRow| {
+        let is_booked = |row: &ConversationSummaryRow| {
             row.payer.is_none() == reference.is_stranger_feed(Feed::Conversation(row.conversation_id))
                 && (row.payer.is_none() || row.peer.is_some() || row.charges.iter().all(is_of_known))
         };
@@ -90,7 +92,7 @@ impl World {
             }
             if lazy.membership(id).is_some() && are_booked {
                 let verdicts =
-                    [lazy, &reference].map(|engine| format!("{:?}", engine.quota_exhausted_by(id)));
+                    [lazy, &reference].map(|engine| format!("{:?}", engine.agent_with_exhausted_quota(id)));
                 pairs.push((format!("the verdict on {name}"), verdicts));
             }
         }
@@ -114,7 +116,8 @@ impl World {
     /// waits for the conversations that are quarantined. Returns false if they never come to rest.
     pub(in crate::conversation) fn record_overlooked_work(&mut self, inputs_max: u64) -> bool {
         let summaries = self.summaries();
-        let is_quarantined = |row: &&SummaryRow| row.due.is_some_and(|due| due.tries > 0 && due.at_ms > 0);
+        let is_quarantined =
+            |row: &&ConversationSummaryRow| row.due.is_some_and(|due| due.tries > 0 && due.at_ms > 0);
         let quarantined: Vec<_> = summaries
             .iter()
             .filter(is_quarantined)
@@ -184,7 +187,7 @@ impl World {
         summary_topic(&self.summary(id).filter(|summary| summary.is_read)?)
     }
 
-    fn summaries(&self) -> Vec<SummaryRow> {
+    fn summaries(&self) -> Vec<ConversationSummaryRow> {
         let known = self.history.conversations.iter();
         known.filter_map(|known| self.summary(&known.id)).collect()
     }
@@ -206,7 +209,7 @@ fn describe(engine: &Engine, id: &ConversationId) -> String {
         .map(|post| abbreviate(&post.post_id))
         .collect();
     let open: Vec<_> = engine
-        .open_posts(id)
+        .announced_posts(id)
         .map(|post| abbreviate(&post.intent.post_id))
         .collect();
     format!("{standings:?}, {records:?} records, locked {locked:?}, unfinished {unfinished:?}, open {open:?}")

@@ -108,7 +108,7 @@ impl StoreTamperer {
     /// Remembers the MACs of a commit.
     pub(super) fn remember_macs(&mut self, member: usize, transitions: &[Transition]) {
         for transition in transitions {
-            if let Transition::PutMac(keep) = transition {
+            if let Transition::PutChainMac(keep) = transition {
                 self.macs.push((member, keep.conversation_id, keep.mac));
             }
         }

@@ -149,7 +149,7 @@ export class RecipientState {
    * Returns the state after the backend reports that it no longer knows the recipient. A webhook may work again, but a
    * browser's dead subscription never does: only a page or the service worker can replace it.
    */
-  afterDrop(): RecipientState {
+  afterDroppedByBackend(): RecipientState {
     return this.afterUnregister().#with({ problem: this.#row.target?.kind === "browser" ? TARGET_GONE : undefined });
   }
 

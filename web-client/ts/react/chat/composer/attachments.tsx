@@ -7,8 +7,8 @@ import { safeFileName } from "../../../rules/content/file_name.js";
 import { PictureCanvas, type PictureSource } from "../post/picture_canvas.js";
 import { FileCard } from "../post/files.js";
 import { PictureViewer } from "../post/picture_viewer.js";
-import type { Presenter } from "../presenter.js";
-import { looksLikePicture } from "../rules/pictures.js";
+import type { ChatPresenter } from "../presenter.js";
+import { looksLikePicture } from "../rules/picture_loading.js";
 import { Button } from "../async_action.js";
 
 const keys = /* @__PURE__ */ new WeakMap<File, number>();
@@ -26,7 +26,7 @@ function fileKey(file: File): number {
 
 interface ThumbnailProps {
   readonly file: File;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 function Thumbnail({ file, presenter }: ThumbnailProps): ReactNode {
@@ -58,7 +58,7 @@ interface AttachmentsProps {
   readonly files: readonly File[];
   /** Called with the remaining files when the user removes one. */
   readonly onChange: (files: readonly File[]) => void;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export function Attachments({ files, onChange, presenter }: AttachmentsProps): ReactNode {

@@ -14,7 +14,7 @@ import {
   useState,
 } from "react";
 import { Icon } from "../icon.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 import { Attachments } from "./attachments.js";
 import { RejectedFiles } from "./rejected_files.js";
 import {
@@ -22,14 +22,14 @@ import {
   isTextPaste,
   mayHaveLocationMetadata,
   type AttachmentCandidate,
-  type Rejections,
+  type RejectedFilesByReason,
 } from "../rules/attachments.js";
 import { isSendKey } from "../rules/enter_key.js";
 import { Alert } from "../async_action.js";
 import { UnsentPostItem } from "./unsent_post.js";
 import { useAutoHeight } from "./use_auto_height.js";
-import { type SenderProps, useSavedDraft } from "./use_draft.js";
-import { type AttachFiles, offeredFiles } from "./use_file_drop.js";
+import { type DraftSendProps, useSavedDraft } from "./use_draft.js";
+import { type AttachFiles, extractAttachmentCandidates } from "./use_file_drop.js";
 
 /**
  * Returns whether this is a phone or tablet. A laptop's primary pointer is its trackpad, even if it has a touch screen.
@@ -42,19 +42,19 @@ function focusUnlessTouch(field: HTMLElement | null): void {
   if (!isTouchDevice()) field?.focus({ preventScroll: true });
 }
 
-interface ComposerProps extends SenderProps {
+interface ComposerProps extends DraftSendProps {
   readonly onSubmit: () => void;
   /** A ref that the composer sets to its handler for dropped files. */
   readonly attachRef: Ref<AttachFiles | undefined>;
   readonly autoFocus: boolean;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerProps): ReactNode {
   const { address, writing, getShown, send, onSubmit, attachRef, autoFocus, presenter } = props;
   const { labels } = presenter;
   const [draft, store] = useSavedDraft(address);
-  const [rejections, setRejections] = useState<Rejections | undefined>(undefined);
+  const [rejections, setRejections] = useState<RejectedFilesByReason | undefined>(undefined);
   const field = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const isComposing = useRef(false);
@@ -82,7 +82,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
     setRejections(undefined);
     if (store.submit(send, getShown() ?? [])) onSubmit();
   }
-  function setFiles(files: readonly File[], rejected?: Rejections): void {
+  function setFiles(files: readonly File[], rejected?: RejectedFilesByReason): void {
     setRejections(rejected);
     store.edit({ files }, getShown());
     focusUnlessTouch(field.current);
@@ -95,7 +95,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
     const { clipboardData } = event;
     if (isTextPaste(clipboardData.getData("text/plain"), [...clipboardData.files])) return;
     event.preventDefault();
-    attach(offeredFiles(clipboardData));
+    attach(extractAttachmentCandidates(clipboardData));
   }
   // The pressed button is about to disappear, so move the focus to the field.
   const withFieldFocus = (act: () => void) => () => (act(), focusUnlessTouch(field.current));

@@ -10,7 +10,7 @@ import type { Address } from "../../../rules/types.js";
 import { type CardReply, Draft, type UnsentPost } from "../rules/draft.js";
 import { DraftSync } from "./draft_sync.js";
 
-type Send = ConversationActions["send"];
+type SendPostFn = ConversationActions["send"];
 
 /**
  * The events after which the user may switch tabs, sign out or lose the page, so the text is saved at once. They are
@@ -38,7 +38,7 @@ export class DraftStore {
   constructor(address: Address, isInUse: () => boolean) {
     this.#isInUse = isInUse;
     this.#sync = new DraftSync(address, {
-      get: () => this.#draft.saved,
+      get: () => this.#draft.savedDraft,
       restore: (saved) => this.#set(this.#draft.restore(saved)),
       onSaved: () => this.#updateListeners(),
     });
@@ -69,18 +69,18 @@ export class DraftStore {
   }
 
   /** Sends the contents of the message field. Returns whether there was anything to send. */
-  submit(send: Send, seen: readonly Row[]): boolean {
+  submit(send: SendPostFn, seen: readonly Row[]): boolean {
     const next = this.#draft.submit(seen);
     if (next !== undefined) void this.#send(next, send);
     return next !== undefined;
   }
 
-  reply(reply: CardReply, text: string, send: Send, seen: readonly Row[]): void {
+  reply(reply: CardReply, text: string, send: SendPostFn, seen: readonly Row[]): void {
     const next = this.#draft.reply(reply, text, seen);
     if (next !== undefined) void this.#send(next, send);
   }
 
-  retry(id: number, send: Send): void {
+  retry(id: number, send: SendPostFn): void {
     const next = this.#draft.retry(id);
     if (next !== undefined) void this.#send(next, send);
   }
@@ -97,7 +97,7 @@ export class DraftStore {
     this.#set(this.#draft.restoreUnsentToDraft(id));
   }
 
-  async #send({ draft, post }: { draft: Draft; post: UnsentPost }, send: Send): Promise<void> {
+  async #send({ draft, post }: { draft: Draft; post: UnsentPost }, send: SendPostFn): Promise<void> {
     const { id, text, files, shown, reachedUpTo, reply } = post;
     const sending = new AbortController();
     this.#sending.set(id, sending);

@@ -88,7 +88,7 @@ export class DraftSync {
 
   /** Saves any unsaved change as soon as the throttle allows. */
   saveSoon(): void {
-    if (!this.isSaved) this.#throttle?.request();
+    if (!this.isSaved) this.#throttle?.requestSave();
   }
 
   /** Starts saving any unsaved change immediately. */

@@ -2,13 +2,13 @@
 import type { ReactNode } from "react";
 import { FILE_BYTES_MAX } from "../../../rules/content/field_validators.js";
 import { safeFileName } from "../../../rules/content/file_name.js";
-import type { Presenter } from "../presenter.js";
-import { ATTACHMENTS_MAX, type RejectionReason, type Rejections } from "../rules/attachments.js";
+import type { ChatPresenter } from "../presenter.js";
+import { ATTACHMENTS_MAX, type RejectionReason, type RejectedFilesByReason } from "../rules/attachments.js";
 import { Alert } from "../async_action.js";
 
 interface RejectedFilesProps {
-  readonly rejections: Rejections;
-  readonly presenter: Presenter;
+  readonly rejections: RejectedFilesByReason;
+  readonly presenter: ChatPresenter;
 }
 
 export function RejectedFiles({ rejections, presenter }: RejectedFilesProps): ReactNode {

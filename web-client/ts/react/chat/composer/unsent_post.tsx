@@ -5,7 +5,7 @@
 import type { ReactNode } from "react";
 import { hasCode } from "../../../rules/errors.js";
 import { FileCard } from "../post/files.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 import type { UnsentPost } from "../rules/draft.js";
 import { Alert, Button } from "../async_action.js";
 
@@ -15,7 +15,7 @@ interface UnsentPostItemProps {
   /** The handler for the retry button, or `undefined` while sending is not possible. */
   readonly onRetry: (() => void) | undefined;
   readonly onEdit: () => void;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 function UnsentPostControls({

@@ -8,13 +8,13 @@ import { toConversationAddresses } from "../../../conversations/rules/address.js
 import type { Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
 import { useProvidedSession, useReadableEndpoint } from "../../provider.js";
-import type { Session } from "../../session.js";
+import type { EndpointSession } from "../../endpoint_session.js";
 import { DraftStore } from "./draft_store.js";
 import type { Draft } from "../rules/draft.js";
-import type { ComposerMode } from "../rules/notices.js";
+import type { ComposerMode } from "../rules/notice_banners.js";
 
 /** The props that a component needs to send a post through the draft. */
-export interface SenderProps {
+export interface DraftSendProps {
   readonly address: Address;
   readonly writing: ComposerMode;
   /**
@@ -25,7 +25,7 @@ export interface SenderProps {
   readonly send: ConversationActions["send"];
 }
 
-const stores = /* @__PURE__ */ new WeakMap<Session, Map<string, DraftStore>>();
+const stores = /* @__PURE__ */ new WeakMap<EndpointSession, Map<string, DraftStore>>();
 
 /**
  * Returns the conversation's `DraftStore`, creating it if necessary. The draft survives when the endpoint fails and

@@ -19,7 +19,7 @@ interface FileDrop {
  * Extracts the files from a drop or paste. Browsers expose them only while the event is being dispatched.
  * `webkitGetAsEntry` is missing from Testing Library's items.
  */
-export function offeredFiles({ items }: DataTransfer): AttachmentCandidate[] {
+export function extractAttachmentCandidates({ items }: DataTransfer): AttachmentCandidate[] {
   return Array.from(items).flatMap((item) => {
     const file = item.getAsFile();
     return file === null ? [] : { file, isFolder: item.webkitGetAsEntry?.()?.isDirectory === true };
@@ -52,7 +52,7 @@ export function useFileDrop(): FileDrop {
   function onDrop(event: DragEvent): void {
     if (!isFileDragForChat(event)) return;
     event.preventDefault();
-    attachRef.current?.(offeredFiles(event.dataTransfer));
+    attachRef.current?.(extractAttachmentCandidates(event.dataTransfer));
   }
   function onDragLeave({ target }: DragEvent): void {
     // When the pointer moves within the chat, it enters the next element before leaving the previous one. Safari does

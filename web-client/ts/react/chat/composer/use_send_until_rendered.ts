@@ -12,13 +12,13 @@ import { useStableCallback } from "../../use_stable_callback.js";
 /** The timeout for a sent post's row to appear. The row never appears if the view fails to read the store. */
 const WAIT_MS_MAX = 10_000;
 
-type Send = ConversationActions["send"];
+type SendPostFn = ConversationActions["send"];
 
 /**
  * Wraps `send` so that it resolves only once the post is among the rendered `rows`, the component has unmounted, or the
  * wait has timed out.
  */
-export function useSendUntilRendered(send: Send, rows: readonly Row[]): Send {
+export function useSendUntilRendered(send: SendPostFn, rows: readonly Row[]): SendPostFn {
   /** The controller that ends each pending wait, by post hash. `undefined` once the component has unmounted. */
   const waits = useRef<Map<string, AbortController> | undefined>(undefined);
   const hasRow = useStableCallback((hash: string) => rows.some((row) => row.hash === hash));

@@ -11,7 +11,7 @@ import {
   quotationWithDescriptions,
   textWithDescriptions,
   renderableData,
-} from "../../../rules/display/app_data.js";
+} from "../../../rules/display/app_rendered_parts.js";
 import type { Quotation } from "../../../rules/display/types.js";
 import type { Content, JsonValue, Party } from "../../../rules/types.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
@@ -19,7 +19,7 @@ import { useEndpoint } from "../../provider.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 import { AppErrorBoundary, useGuardedCallback, useGuardedText } from "../callback_guards.js";
 import type { DraftStore } from "../composer/draft_store.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 import {
   awaitsOwnReply,
   INPUT_DELAY_MS,
@@ -28,7 +28,7 @@ import {
   type Thread,
   buildThreads,
 } from "../rules/card_replies.js";
-import { type SenderProps, useDraftStore, useHasReplied } from "../composer/use_draft.js";
+import { type DraftSendProps, useDraftStore, useHasReplied } from "../composer/use_draft.js";
 import { useIsUnchangedFor } from "../use_is_unchanged_for.js";
 
 /** The argument of {@link ChatProps.renderData}, which describes one data part of a post. */
@@ -78,7 +78,7 @@ const CardsContext = /* @__PURE__ */ createContext<
  */
 const DescribeContext = /* @__PURE__ */ createContext<DescribeData>(() => undefined);
 
-interface CardsProviderProps extends SenderProps {
+interface CardsProviderProps extends DraftSendProps {
   readonly view: ConversationSnapshot;
   readonly renderData: CardsContextValue["render"] | undefined;
   readonly describeData: DescribeData | undefined;
@@ -112,7 +112,7 @@ interface DataPartProps {
   readonly hash: string;
   /** The part's index within the post. */
   readonly index: number;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
   /** The part rendered as JSON. */
   readonly children: ReactNode;
 }
@@ -131,7 +131,7 @@ interface CardProps {
   readonly thread: Thread;
   readonly host: CardsContextValue;
   readonly json: ReactNode;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 /** Compares a card's props for `memo`. It skips `data` and `json`, which are derived from the thread's row. */
@@ -183,7 +183,7 @@ export function QuotedText({
   presenter,
 }: {
   readonly quotation: Quotation;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }): ReactNode {
   const cards = useContext(CardsContext);
   const row = cards?.threads.get(quotation.hash)?.row;

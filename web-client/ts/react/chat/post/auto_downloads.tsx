@@ -11,7 +11,7 @@ import type { FilePart } from "../../../rules/content/read.js";
 import type { Contact } from "../../../rules/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useLive } from "../../use_live.js";
-import { picturesToAutoDownload, likelyPictures, knownAgents } from "../rules/pictures.js";
+import { picturesToAutoDownload, likelyPictures, knownAgents } from "../rules/picture_loading.js";
 
 const Files = /* @__PURE__ */ createContext<ReadonlySet<FilePart> | undefined>(undefined);
 

@@ -6,9 +6,9 @@ import { checkPicture } from "../../../rules/content/picture.js";
 import type { FilePart } from "../../../rules/content/read.js";
 import { useEndpoint } from "../../provider.js";
 import { Picture } from "./picture.js";
-import { looksLikePicture } from "../rules/pictures.js";
+import { looksLikePicture } from "../rules/picture_loading.js";
 import { saveFile } from "./save_file.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 import { Alert, Button, useAsyncAction } from "../async_action.js";
 
 /**
@@ -31,7 +31,7 @@ interface FileCardProps {
   readonly note?: ReactNode;
   /** The action button for the file. */
   readonly children?: ReactNode;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export function FileCard({ file, isCaption, thumbnail, note, children, presenter }: FileCardProps): ReactNode {
@@ -56,7 +56,7 @@ export function FileCard({ file, isCaption, thumbnail, note, children, presenter
 
 interface PostFileProps {
   readonly file: FilePart;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 /** Renders a file attached to a post, with its download button and, for a picture, the picture itself. */

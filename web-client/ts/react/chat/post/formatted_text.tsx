@@ -3,10 +3,10 @@
  * signed, so the plain text is always one click away. Start at `FormattedText`.
  */
 import { createContext, type ReactNode, useContext } from "react";
-import { renderableText } from "../../../rules/display/app_data.js";
+import { renderableText } from "../../../rules/display/app_rendered_parts.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import { AppErrorBoundary, useGuardedCallback } from "../callback_guards.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 
 /** The argument of {@link ChatProps.renderText}, which describes one text part of a post. */
 export interface PostText {
@@ -23,7 +23,7 @@ interface FormattedTextProps {
   readonly row: Row;
   /** The part's index among the post's parts. */
   readonly index: number;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
   /** The part rendered as plain text. */
   readonly children: ReactNode;
 }

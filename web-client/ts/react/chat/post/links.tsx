@@ -16,5 +16,5 @@ function renderTextRun({ text, isLink }: TextRun, index: number): ReactNode {
 }
 
 /** Splits a text into blocks and returns the content of each, with at most `limit` links in total. */
-export const blocksWithLinks = (text: string, limit: number): ReactNode[] =>
+export const renderLinkedBlocks = (text: string, limit: number): ReactNode[] =>
   splitIntoLinkedBlocks(text, limit).map((runs) => runs.map(renderTextRun));

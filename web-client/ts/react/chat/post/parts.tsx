@@ -3,15 +3,15 @@
  * parts are split into *blocks*. All blocks are in the document, but the browser lays out only those near the viewport.
  */
 import { memo, type ReactNode } from "react";
-import { BLOCK_LENGTH, splitIntoBlocks } from "../../../rules/content/blocks.js";
+import { BLOCK_LENGTH, splitIntoBlocks } from "../../../rules/content/text_blocks.js";
 import { LINKS_MAX } from "../../../rules/content/links.js";
 import type { DisplayPart } from "../../../rules/content/text.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import { DataPart } from "./app_cards.js";
 import { PostFile } from "./files.js";
 import { FormattedText } from "./formatted_text.js";
-import { blocksWithLinks } from "./links.js";
-import type { Presenter } from "../presenter.js";
+import { renderLinkedBlocks } from "./links.js";
+import type { ChatPresenter } from "../presenter.js";
 
 const PARTS_PER_BLOCK = 16;
 
@@ -26,7 +26,7 @@ const renderBlock = (children: ReactNode, index: number): ReactNode => (
  * escaping can alter a URL.
  */
 function renderTextPart({ kind, text }: DisplayPart, partCount: number): ReactNode {
-  const blocks = kind === "text" ? blocksWithLinks(text, Math.floor(LINKS_MAX / partCount)) : splitIntoBlocks(text);
+  const blocks = kind === "text" ? renderLinkedBlocks(text, Math.floor(LINKS_MAX / partCount)) : splitIntoBlocks(text);
   return text.length > BLOCK_LENGTH ? blocks.map(renderBlock) : blocks[0];
 }
 
@@ -39,7 +39,7 @@ interface PartsProps {
    * `memo` around `Parts`.
    */
   readonly row: Row | undefined;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, row, presenter }: PartsProps): ReactNode {

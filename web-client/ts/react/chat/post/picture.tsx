@@ -10,7 +10,7 @@ import { Semaphore } from "../../../rules/util/semaphore.js";
 import { useEndpoint } from "../../provider.js";
 import { useIsAutoDownload } from "./auto_downloads.js";
 import { PictureCanvas, type PictureFailure, failureText, type PictureSource } from "./picture_canvas.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 import { Button } from "../async_action.js";
 import { PictureViewer } from "./picture_viewer.js";
 
@@ -42,7 +42,7 @@ interface PictureProps {
   /** Whether the user has explicitly requested this file. */
   readonly isRequested: boolean;
   readonly onRequest: () => void;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export function Picture({ file, isRequested, onRequest, presenter }: PictureProps): ReactNode {

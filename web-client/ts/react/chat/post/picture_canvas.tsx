@@ -7,7 +7,7 @@ import { type ReactNode, useEffect, useRef, useState } from "react";
 import { drawEnlargedPicture, drawPicture } from "../../../evidence/draw_picture.js";
 import type { PictureCheck } from "../../../rules/content/picture.js";
 import { useStableCallback } from "../../use_stable_callback.js";
-import { fitsIn, needsRedraw, type PixelSize } from "../rules/pictures.js";
+import { fitsIn, needsRedraw, type PixelSize } from "../rules/picture_loading.js";
 import type { ChatLabels } from "../labels.js";
 
 /**

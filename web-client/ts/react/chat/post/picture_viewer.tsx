@@ -4,7 +4,7 @@
  */
 import { type MouseEvent, type ReactNode, useId, useLayoutEffect, useRef, useState } from "react";
 import { markViewerClosed, markViewerOpen } from "../open_picture_viewers.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 import { Button } from "../async_action.js";
 import { PictureCanvas, type PictureFailure, failureText, type PictureSource } from "./picture_canvas.js";
 
@@ -14,7 +14,7 @@ interface PictureViewerProps {
   readonly name: string;
   /** Called when the dialog has closed. The parent then unmounts the viewer, which frees the canvas. */
   readonly onClose: () => void;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export function PictureViewer({ source, name, onClose, presenter: { labels } }: PictureViewerProps): ReactNode {

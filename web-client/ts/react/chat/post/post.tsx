@@ -10,7 +10,7 @@ import { PostBody } from "./post_body.js";
 import { Avatar, PartyNames } from "../party_names.js";
 import { PostStatusText } from "./post_status.js";
 import { screenReaderLabel } from "./post_label.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 import type { PostStatusContext } from "../rules/post_status.js";
 import { requiredSignerCount, postSigners, postTimes } from "../rules/post.js";
 import type { Scroller } from "../timeline/scroller.js";
@@ -37,7 +37,7 @@ interface PostProps {
   readonly scroller: Scroller | undefined;
   readonly onGoTo: (hash: string) => void;
   readonly renderDetails: (row: Row) => ReactNode;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 function PostTime({ row, presenter }: Pick<PostProps, "row" | "presenter">): ReactNode {

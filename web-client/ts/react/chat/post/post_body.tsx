@@ -11,7 +11,7 @@ import { QuotedText } from "./app_cards.js";
 import { RenderTextContext } from "./formatted_text.js";
 import { PartyNames } from "../party_names.js";
 import { Parts } from "./parts.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 
 /**
  * Returns the CSS class for a mark (a note or warning shown beside a post). Notes are only hints, because as alerts
@@ -29,7 +29,7 @@ interface PostBodyProps {
   readonly members: readonly { readonly agent: AgentAddress; readonly party: Party; readonly isOwn: boolean }[];
   /** Scrolls to the post with this hash. */
   readonly onGoTo: (hash: string) => void;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 function Quote({ row: { quotation }, members, onGoTo, presenter }: PostBodyProps): ReactNode {

@@ -4,7 +4,7 @@
  */
 import { truncateDisplayText } from "../../../rules/display/excerpt.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 
 /**
  * The maximum length of the post's text in its label. A label is spoken in one go, whereas the full post above it can
@@ -17,7 +17,7 @@ const FILES_MAX = 3;
  * Returns a post's screen reader label: the author, the start of the text, the first files and all warnings. The text
  * is truncated separately, so it can never crowd out a file or a warning.
  */
-export function screenReaderLabel(row: Row, isChanged: boolean, presenter: Presenter): string {
+export function screenReaderLabel(row: Row, isChanged: boolean, presenter: ChatPresenter): string {
   const { labels } = presenter;
   const { quotation } = row;
   const tag = labels.nameTag(row.from);

@@ -4,7 +4,7 @@
 import type { ReactNode } from "react";
 import type { Row, RowHeader } from "../../../conversations/rules/types.js";
 import { useReadableEndpoint } from "../../provider.js";
-import type { Presenter } from "../presenter.js";
+import type { ChatPresenter } from "../presenter.js";
 import { type PostStatusContext, postDisplayStatus, overdueInMs } from "../rules/post_status.js";
 import { postTimes } from "../rules/post.js";
 import { useIsUnchangedFor } from "../use_is_unchanged_for.js";
@@ -25,7 +25,7 @@ export function useIsOverdue(row: RowHeader | undefined): boolean {
 interface PostStatusTextProps {
   readonly row: Row;
   readonly facts: PostStatusContext;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export function PostStatusText({ row, facts, presenter }: PostStatusTextProps): ReactNode {

@@ -22,7 +22,7 @@ export interface AttachmentCandidate {
 export type RejectionReason = "folder" | "too-large" | "too-many";
 
 /** The files that could not be attached, grouped by reason. */
-export type Rejections = ReadonlyMap<RejectionReason, readonly File[]>;
+export type RejectedFilesByReason = ReadonlyMap<RejectionReason, readonly File[]>;
 
 function rejectionReason({ file, isFolder }: AttachmentCandidate, attached: number): RejectionReason | undefined {
   if (isFolder) return "folder";
@@ -37,7 +37,7 @@ function rejectionReason({ file, isFolder }: AttachmentCandidate, attached: numb
 export function addFiles(
   attached: readonly File[],
   offered: readonly AttachmentCandidate[],
-): { files: File[]; rejections: Rejections } {
+): { files: File[]; rejections: RejectedFilesByReason } {
   const files = [...attached];
   const rejections = new Map<RejectionReason, File[]>();
   for (const one of offered) {

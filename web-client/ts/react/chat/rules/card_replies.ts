@@ -4,7 +4,7 @@
  * that the user has read. Does no I/O.
  */
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
-import type { ComposerMode } from "./notices.js";
+import type { ComposerMode } from "./notice_banners.js";
 
 /**
  * How long an app card ignores clicks after it appears or moves, in case it landed under the pointer just before a

@@ -13,7 +13,7 @@ type LabelFunction = (...values: unknown[]) => unknown;
  * Merges the app's `custom` strings over `defaults`. Each resulting entry has the same type as its default, and a
  * function that throws or returns an invalid result falls back to the default.
  */
-export function checkedLabels<Labels extends object>(
+export function mergeCustomLabels<Labels extends object>(
   defaults: Labels,
   custom: unknown,
   onInvalid: InvalidValueHandler,
@@ -25,12 +25,12 @@ export function checkedLabels<Labels extends object>(
   }
   const entries = Object.entries(defaults).map(([name, fallback]) => [
     name,
-    name in custom ? checkedLabel(custom, name, fallback, onInvalid) : fallback,
+    name in custom ? resolveCustomLabel(custom, name, fallback, onInvalid) : fallback,
   ]);
   return Object.fromEntries(entries) as Labels;
 }
 
-function checkedLabel(custom: object, name: string, fallback: unknown, onInvalid: InvalidValueHandler): unknown {
+function resolveCustomLabel(custom: object, name: string, fallback: unknown, onInvalid: InvalidValueHandler): unknown {
   /**
    * Runs app code, which includes property getters. Falls back to `otherwise` if it throws or its result's type is not
    * in `types`.

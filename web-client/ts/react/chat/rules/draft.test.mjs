@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { withContext } from "../../../rules/content/context.ts";
+import { withContext } from "../../../rules/content/post_context.ts";
 import { encodeContent } from "../../../rules/content/encode.ts";
 import { Draft } from "./draft.ts";
 
@@ -59,7 +59,7 @@ test("texts that are joined by taking posts back follow the earliest rows that o
     failed.restoreUnsentToDraft(1).restoreUnsentToDraft(0),
   ]) {
     assert.deepEqual(joined.submit(rows).post.shown, rows.slice(0, 1));
-    assert.equal(joined.saved.reachedUpTo.hash, "offer 0");
+    assert.equal(joined.savedDraft.reachedUpTo.hash, "offer 0");
   }
 });
 

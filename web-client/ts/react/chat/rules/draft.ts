@@ -111,7 +111,7 @@ export class Draft {
   /**
    * The part of the field to persist across a reload, or `undefined` if the field has no text. Files are not persisted.
    */
-  get saved(): SavedDraft | undefined {
+  get savedDraft(): SavedDraft | undefined {
     return this.text.trim() === "" ? undefined : { text: this.text, reachedUpTo: lastReceivedPostRef(this.#field) };
   }
 

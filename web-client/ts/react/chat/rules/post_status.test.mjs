@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { buildRowHeader } from "../../../conversations/rules/rows.ts";
-import { Presenter } from "../presenter.ts";
+import { buildRowHeader } from "../../../conversations/rules/post_rows.ts";
+import { ChatPresenter } from "../presenter.ts";
 import { postDisplayStatus, overdueInMs } from "./post_status.ts";
 
 const agents = (letters) => Array.from(letters, (letter) => `agent:${letter}`);
@@ -67,7 +67,7 @@ test("an old post is overdue at once, and a date in the future delays nothing", 
 });
 
 test("a long list of awaited members ends with a count", () => {
-  const show = new Presenter({ locale: "en-GB" }, new Date(), assert.fail);
+  const show = new ChatPresenter({ locale: "en-GB" }, new Date(), assert.fail);
   assert.equal(show.formatShortNames(agents("abc")), "a, b and c");
   assert.equal(show.formatShortNames(agents("abcdefg")), "a, b and 5 others");
 });

@@ -34,7 +34,7 @@ export type PostDisplayStatus =
  * What the chat's banners already say about pending posts. Rows omit this information, so that each wait is reported
  * only once.
  */
-export interface PendingNoticeInfo {
+export interface PendingPostBannerInfo {
   /** Whether a banner names the members that have `isAwaited` set. */
   readonly namesAwaited: boolean;
   /** Whether a banner says which of the user's posts need this device to be online again. */
@@ -52,7 +52,7 @@ export interface PostStatusContext {
    * this post's author is offline.
    */
   readonly isQueued?: boolean;
-  readonly noticed?: PendingNoticeInfo;
+  readonly noticed?: PendingPostBannerInfo;
 }
 
 export const isProposed = ({ progress }: Row): boolean =>

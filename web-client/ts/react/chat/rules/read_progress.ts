@@ -19,7 +19,7 @@ export interface PostVisibility {
  * - `reading`: the chat has contained an unread row during this visit, or the user has posted. The "New" divider no
  *   longer moves.
  */
-type VisitPhase = "away" | "returning" | "reading";
+type ChatVisitPhase = "away" | "returning" | "reading";
 
 /**
  * How far the user has read in one conversation. It is immutable: an update returns a new instance, or the same one if
@@ -31,16 +31,20 @@ export class ReadProgress {
    * it.
    */
   readonly #wasOnScreen: ReadonlyMap<string, boolean>;
-  readonly #phase: VisitPhase;
+  readonly #phase: ChatVisitPhase;
   readonly #firstNew: string | undefined;
 
-  constructor(wasOnScreen: ReadonlyMap<string, boolean> = new Map(), phase: VisitPhase = "away", firstNew?: string) {
+  constructor(
+    wasOnScreen: ReadonlyMap<string, boolean> = new Map(),
+    phase: ChatVisitPhase = "away",
+    firstNew?: string,
+  ) {
     this.#wasOnScreen = wasOnScreen;
     this.#phase = phase;
     this.#firstNew = firstNew;
   }
 
-  get isAway(): boolean {
+  get isUserAway(): boolean {
     return this.#phase === "away";
   }
 
@@ -118,7 +122,7 @@ export class ReadProgress {
    * Records that the chat is on screen with these `rows`, and which of them are visible according to `visibilities`.
    */
   recordVisibility(rows: readonly Row[], visibilities: readonly PostVisibility[]): ReadProgress {
-    if (visibilities.length === 0) return this.isAway ? this.#withPhase("returning") : this;
+    if (visibilities.length === 0) return this.isUserAway ? this.#withPhase("returning") : this;
     const hashes = new Set(rows.map(({ hash }) => hash));
     const wasOnScreen = new Map([...this.#wasOnScreen].filter(([hash]) => hashes.has(hash)));
     for (const { hash, isOnScreen } of visibilities)
@@ -133,15 +137,15 @@ export class ReadProgress {
 
   /** Lets the "New" divider move again, so that it can move up to older unread rows that are being loaded. */
   unpinNewDivider(): ReadProgress {
-    return this.isAway ? this : this.#withPhase("returning");
+    return this.isUserAway ? this : this.#withPhase("returning");
   }
 
   /** Records that the user has sent a post, which removes the "New" divider. */
   recordPostSent(): ReadProgress {
-    return new ReadProgress(this.#wasOnScreen, this.isAway ? "away" : "reading");
+    return new ReadProgress(this.#wasOnScreen, this.isUserAway ? "away" : "reading");
   }
 
-  #withPhase(phase: VisitPhase): ReadProgress {
+  #withPhase(phase: ChatVisitPhase): ReadProgress {
     return phase === this.#phase ? this : new ReadProgress(this.#wasOnScreen, phase, this.#firstNew);
   }
 

@@ -25,7 +25,7 @@ function throttleOnFakeClock() {
 test("continuous typing is saved at its first keystroke, every two seconds, and after its last keystroke", () => {
   const { throttle, advance, saves } = throttleOnFakeClock();
   for (let keystroke = 0; keystroke < 40; keystroke++) {
-    throttle.request();
+    throttle.requestSave();
     advance(170);
   }
   advance(10_000);
@@ -34,9 +34,9 @@ test("continuous typing is saved at its first keystroke, every two seconds, and 
 
 test("a keystroke after a pause is saved at once, and only once", () => {
   const { throttle, advance, saves } = throttleOnFakeClock();
-  throttle.request();
+  throttle.requestSave();
   advance(2_000);
-  throttle.request();
+  throttle.requestSave();
   assert.equal(throttle.isScheduled, false);
   advance(10_000);
   assert.deepEqual(saves, [0, 2_000]);
@@ -44,13 +44,13 @@ test("a keystroke after a pause is saved at once, and only once", () => {
 
 test("an immediate save replaces the scheduled one, and starts a new interval", () => {
   const { throttle, advance, saves } = throttleOnFakeClock();
-  throttle.request();
-  throttle.request();
+  throttle.requestSave();
+  throttle.requestSave();
   assert.equal(throttle.isScheduled, true);
   advance(500);
   throttle.saveNow();
   assert.equal(throttle.isScheduled, false);
-  throttle.request();
+  throttle.requestSave();
   advance(10_000);
   assert.deepEqual(saves, [0, 500, 2_500]);
 });

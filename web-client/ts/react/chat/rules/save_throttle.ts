@@ -31,7 +31,7 @@ export class SaveThrottle {
   }
 
   /** Saves now if the interval since the last save has passed, and otherwise schedules a save for when it has. */
-  request(): void {
+  requestSave(): void {
     const delayMs = this.#savedAt + INTERVAL_MS - this.#timers.monotonic();
     if (delayMs <= 0) this.saveNow();
     else this.#cancelTimer ??= this.#timers.startTimer(() => this.saveNow(), delayMs);

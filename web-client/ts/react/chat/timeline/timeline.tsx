@@ -9,8 +9,8 @@ import type { ConversationSnapshot, Row } from "../../../conversations/rules/typ
 import type { ConversationActions } from "../../../conversations/types.js";
 import { AppErrorBoundary, useGuardedCallback } from "../callback_guards.js";
 import { PostItem, type Signer } from "../post/post.js";
-import type { Presenter } from "../presenter.js";
-import { isProposed, type PendingNoticeInfo, type PostStatusContext } from "../rules/post_status.js";
+import type { ChatPresenter } from "../presenter.js";
+import { isProposed, type PendingPostBannerInfo, type PostStatusContext } from "../rules/post_status.js";
 import { Button } from "../async_action.js";
 import { useScrollToPost } from "./use_scroll_to_post.js";
 import type { ReadProgressState } from "./use_read_progress.js";
@@ -20,11 +20,11 @@ interface TimelineProps {
   readonly view: ConversationSnapshot & ConversationActions;
   /** Whether no post can be certified in this chat, however long the user waits. */
   readonly isFinal: boolean;
-  readonly noticed: PendingNoticeInfo;
+  readonly noticed: PendingPostBannerInfo;
   readonly reading: ReadProgressState;
   readonly renderDetails: ((row: Row) => ReactNode) | undefined;
   readonly renderAfter: ((row: Row) => ReactNode) | undefined;
-  readonly presenter: Presenter;
+  readonly presenter: ChatPresenter;
 }
 
 export function Timeline({ own, view, isFinal, reading, presenter, ...props }: TimelineProps): ReactNode {

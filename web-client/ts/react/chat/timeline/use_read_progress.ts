@@ -8,7 +8,7 @@ import type { ConversationActions } from "../../../conversations/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useLayoutEffect } from "../../use_layout_effect.js";
 import { useStableCallback } from "../../use_stable_callback.js";
-import type { ChatState } from "../rules/notices.js";
+import type { ChatState } from "../rules/notice_banners.js";
 import { ReadProgress, type PostVisibility } from "../rules/read_progress.js";
 import { PostVisibilityObserver } from "./post_visibility_observer.js";
 import { Scroller } from "./scroller.js";
@@ -119,7 +119,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   }, [isLoadingUnread, update]);
 
   // If the conversation has unread posts but none of the loaded rows is unread, they are all in older pages.
-  const isRestAbove = unread > 0 && !progress.isAway && !rows.some(({ isUnread }) => isUnread);
+  const isRestAbove = unread > 0 && !progress.isUserAway && !rows.some(({ isUnread }) => isUnread);
   const seen = useMemo(() => (isRestAbove ? rows : progress.seenRows(rows)), [isRestAbove, progress, rows]);
   const log = useEndpoint()?.log;
   const isDue = seen.some(({ isUnread }) => isUnread) || isRestAbove;

@@ -16,10 +16,10 @@ const POLLS_UNTIL_LATE = 8;
  * The state of a draft. It is `pending` before the model starts writing, and again afterwards until the signed post
  * replaces it. It becomes `late` if either wait drags on.
  */
-type Phase = "pending" | "writing" | "late";
+type DraftPhase = "pending" | "writing" | "late";
 
-interface Listener {
-  onPhase(phase: Phase): void;
+interface DraftListener {
+  onPhase(phase: DraftPhase): void;
   onText(text: string): void;
 }
 
@@ -28,7 +28,7 @@ interface Listener {
  * answered.
  */
 export function Draft({ post }: { post: string }) {
-  const [phase, onPhase] = useState<Phase>("pending");
+  const [phase, onPhase] = useState<DraftPhase>("pending");
   const [latestText, onText] = useState("");
   useEffect(() => {
     const unmounted = new AbortController();
@@ -62,12 +62,12 @@ export function Draft({ post }: { post: string }) {
  * Polls for the draft and reports its phase and text until `signal` aborts. A draft may start late, or restart after a
  * failure.
  */
-async function pollDraft(post: string, listener: Listener, signal: AbortSignal) {
+async function pollDraft(post: string, listener: DraftListener, signal: AbortSignal) {
   for (let polls = 0; !signal.aborted; polls++) {
     try {
       const response = await fetch(`/api/assistant/draft?post=${post}`, { signal });
       if (response.status === 200 && response.body) {
-        await read(response.body, listener);
+        await readDraftStream(response.body, listener);
         polls = 0;
       }
     } catch (error) {
@@ -80,7 +80,7 @@ async function pollDraft(post: string, listener: Listener, signal: AbortSignal) 
   }
 }
 
-async function read(body: NonNullable<Response["body"]>, { onPhase, onText }: Listener) {
+async function readDraftStream(body: NonNullable<Response["body"]>, { onPhase, onText }: DraftListener) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   onPhase("writing");
   try {

@@ -53,11 +53,11 @@ parser.linkify.testSchemaAt = (text, schema, start) =>
 
 // A stray underscore must not open emphasis, because the trailing `_` of a later URL would be mistaken for the closing
 // marker.
-keepAsText("stray_underscore", STRAY_UNDERSCORE);
-keepAsText("operator", OPERATOR);
+addLiteralTextRule("stray_underscore", STRAY_UNDERSCORE);
+addLiteralTextRule("operator", OPERATOR);
 
 /** Adds a parser rule that keeps whatever the sticky `pattern` matches from being read as an emphasis marker. */
-function keepAsText(name: string, pattern: RegExp) {
+function addLiteralTextRule(name: string, pattern: RegExp) {
   parser.inline.ruler.before("emphasis", name, (state, silent) => {
     pattern.lastIndex = state.pos;
     const match = pattern.exec(state.src)?.[0];

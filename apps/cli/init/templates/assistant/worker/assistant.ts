@@ -2,18 +2,18 @@
 
 import type { Endpoint, Message, UserAddress } from "@conclave/client";
 import { AgentObject, type MessageContext, type Reply, type TimerContext } from "@conclave/client/cloudflare";
-import { Draft } from "./draft.ts";
-import { configuredModel, generate, isRejection, isTemporary, mayRejectPictures, type Model } from "./model.ts";
+import { DraftReply } from "./draft.ts";
+import { configuredModel, generate, isRejection, isTemporary, mayBePictureRejection, type Model } from "./model.ts";
 import { PRESS_A_BUTTON, readChoice } from "./order_posts.ts";
-import { Orders } from "./orders.ts";
-import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
+import { OrderProcessor } from "./orders.ts";
+import { isPicture, PictureLoader, type PictureBytesByFile } from "./pictures.ts";
 import {
   isNewChat,
-  isTypedChoice,
+  isTypedYesOrNo,
   readPostsAround,
   readTurns,
   REJECTED,
-  supersedes,
+  supersedesEarlierPosts,
   toMessages,
   type Turn,
 } from "./prompt.ts";
@@ -31,13 +31,13 @@ const OUTAGE_MS_MAX = 3_600_000;
 const ONLY_ONE = "I can propose only one thing at a time, so please ask for the rest afterwards.";
 
 export class Assistant extends AgentObject<Env> {
-  readonly #orders = new Orders(this.ctx.storage, {
+  readonly #orders = new OrderProcessor(this.ctx.storage, {
     setTimer: (name, at) => this.setTimer(name, at),
     onError: (error, ids) => this.onError(error, ids),
   });
   readonly #pictures = new PictureLoader((error) => this.onError(error));
   /** The answers in progress, keyed by the hash of the post that they reply to. */
-  readonly #drafts = new Map<string, Draft>();
+  readonly #drafts = new Map<string, DraftReply>();
 
   protected options() {
     // How many users can get an answer at the same time.
@@ -95,7 +95,7 @@ export class Assistant extends AgentObject<Env> {
   }
 
   async #generateAnswer(endpoint: Endpoint, model: Model, message: Message, { from, signal }: MessageContext) {
-    const draft = new Draft(from);
+    const draft = new DraftReply(from);
     this.#drafts.set(message.hash, draft);
     const cutOff = () => draft.end("cut-off");
     const timer = setTimeout(cutOff, ANSWER_MS_MAX);
@@ -103,10 +103,10 @@ export class Assistant extends AgentObject<Env> {
     endWhenSuperseded(endpoint, message, draft).catch((error) => this.onError(error));
     try {
       const { before, later } = await readPostsAround(endpoint, message);
-      if (later.some(supersedes)) return undefined;
+      if (later.some(supersedesEarlierPosts)) return undefined;
       const turns = await readTurns(endpoint, before, message);
       // The model might claim to have acted, or replace the proposal that the user meant to answer.
-      if (isTypedChoice(turns)) return PRESS_A_BUTTON;
+      if (isTypedYesOrNo(turns)) return PRESS_A_BUTTON;
       const calls = await this.#writeDraft(endpoint, model, turns, draft);
       const proposal = calls.find(Boolean);
       if (!proposal || draft.ending) return draftToReply(draft);
@@ -125,8 +125,8 @@ export class Assistant extends AgentObject<Env> {
    * Has the model write into `draft`, passing it the attached pictures if it accepts them. Resolves with its tool
    * calls.
    */
-  async #writeDraft(endpoint: Endpoint, model: Model, turns: Turn[], draft: Draft) {
-    const ask = async (pictures: Pictures, maxRetries?: number) => {
+  async #writeDraft(endpoint: Endpoint, model: Model, turns: Turn[], draft: DraftReply) {
+    const ask = async (pictures: PictureBytesByFile, maxRetries?: number) => {
       const calls = await generate(model, toMessages(turns, pictures), draft, maxRetries);
       const isLeftOut = turns.at(-1)?.files.some((file) => isPicture(file) && !pictures.has(file));
       if (isLeftOut) draft.appendNote("The model could not see an attached picture.");
@@ -136,7 +136,7 @@ export class Assistant extends AgentObject<Env> {
     return this.#pictures.load(endpoint, files, draft.signal, (pictures) => {
       if (pictures.size === 0) return ask(pictures);
       return ask(pictures, 0).catch((error) => {
-        if (!mayRejectPictures(error)) throw error;
+        if (!mayBePictureRejection(error)) throw error;
         console.warn(`Retrying without pictures after the model returned an error: ${error.message}`);
         return ask(new Map());
       });
@@ -158,16 +158,16 @@ export class Assistant extends AgentObject<Env> {
 }
 
 /** Ends the draft as soon as its user writes again, instead of paying for an answer that will not be sent. */
-async function endWhenSuperseded(endpoint: Endpoint, message: Message, draft: Draft) {
+async function endWhenSuperseded(endpoint: Endpoint, message: Message, draft: DraftReply) {
   for await (const event of endpoint.events({ signal: draft.signal })) {
     const isFromAuthor = event.kind === "post" && event.stage === "certified" && event.author === message.author;
     if (!isFromAuthor) continue;
     const { later } = await readPostsAround(endpoint, message);
-    if (later.some(supersedes)) draft.end("superseded");
+    if (later.some(supersedesEarlierPosts)) draft.end("superseded");
   }
 }
 
-function draftToReply({ text, ending }: Draft): Reply {
+function draftToReply({ text, ending }: DraftReply): Reply {
   if (ending === "superseded") return undefined;
   if (ending === "stopped") return `${text}\n\n[Stopped]`.trim();
   if (ending === "cut-off") return `${text}\n\n[This answer was cut off]`.trim();

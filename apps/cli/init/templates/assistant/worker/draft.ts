@@ -17,7 +17,7 @@ const bytesInPost = (text: string) => byteLength(JSON.stringify(text).slice(1, -
  */
 type EndReason = "complete" | "stopped" | "superseded" | "cut-off";
 
-export class Draft {
+export class DraftReply {
   /** The user who asked. Nobody else may read or stop the draft. */
   readonly user: string;
   readonly #controller = new AbortController();

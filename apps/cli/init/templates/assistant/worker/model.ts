@@ -13,7 +13,7 @@ import {
   wrapLanguageModel,
 } from "ai";
 import { ACTIONS } from "./actions.ts";
-import type { Draft } from "./draft.ts";
+import type { DraftReply } from "./draft.ts";
 import type { Proposal } from "./order_posts.ts";
 import { ReasoningFilter } from "./reasoning.ts";
 import { byteLength } from "./utf8.ts";
@@ -62,7 +62,7 @@ export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): 
  * Streams the model's text into `draft`. Resolves with one entry per tool call: its proposal, or `undefined` if the
  * call is invalid.
  */
-export async function generate(model: Model, messages: ModelMessage[], draft: Draft, maxRetries = 2) {
+export async function generate(model: Model, messages: ModelMessage[], draft: DraftReply, maxRetries = 2) {
   const { stream } = streamText({
     model: wrapLanguageModel({ model, middleware: draftMiddleware(draft) }),
     instructions: INSTRUCTIONS,
@@ -95,7 +95,7 @@ function toProposal({ toolName, input }: { toolName: string; input: unknown }): 
  * retains about 1 KB per delta until the answer ends, so a few dozen long answers would exceed a Durable Object's 128
  * MB of memory.
  */
-function draftMiddleware(draft: Draft): LanguageModelMiddleware {
+function draftMiddleware(draft: DraftReply): LanguageModelMiddleware {
   return {
     async wrapStream({ doStream }) {
       const { stream, ...rest } = await doStream();
@@ -140,6 +140,6 @@ export function isRejection(error: unknown): boolean {
  * Returns whether the error might mean that the model does not accept pictures. No API reports this up front, so we
  * find out by sending one. llama.cpp rejects pictures with status 500.
  */
-export function mayRejectPictures(error: unknown): boolean {
+export function mayBePictureRejection(error: unknown): boolean {
   return APICallError.isInstance(error) && (isRejection(error) || error.statusCode === 500);
 }

@@ -14,7 +14,7 @@ const COUNT_MAX = 4;
 const BYTES_MAX = { perAnswer: 5_000_000, inTotal: 8_000_000 };
 
 /** The downloaded bytes of each picture to send to the model. */
-export type Pictures = ReadonlyMap<FilePart, Uint8Array>;
+export type PictureBytesByFile = ReadonlyMap<FilePart, Uint8Array>;
 
 export const isPicture = (file: FilePart) => TYPES.includes(file.type);
 
@@ -34,7 +34,12 @@ export class PictureLoader {
    * Downloads the newest pictures among `files` that fit into one prompt, and calls `use` with them. Waits first if
    * other answers have used up the memory budget.
    */
-  async load<T>(endpoint: Endpoint, files: FilePart[], signal: AbortSignal, use: (pictures: Pictures) => Promise<T>) {
+  async load<T>(
+    endpoint: Endpoint,
+    files: FilePart[],
+    signal: AbortSignal,
+    use: (pictures: PictureBytesByFile) => Promise<T>,
+  ) {
     const chosen: FilePart[] = [];
     for (const file of files.filter(isPicture).toReversed())
       if (chosen.length < COUNT_MAX && totalBytes([...chosen, file]) <= BYTES_MAX.perAnswer) chosen.push(file);
@@ -62,7 +67,7 @@ export class PictureLoader {
     signal.throwIfAborted();
   }
 
-  async #download(endpoint: Endpoint, files: FilePart[], signal: AbortSignal): Promise<Pictures> {
+  async #download(endpoint: Endpoint, files: FilePart[], signal: AbortSignal): Promise<PictureBytesByFile> {
     const pictures = new Map<FilePart, Uint8Array>();
     for (const file of files) {
       try {

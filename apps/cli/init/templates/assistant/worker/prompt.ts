@@ -13,7 +13,7 @@ import {
 import type { ModelMessage } from "ai";
 import { toToolName } from "./model.ts";
 import { PRESS_A_BUTTON, type Proposal, readChoice, readProposal } from "./order_posts.ts";
-import type { Pictures } from "./pictures.ts";
+import type { PictureBytesByFile } from "./pictures.ts";
 import { byteLength, truncate } from "./utf8.ts";
 
 /**
@@ -47,7 +47,7 @@ export interface Turn {
 export const isNewChat = ({ content }: Post) => contentText(content) === "New chat";
 
 /** Returns whether the last turn is just a typed "yes" or "no" that follows an unanswered proposal. */
-export function isTypedChoice(turns: Turn[]): boolean {
+export function isTypedYesOrNo(turns: Turn[]): boolean {
   const previous = turns.findLast(({ reply }) => reply && reply.text !== PRESS_A_BUTTON)?.reply;
   return previous?.text === UNANSWERED && /^\s*(yes|no)[\s.!]*$/i.test(turns.at(-1)?.text ?? "");
 }
@@ -71,7 +71,7 @@ export async function readPostsAround(
  * Returns whether the answer to this later post will also cover its author's earlier posts. That is true of every post
  * except a Yes or No on a proposal card.
  */
-export const supersedes = (later: Post) => !readChoice(later);
+export const supersedesEarlierPosts = (later: Post) => !readChoice(later);
 
 /**
  * Returns the conversation up to `message` as a list of turns. The model must not see later posts, because the reply's
@@ -158,11 +158,11 @@ class HistoryBudget {
 }
 
 /** Converts turns into model messages with alternating roles, which some models require. */
-export function toMessages(turns: Turn[], pictures: Pictures): ModelMessage[] {
+export function toMessages(turns: Turn[], pictures: PictureBytesByFile): ModelMessage[] {
   return turns.flatMap((turn, index) => [userMessage(turn, pictures), ...replyMessages(turn, index)]);
 }
 
-function userMessage({ text, files }: Turn, pictures: Pictures): ModelMessage {
+function userMessage({ text, files }: Turn, pictures: PictureBytesByFile): ModelMessage {
   const images = files.flatMap((file) => {
     const data = pictures.get(file);
     return data ? [{ type: "file" as const, data, mediaType: file.type }] : [];

@@ -5,7 +5,7 @@
 // Text that starts like a tool's call or result is treated as reasoning too. A small model copies that form from its
 // prompt, and would thereby report an outcome that never happened.
 
-import type { Draft } from "./draft.ts";
+import type { DraftReply } from "./draft.ts";
 
 /** The tags that start text not meant for the user. Many chat templates put a tool's messages in the last two. */
 const OPENINGS = ["<think>", "<tool_call>", "<tool_response>"];
@@ -25,23 +25,23 @@ const LOOKBEHIND = 500;
  * In `start` and `after-reasoning`, the text could still become an opening tag. `untagged` text is shown, but a closing
  * tag would retract it.
  */
-type Phase = "start" | "reasoning" | "after-reasoning" | "untagged" | "answer";
+type ReasoningFilterPhase = "start" | "reasoning" | "after-reasoning" | "untagged" | "answer";
 
 /** Appends a model's text to a draft, without the reasoning that precedes the answer. */
 export class ReasoningFilter {
-  readonly #draft: Draft;
-  #phase: Phase = "start";
+  readonly #draft: DraftReply;
+  #phase: ReasoningFilterPhase = "start";
   /** The end of the text that is or may be reasoning, without the opening tag. */
   #text = "";
 
-  constructor(draft: Draft) {
+  constructor(draft: DraftReply) {
     this.#draft = draft;
   }
 
   write(delta: string): void {
     if (this.#phase === "answer") return this.#appendAnswer(delta);
     if (this.#phase === "start" || this.#phase === "after-reasoning")
-      return this.#start((this.#text + delta).trimStart());
+      return this.#detectOpeningTag((this.#text + delta).trimStart());
 
     const text = this.#text + delta;
     const answer = textAfterReasoning(text, this.#text.length - CLOSING.length + 1);
@@ -49,7 +49,7 @@ export class ReasoningFilter {
     if (answer !== undefined) {
       if (this.#phase === "untagged") this.#draft.clear();
       this.#phase = "after-reasoning";
-      this.#start(answer.trimStart());
+      this.#detectOpeningTag(answer.trimStart());
     } else if (this.#phase === "untagged") {
       this.#draft.append(delta);
     }
@@ -62,7 +62,7 @@ export class ReasoningFilter {
   }
 
   /** Holds back the first characters until it is clear whether they are an opening tag. */
-  #start(text: string) {
+  #detectOpeningTag(text: string) {
     this.#text = text;
     if (OPENINGS.some((tag) => tag.startsWith(text))) return;
     const opening = OPENINGS.find((tag) => text.startsWith(tag));

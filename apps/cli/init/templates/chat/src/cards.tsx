@@ -4,7 +4,14 @@
 import type { Row } from "@conclave/client/app";
 import { type DataCard, useConversation, useEndpoint, useSelectedConversation } from "@conclave/client/react";
 import { useEffect, useState } from "react";
-import { hasReceipt, OPEN_MS, type Outcome, parseOutcome, parseProposal, readProposal } from "../worker/order_posts.ts";
+import {
+  hasReceipt,
+  OPEN_MS,
+  type OrderOutcome,
+  parseOutcome,
+  parseProposal,
+  readProposal,
+} from "../worker/order_posts.ts";
 import { DISTANCE_MAX } from "../worker/receipt_range.ts";
 import { ReceiptLink, StatusBadge } from "./order_parts.tsx";
 
@@ -53,7 +60,7 @@ function ProposalCard({ row, replies, canReply, reply }: DataCard) {
   );
 }
 
-function OutcomeCard({ outcome: { order, status }, row }: { outcome: Outcome; row: Row }) {
+function OutcomeCard({ outcome: { order, status }, row }: { outcome: OrderOutcome; row: Row }) {
   const isMine = useEndpoint()?.address === quotedPost(row)?.author;
   return (
     <div className="outcome row">
@@ -69,7 +76,7 @@ function OutcomeCard({ outcome: { order, status }, row }: { outcome: Outcome; ro
  */
 function useProposalState(proposal: Row, answer: Row | undefined) {
   const { rows, isLoading, hasNewer, isEnded } = useConversation(useSelectedConversation().address);
-  const hasExpired = useHasPassed((proposal.at ?? 0) + OPEN_MS);
+  const hasExpired = useHasTimePassed((proposal.at ?? 0) + OPEN_MS);
   const asked = quotedPost(proposal)?.author;
   if (isLoading || !asked) return "loading";
   const fromAssistant = rows.filter(({ from }) => from === ASSISTANT);
@@ -84,7 +91,7 @@ function useProposalState(proposal: Row, answer: Row | undefined) {
 }
 
 /** Returns whether `time` has passed on the backend's clock, and re-renders the component when it does. */
-function useHasPassed(time: number) {
+function useHasTimePassed(time: number) {
   const endpoint = useEndpoint();
   const [hasElapsed, setHasElapsed] = useState(false);
   useEffect(() => {

@@ -4,7 +4,7 @@ import type { UserAddress } from "@conclave/client";
 import type { z } from "zod";
 
 /** Something that the assistant does only after a user has approved its terms. */
-export interface Action<Terms extends z.ZodObject = z.ZodObject> {
+export interface ApprovableAction<Terms extends z.ZodObject = z.ZodObject> {
   /** What the action does, in one sentence. A language model chooses the action by it. */
   purpose: string;
   /** The schema of the terms. They are stored as JSON and parsed again, so do not transform their values. */
@@ -31,4 +31,4 @@ export interface ActionContext {
 export class ActionFailure extends Error {}
 
 /** Returns `action` unchanged. It lets TypeScript infer the type of the terms from their schema. */
-export const defineAction = <Terms extends z.ZodObject>(action: Action<Terms>): Action => action;
+export const defineAction = <Terms extends z.ZodObject>(action: ApprovableAction<Terms>): ApprovableAction => action;

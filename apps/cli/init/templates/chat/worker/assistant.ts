@@ -4,11 +4,11 @@ import { contentText, type Message, type UserAddress } from "@conclave/client";
 import { AgentObject, type MessageContext, type TimerContext } from "@conclave/client/cloudflare";
 import { ACTIONS } from "./actions.ts";
 import { PRESS_A_BUTTON, type Proposal, readChoice } from "./order_posts.ts";
-import { Orders } from "./orders.ts";
+import { OrderProcessor } from "./orders.ts";
 import { getTermNames } from "./proposals.ts";
 
 export class Assistant extends AgentObject<Env> {
-  readonly #orders = new Orders(this.ctx.storage, {
+  readonly #orders = new OrderProcessor(this.ctx.storage, {
     setTimer: (name, at) => this.setTimer(name, at),
     onError: (error, ids) => this.onError(error, ids),
   });

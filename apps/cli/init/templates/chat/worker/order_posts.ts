@@ -13,7 +13,7 @@ export const PRESS_A_BUTTON = "A typed reply does not count. To answer, press a 
 export type Proposal = { action: string; terms: JsonValue };
 
 /** A press of the Yes or No button on a proposal card. */
-export interface Choice {
+export interface ProposalChoice {
   /** The hash of the proposal. */
   replyTo: string;
   isYes: boolean;
@@ -32,10 +32,10 @@ export const STATUS_LABELS = {
   cancelled: "Cancelled",
 };
 
-export type Status = keyof typeof STATUS_LABELS;
+export type OrderStatus = keyof typeof STATUS_LABELS;
 
-export const isPending = (status: Status) => status === "approved" || status === "running";
-export const hasReceipt = (status: Status) => status !== "approved" && status !== "cancelled";
+export const isPending = (status: OrderStatus) => status === "approved" || status === "running";
+export const hasReceipt = (status: OrderStatus) => status !== "approved" && status !== "cancelled";
 
 /** An order as its user sees it. */
 export type OrderSummary = {
@@ -45,7 +45,7 @@ export type OrderSummary = {
   description: string;
   /** When the assistant received the "Yes", in milliseconds since the epoch. */
   approvedAt: number;
-  status: Status;
+  status: OrderStatus;
   /** An explanation of the status, or an empty string. */
   reason: string;
 };
@@ -57,7 +57,7 @@ export interface OrderPage {
 }
 
 /** The data part of an outcome. A language model writes only text, so it cannot forge one. */
-export type Outcome = { order: string; status: Status };
+export type OrderOutcome = { order: string; status: OrderStatus };
 
 const textPart = (text: string) => ({ type: "text", text }) as const;
 
@@ -84,7 +84,7 @@ export function parseProposal(data: unknown): Proposal | undefined {
 }
 
 /** Parses a data part of one of the assistant's posts, and returns `undefined` unless it is an outcome. */
-export function parseOutcome(data: unknown): Outcome | undefined {
+export function parseOutcome(data: unknown): OrderOutcome | undefined {
   const { order, status } = Object(data);
   return typeof order === "string" && Object.hasOwn(STATUS_LABELS, status) ? { order, status } : undefined;
 }
@@ -96,7 +96,7 @@ export const readProposal = ({ content }: Pick<Post, "content">) => parseProposa
  * Parses the post sent by a proposal card's button, and returns `undefined` for any other post. A typed "Yes" does not
  * count, because it has no `replyTo`.
  */
-export function readChoice({ content }: Post): Choice | undefined {
+export function readChoice({ content }: Post): ProposalChoice | undefined {
   const text = contentText(content);
   const replyTo = readContent(content).context?.replyTo;
   return replyTo && (text === "Yes" || text === "No") ? { replyTo, isYes: text === "Yes" } : undefined;

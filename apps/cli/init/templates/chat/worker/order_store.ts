@@ -1,7 +1,7 @@
 // Stores the orders and their receipts in the Durable Object's SQLite database.
 
 import type { Address, UserAddress } from "@conclave/client";
-import type { OrderPage, OrderSummary, Status } from "./order_posts.ts";
+import type { OrderPage, OrderSummary, OrderStatus } from "./order_posts.ts";
 
 const PAGE_SIZE = 10;
 
@@ -42,7 +42,7 @@ export class OrderStore {
     this.#sql.exec("UPDATE orders SET status = 'running', receipt = ? WHERE id = ?", receipt, id);
   }
 
-  finish(id: string, status: Status, reason = ""): void {
+  finish(id: string, status: OrderStatus, reason = ""): void {
     this.#sql.exec("UPDATE orders SET status = ?, reason = ? WHERE id = ?", status, reason, id);
   }
 

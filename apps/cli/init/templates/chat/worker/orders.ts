@@ -4,9 +4,9 @@
 import { type Content, type Endpoint, type Message, type UserAddress, withContext } from "@conclave/client";
 import type { Reply, TimerContext } from "@conclave/client/cloudflare";
 import { type ActionContext, ActionFailure } from "./action.ts";
-import { type Choice, delayPost, isPending, outcomePost, type Proposal } from "./order_posts.ts";
+import { type ProposalChoice, delayPost, isPending, outcomePost, type Proposal } from "./order_posts.ts";
 import { type Order, OrderStore } from "./order_store.ts";
-import { Proposals, resolveAction } from "./proposals.ts";
+import { ProposalTracker, resolveAction } from "./proposals.ts";
 import { createReceipt } from "./receipt.ts";
 import { DISTANCE_MAX } from "./receipt_range.ts";
 
@@ -34,23 +34,23 @@ const LASTING_WARNINGS: Record<string, string> = {
 };
 
 /** The protected methods of the agent that this file needs. */
-interface Agent {
+interface AgentHooks {
   setTimer(name: string, at: number): Promise<void>;
   onError(error: unknown, ids: { order: string }): void;
 }
 
-export class Orders {
-  readonly #proposals: Proposals;
+export class OrderProcessor {
+  readonly #proposals: ProposalTracker;
   readonly #store: OrderStore;
-  readonly #agent: Agent;
+  readonly #agent: AgentHooks;
 
-  constructor({ kv, sql }: DurableObjectStorage, agent: Agent) {
-    this.#proposals = new Proposals(kv);
+  constructor({ kv, sql }: DurableObjectStorage, agent: AgentHooks) {
+    this.#proposals = new ProposalTracker(kv);
     this.#store = new OrderStore(sql);
     this.#agent = agent;
   }
 
-  /** Asks `from` to approve an action. See {@link Proposals.open}. */
+  /** Asks `from` to approve an action. See {@link ProposalTracker.open}. */
   propose(from: string, proposal: Proposal, request: Message, remark?: string): Reply {
     return this.#proposals.open(from, proposal, request, remark);
   }
@@ -70,7 +70,12 @@ export class Orders {
   }
 
   /** Handles a press of Yes or No. An accepted "Yes" gets no reply here, because the timer posts its outcome. */
-  async handleChoice(endpoint: Endpoint, from: string, answer: Message, { replyTo, isYes }: Choice): Promise<Reply> {
+  async handleChoice(
+    endpoint: Endpoint,
+    from: string,
+    answer: Message,
+    { replyTo, isYes }: ProposalChoice,
+  ): Promise<Reply> {
     const { address, author, hash, postId } = answer;
     // The same answer may be redelivered after a crash, and must not place a second order.
     if (this.#store.get(hash)) return undefined;

@@ -34,7 +34,7 @@ export function resolveAction({ action: name, terms }: Proposal) {
   };
 }
 
-export class Proposals {
+export class ProposalTracker {
   readonly #kv: SyncKvStorage;
 
   constructor(kv: SyncKvStorage) {
@@ -51,7 +51,7 @@ export class Proposals {
     if (!action)
       return `I cannot propose that, because some details are missing or invalid. It needs: ${getTermNames(proposal.action).join(", ")}.`;
     const content = proposalPost(action.description, { action: proposal.action, terms: action.terms }, remark);
-    if (/[\r\n]/.test(action.description) || isMisleading(content))
+    if (/[\r\n]/.test(action.description) || hasDisplayWarnings(content))
       return "I cannot propose that, because its wording could be misread. Please put it differently.";
     const question: OpenProposal = { request: request.hash, expiresAt: Date.now() + OPEN_MS };
     this.#kv.put(proposalKey(from, request.address), question);
@@ -86,7 +86,7 @@ export class Proposals {
 }
 
 /** Returns whether a post with this content would carry a warning, such as for hidden or look-alike characters. */
-function isMisleading(content: Content): boolean {
+function hasDisplayWarnings(content: Content): boolean {
   const [{ marks }] = withDisplay([{ content, position: 0 } as HistoryEntry], new Set());
   return marks.length > 0;
 }

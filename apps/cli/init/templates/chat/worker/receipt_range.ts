@@ -5,7 +5,7 @@ import type { PostContext } from "@conclave/client";
 /** The maximum distance between a receipt's first and last posts, so that the receipt fits into one database row. */
 export const DISTANCE_MAX = 20;
 
-interface Entry {
+interface CandidatePost {
   hash: string;
   position: number;
   author: string;
@@ -13,7 +13,7 @@ interface Entry {
 }
 
 /** The positions of a receipt's first and last posts. */
-interface Range {
+interface ReceiptRange {
   from: number;
   to: number;
 }
@@ -24,7 +24,10 @@ interface Range {
  *
  * `isMissingPost` says that a listed post is not among `entries`, perhaps because it is still uncertified.
  */
-export function widenToCitedPosts(range: Range, entries: readonly Entry[]): Range & { isMissingPost: boolean } {
+export function widenToCitedPosts(
+  range: ReceiptRange,
+  entries: readonly CandidatePost[],
+): ReceiptRange & { isMissingPost: boolean } {
   const included = entries.filter(({ position }) => range.from <= position && position <= range.to);
   const cited = entries.filter((entry) => included.some((post) => cites(post, entry))).map(({ position }) => position);
   const wider = { from: Math.min(range.from, ...cited), to: Math.max(range.to, ...cited) };
@@ -37,9 +40,9 @@ export function widenToCitedPosts(range: Range, entries: readonly Entry[]): Rang
 }
 
 /** Returns the hashes of the uncertified posts that a post's author had been shown. */
-const shownPostHashes = ({ context }: Entry) => [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
+const shownPostHashes = ({ context }: CandidatePost) => [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
 
-function cites(post: Entry, { hash, author }: Entry): boolean {
+function cites(post: CandidatePost, { hash, author }: CandidatePost): boolean {
   // An excerpt may leave out the `after` post, even if it is also the one that is replied to.
   if (hash === post.context?.replyTo && hash !== post.context.after) return true;
   // Only a modified client lists its own posts, for example to get a later "I cancel that" into the receipt.

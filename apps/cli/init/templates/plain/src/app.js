@@ -3,25 +3,26 @@
 import { Endpoint, splitIntoBlocks } from "@conclave/client";
 import { conversation } from "@conclave/client/app";
 import { renderPost, composerWarning } from "./post.js";
-import { SeenRows } from "./seen.js";
+import { SeenRowTracker } from "./seen.js";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const element = (id) => document.getElementById(id);
 
 // Open the agent named in the URL automatically only if the user has chosen that name on this page, because anyone can
 // send a link and registering a name is permanent.
-const choose = (chosen) => localStorage.setItem(`chosen:${chosen}`, "yes");
+const rememberChosenName = (chosen) => localStorage.setItem(`chosen:${chosen}`, "yes");
 const fields = element("start").elements;
 fields.name.value = name ?? fields.name.value;
 fields.to.value = to ?? fields.to.value;
-element("start").onsubmit = () => choose(fields.name.value);
-element("other").onclick = () => choose(to);
+element("start").onsubmit = () => rememberChosenName(fields.name.value);
+element("other").onclick = () => rememberChosenName(to);
 
-if (name && to && localStorage.getItem(`chosen:${name}`)) open().then(allowPosts, showStartForm).catch(showProblem);
+if (name && to && localStorage.getItem(`chosen:${name}`))
+  openAgent().then(enablePosting, showStartForm).catch(showProblem);
 else element("start").hidden = false;
 
 /** Opens the agent. On first use, this generates its key and registers its name. */
-async function open() {
+async function openAgent() {
   const credential = localStorage.getItem("key") ?? undefined;
   try {
     // `onReadable` lets the page show the stored posts while the store is still being verified.
@@ -30,7 +31,7 @@ async function open() {
     const key = error.code === "unauthenticated" && prompt("This deployment requires an access key:");
     if (!key) throw error;
     localStorage.setItem("key", key.trim());
-    return open();
+    return openAgent();
   }
 }
 
@@ -39,7 +40,7 @@ function showStartForm(error) {
   showProblem(error);
 }
 
-function allowPosts(endpoint) {
+function enablePosting(endpoint) {
   startChat(endpoint);
   element("submit").disabled = false;
 }
@@ -64,12 +65,15 @@ function startChat(endpoint) {
 
   // The view provides both stored and newly arriving posts, and works in every tab.
   const talk = conversation(endpoint, `agent:${to}`);
-  const seen = new SeenRows();
+  const seen = new SeenRowTracker();
   const update = (snapshot) => {
-    show(snapshot);
+    renderSnapshot(snapshot);
     showTransientError(snapshot.error);
     seen.watch(snapshot.rows, element("posts").children, (rows) => {
-      announce("warning", composerWarning(snapshot, seen.takeSeenPrefix(snapshot.rows).length < snapshot.rows.length));
+      setLiveRegionText(
+        "warning",
+        composerWarning(snapshot, seen.takeSeenPrefix(snapshot.rows).length < snapshot.rows.length),
+      );
       // `markRead` also marks all older posts as read, so do not call it while some unread posts have not been loaded.
       if (snapshot.unread > 0 && snapshot.gap !== "unread") talk.markRead(rows).catch(showTransientError);
     });
@@ -113,7 +117,7 @@ function startChat(endpoint) {
   element("chat").hidden = false;
 }
 
-function show(snapshot) {
+function renderSnapshot(snapshot) {
   const { rows, members, hasOlder, changedRows, invitation } = snapshot;
   element("posts").replaceChildren(...rows.map((row) => renderPost(row, changedRows.includes(row.key), members)));
   element("older").hidden = !hasOlder;
@@ -123,11 +127,11 @@ function show(snapshot) {
   element("send").hidden = Boolean(invitation?.isWaiting);
   // The browser lays out this screen reader element even though it is hidden, so give it only the start of a long text.
   const [start, more] = splitIntoBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
-  announce("newest", more ? `${start}…` : start);
+  setLiveRegionText("newest", more ? `${start}…` : start);
 }
 
 /** Sets the text of a live region, unless it is unchanged, because a screen reader would announce it again. */
-function announce(id, text) {
+function setLiveRegionText(id, text) {
   if (element(id).textContent !== text) element(id).textContent = text;
 }
 

@@ -1,7 +1,7 @@
 // Tracks which rows the user has seen, because each post records which rows had reached its author. A user can skip
 // past a row, so an unread row counts only once it has been on screen.
 
-export class SeenRows {
+export class SeenRowTracker {
   /** The hashes of the unread rows. */
   #unread = new Set();
   /** The hashes of the rows that have been on the screen. */

@@ -13,8 +13,8 @@ use super::summary_store::SummaryStore;
 use crate::engine::io::OpenError;
 use crate::engine::io::limits::PARTIES_TO_FILL_CACHE;
 use crate::engine::io::timing::CONTENDED_TICK_MS;
-use crate::store::rows::{IndexRange, IndexRow, LoadSchedule, Party, SummaryRow};
-use crate::store::{Corruption, Key, Table};
+use crate::store::rows::{ConversationSummaryRow, IndexRange, IndexRow, LoadSchedule, Party};
+use crate::store::{CorruptRowError, Key, Table};
 use crate::values::ConversationId;
 
 /// The sizes of the successive pages that one tick reads from the due queue. Most ticks need only the first
@@ -64,7 +64,7 @@ impl DueQueue {
 
     /// Returns whether a due conversation is waiting for a slot held by `payer`, because either the cache is
     /// full or that party is at its limit.
-    pub(super) fn is_contended(&self, payer: Option<Party>) -> bool {
+    pub(super) fn is_slot_contended(&self, payer: Option<Party>) -> bool {
         self.is_full || self.waiting.contains(&payer)
     }
 
@@ -85,7 +85,7 @@ impl DueQueue {
         mut taken: Vec<Option<Party>>,
         is_skipped: &dyn Fn(&ConversationId) -> bool,
         now_ms: u64,
-    ) -> Result<Vec<(LoadSchedule, SummaryRow)>, OpenError> {
+    ) -> Result<Vec<(LoadSchedule, ConversationSummaryRow)>, OpenError> {
         let mut chosen = Vec::new();
         if self.next_ms.take_if(|at_ms| *at_ms <= now_ms).is_none() {
             return Ok(chosen);
@@ -94,7 +94,9 @@ impl DueQueue {
         let per_party = slots.div_ceil(PARTIES_TO_FILL_CACHE);
         for rows_max in PAGE_ROWS {
             let after = self.scan.after.clone().unwrap_or(IndexRange::Work.prefix());
-            let page = summaries.source().page(Table::Summaries, &after, rows_max)?;
+            let page = summaries
+                .store_reader()
+                .page(Table::Summaries, &after, rows_max)?;
             for (key, _) in page.rows {
                 let row = IndexRow::parse(&key)?;
                 let due_ms = row.number;
@@ -141,10 +143,12 @@ impl DueQueue {
 fn read_due_summary(
     summaries: &SummaryStore,
     id: ConversationId,
-) -> Result<(LoadSchedule, SummaryRow), OpenError> {
+) -> Result<(LoadSchedule, ConversationSummaryRow), OpenError> {
     let problem = "the due queue lists a conversation that is not due";
     summaries
         .get(&id)?
         .and_then(|summary| Some((summary.due?, summary)))
-        .ok_or_else(|| Corruption::at(Table::Summaries, &SummaryRow::key_for(id), problem).into())
+        .ok_or_else(|| {
+            CorruptRowError::at(Table::Summaries, &ConversationSummaryRow::key_for(id), problem).into()
+        })
 }

@@ -21,7 +21,7 @@ use crate::engine::io::timing::{
     DAY_MS, DELIVERY_BACKOFF_MS, QUIET_MS, STABLE_AFTER_MS, TIME_SLICE_MS, UNUSED_MS, WAIT_BACKOFF_MS,
     WORK_BACKOFF_MS,
 };
-use crate::store::rows::{LoadSchedule, ReadPosition, SummaryRow};
+use crate::store::rows::{ConversationSummaryRow, LoadSchedule, ReadPosition};
 
 /// How urgently a loaded conversation's cache slot is needed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ enum EntryPhase {
 pub(crate) struct CacheEntry {
     /// The summary that was last written, or `None` for a negative entry, which caches that the store has no
     /// such conversation.
-    summary: Option<SummaryRow>,
+    summary: Option<ConversationSummaryRow>,
     /// How far the topic has been read. This and `due` are copied into the next summary.
     read_to: ReadPosition,
     due: LoadSchedule,
@@ -89,7 +89,7 @@ pub(crate) struct CacheEntry {
 }
 
 impl CacheEntry {
-    pub(super) fn new(summary: Option<SummaryRow>, now_ms: u64) -> Self {
+    pub(super) fn new(summary: Option<ConversationSummaryRow>, now_ms: u64) -> Self {
         let due = summary.as_ref().and_then(|summary| summary.due);
         let never_read = ReadPosition {
             at_ms: now_ms,
@@ -118,7 +118,7 @@ impl CacheEntry {
         }
     }
 
-    pub(crate) fn summary(&self) -> Option<&SummaryRow> {
+    pub(crate) fn summary(&self) -> Option<&ConversationSummaryRow> {
         self.summary.as_ref()
     }
 
@@ -128,7 +128,10 @@ impl CacheEntry {
 
     /// Replaces the summary with `next`, after copying this entry's read position and due time into it.
     /// Returns the old and the new summary.
-    pub(super) fn replace_summary(&mut self, mut next: Option<SummaryRow>) -> [Option<SummaryRow>; 2] {
+    pub(super) fn replace_summary(
+        &mut self,
+        mut next: Option<ConversationSummaryRow>,
+    ) -> [Option<ConversationSummaryRow>; 2] {
         if let Some(next) = &mut next {
             let has_moved = self.summary.as_ref().is_none_or(|last| last.topic != next.topic);
             if has_moved {
@@ -149,7 +152,7 @@ impl CacheEntry {
 
     /// Consumes the entry, and returns the last written summary and the final summary, which has the values
     /// from the planned eviction.
-    pub(super) fn evict(self) -> [Option<SummaryRow>; 2] {
+    pub(super) fn evict(self) -> [Option<ConversationSummaryRow>; 2] {
         let mut last = self.summary.clone();
         if let (Some(last), EntryPhase::Evicting(read_to, due)) = (&mut last, self.phase) {
             (last.read_to, last.due) = (read_to, due);

@@ -10,19 +10,19 @@ use super::entry::CacheEntry;
 use crate::engine::io::limits::{
     CACHED_NOTICE_BYTES_MAX, NOTICE_BYTES_PER_CACHE_SLOT, RECORDS_PER_CACHE_SLOT,
 };
-use crate::store::rows::SummaryRow;
+use crate::store::rows::ConversationSummaryRow;
 use crate::values::ConversationId;
 
 /// Returns the number of slots that a conversation occupies in a cache of `capacity` slots. A conversation
 /// with many posts or post notices occupies several.
-pub(super) fn slots_needed(summary: &SummaryRow, capacity: usize) -> usize {
+pub(super) fn slots_needed(summary: &ConversationSummaryRow, capacity: usize) -> usize {
     let posts = summary.records.unwrap_or_default() + summary.unfinished;
     let more = posts / RECORDS_PER_CACHE_SLOT + notice_slots(summary);
     1 + more.min(capacity as u64 / 2) as usize
 }
 
 /// Returns the number of extra cache slots that a conversation occupies because of its open post notices.
-pub(super) fn notice_slots(summary: &SummaryRow) -> u64 {
+pub(super) fn notice_slots(summary: &ConversationSummaryRow) -> u64 {
     summary.notice_bytes() / NOTICE_BYTES_PER_CACHE_SLOT
 }
 

@@ -33,11 +33,11 @@ use litemap::LiteMap;
 
 use self::due_queue::DueQueue;
 use self::quarantine::{CrashSuspectGate, LoadDecision};
-use self::scheduler::Scheduler;
+use self::scheduler::TickScheduler;
 use self::summary_store::SummaryStore;
 use crate::engine::io::timing::{CONTENDED_TICK_MS, TICK_MS};
 use crate::engine::io::{CacheEvent, Effect, OpenError, StepBuilder};
-use crate::store::rows::{IndexRange, IndexRow, LoadSchedule, Party, SummaryRow};
+use crate::store::rows::{ConversationSummaryRow, IndexRange, IndexRow, LoadSchedule, Party};
 use crate::store::{Key, StoreReader};
 use crate::values::ConversationId;
 
@@ -50,7 +50,7 @@ pub(crate) struct ConversationCache {
     slots: usize,
     entries: LiteMap<ConversationId, CacheEntry>,
     summaries: SummaryStore,
-    scheduler: Scheduler,
+    scheduler: TickScheduler,
     due_queue: DueQueue,
 }
 
@@ -61,7 +61,7 @@ impl ConversationCache {
             slots,
             entries: LiteMap::new(),
             summaries: SummaryStore::new(source),
-            scheduler: Scheduler::new(),
+            scheduler: TickScheduler::new(),
             due_queue: DueQueue::default(),
         };
         cache.due_queue.on_added(0);
@@ -69,8 +69,8 @@ impl ConversationCache {
         cache
     }
 
-    pub(crate) fn source(&self) -> &dyn StoreReader {
-        self.summaries.source()
+    pub(crate) fn store_reader(&self) -> &dyn StoreReader {
+        self.summaries.store_reader()
     }
 
     pub(crate) fn get(&self, id: &ConversationId) -> Option<&CacheEntry> {
@@ -99,7 +99,7 @@ impl ConversationCache {
 
     /// Returns a conversation's latest summary, including uncommitted changes, or `None` if the conversation
     /// is unknown.
-    pub(crate) fn summary(&self, id: &ConversationId) -> Result<Option<SummaryRow>, OpenError> {
+    pub(crate) fn summary(&self, id: &ConversationId) -> Result<Option<ConversationSummaryRow>, OpenError> {
         match self.entries.get(id) {
             Some(entry) => Ok(entry.summary().cloned()),
             None => self.summaries.get(id),
@@ -112,7 +112,7 @@ impl ConversationCache {
         &self,
         after: &Key,
         rows_max: u32,
-    ) -> Result<(Vec<SummaryRow>, Option<Key>), OpenError> {
+    ) -> Result<(Vec<ConversationSummaryRow>, Option<Key>), OpenError> {
         let (ids, next) = self.summaries.index_page(after, rows_max)?;
         let mut summaries = Vec::new();
         for id in &ids {
@@ -122,8 +122,8 @@ impl ConversationCache {
     }
 
     /// Returns the rows of `index` whose conversations are not loaded.
-    pub(crate) fn unloaded_rows(&self, index: IndexRange<'_>) -> Result<Vec<IndexRow>, OpenError> {
-        let mut rows = self.summaries.index(index)?;
+    pub(crate) fn unloaded_index_rows(&self, index: IndexRange<'_>) -> Result<Vec<IndexRow>, OpenError> {
+        let mut rows = self.summaries.index_rows(index)?;
         rows.retain(|row| !self.entries.contains_key(&row.conversation_id));
         Ok(rows)
     }
@@ -138,7 +138,7 @@ impl ConversationCache {
     pub(crate) fn insert(
         &mut self,
         id: ConversationId,
-        summary: Option<SummaryRow>,
+        summary: Option<ConversationSummaryRow>,
         builder: &mut StepBuilder<'_>,
     ) {
         self.summaries.on_loaded(&id);
@@ -150,7 +150,7 @@ impl ConversationCache {
     pub(crate) fn store_summary(
         &mut self,
         id: ConversationId,
-        summary: Option<SummaryRow>,
+        summary: Option<ConversationSummaryRow>,
         builder: &mut StepBuilder<'_>,
     ) {
         let entry = self.entries.get_mut(&id);
@@ -170,14 +170,14 @@ impl ConversationCache {
         &mut self,
         topic: &str,
         position: u64,
-        should_read: &dyn Fn(&SummaryRow) -> bool,
+        should_read: &dyn Fn(&ConversationSummaryRow) -> bool,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), OpenError> {
         let now_ms = builder.now_ms;
         for entry in self.entries_for_topic(topic) {
             entry.on_new_envelope(position, now_ms);
         }
-        for row in self.unloaded_rows(IndexRange::Topic(topic))? {
+        for row in self.unloaded_index_rows(IndexRange::Topic(topic))? {
             let Some(summary) = self
                 .summary(&row.conversation_id)?
                 .filter(|summary| !should_read(summary))
@@ -191,7 +191,7 @@ impl ConversationCache {
                     since_ms: now_ms,
                     tries: 0,
                 };
-                self.summaries.set_due(summary, due, builder);
+                self.summaries.reschedule_load(summary, due, builder);
             }
         }
         Ok(())
@@ -225,14 +225,14 @@ impl ConversationCache {
     /// more load attempt.
     pub(crate) fn quarantine(
         &mut self,
-        summary: SummaryRow,
+        summary: ConversationSummaryRow,
         damage: Option<OpenError>,
         builder: &mut StepBuilder<'_>,
     ) {
         let address = summary.address.clone();
         builder.emit(Effect::Cache(CacheEvent::Quarantined { address, damage }));
         let due = quarantine::retry_schedule(builder.now_ms);
-        self.summaries.set_due(summary, due, builder);
+        self.summaries.reschedule_load(summary, due, builder);
     }
 
     /// Starts a tick (one round of the cache's periodic work), and returns the conversations to load now.
@@ -249,7 +249,7 @@ impl ConversationCache {
                 && let Some(mut due) = summary.due
             {
                 due.tries = due.tries.saturating_sub(1);
-                self.summaries.set_due(summary, due, builder);
+                self.summaries.reschedule_load(summary, due, builder);
             }
         }
         Ok(())
@@ -266,7 +266,7 @@ impl ConversationCache {
             || summary.is_some_and(|row| memory_weight::notice_slots(row) > 0);
         if self.is_closing() {
             EvictionPressure::Closing
-        } else if (taken > self.slots && gives_way) || self.due_queue.is_contended(payer) {
+        } else if (taken > self.slots && gives_way) || self.due_queue.is_slot_contended(payer) {
             EvictionPressure::Contended
         } else {
             EvictionPressure::None
@@ -312,7 +312,11 @@ impl ConversationCache {
 
     /// Removes a conversation's entry, then stores and returns its final summary. Call
     /// [`store_summary`](Self::store_summary) first.
-    pub(crate) fn evict(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) -> Option<SummaryRow> {
+    pub(crate) fn evict(
+        &mut self,
+        id: ConversationId,
+        builder: &mut StepBuilder<'_>,
+    ) -> Option<ConversationSummaryRow> {
         let [before, summary] = self.entries.remove(&id)?.evict();
         self.summaries.replace(id, before, summary.clone(), builder);
         let address = summary.as_ref()?.address.clone();
@@ -360,7 +364,7 @@ impl ConversationCache {
             match gate.decide_load(due.tries) {
                 LoadDecision::Load => {
                     self.scheduler.schedule_load(summary.conversation_id);
-                    self.summaries.set_due(summary, due, builder);
+                    self.summaries.reschedule_load(summary, due, builder);
                 }
                 LoadDecision::Postpone => self.due_queue.on_added(now_ms + TICK_MS),
                 LoadDecision::Quarantine => self.quarantine(summary, None, builder),

@@ -7,7 +7,7 @@ use crate::engine::io::{StepBuilder, TimerId};
 use crate::values::ConversationId;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+enum TickPhase {
     /// Between two ticks. Holds the time of the next one, if its timer is set.
     Waiting(Option<u64>),
     /// A tick is running, and ends with the current batch.
@@ -17,25 +17,25 @@ enum Phase {
 }
 
 /// The tick timer, and the conversations that are loaded on schedule rather than on demand.
-pub(super) struct Scheduler {
-    phase: Phase,
+pub(super) struct TickScheduler {
+    phase: TickPhase,
     /// The conversations that the next tick loads.
     next_loads: Vec<ConversationId>,
     /// The conversations that earlier ticks have loaded.
     scheduled_loads: Vec<ConversationId>,
 }
 
-impl Scheduler {
+impl TickScheduler {
     pub(super) fn new() -> Self {
-        Scheduler {
-            phase: Phase::Waiting(None),
+        TickScheduler {
+            phase: TickPhase::Waiting(None),
             next_loads: Vec::new(),
             scheduled_loads: Vec::new(),
         }
     }
 
     pub(super) fn is_closing(&self) -> bool {
-        self.phase == Phase::Closing
+        self.phase == TickPhase::Closing
     }
 
     /// Returns the conversations that the next tick loads.
@@ -59,7 +59,7 @@ impl Scheduler {
         if self.is_closing() {
             return Vec::new();
         }
-        self.phase = Phase::Ticking;
+        self.phase = TickPhase::Ticking;
         self.scheduled_loads.retain(is_loaded);
         self.scheduled_loads.extend(&self.next_loads);
         std::mem::take(&mut self.next_loads)
@@ -67,9 +67,9 @@ impl Scheduler {
 
     /// Ends the running tick, and returns whether there was one.
     pub(super) fn end_tick(&mut self) -> bool {
-        let was_ticking = self.phase == Phase::Ticking;
+        let was_ticking = self.phase == TickPhase::Ticking;
         if was_ticking {
-            self.phase = Phase::Waiting(None);
+            self.phase = TickPhase::Waiting(None);
         }
         was_ticking
     }
@@ -77,17 +77,17 @@ impl Scheduler {
     /// Sets the timer so that the next tick runs no later than `at_ms`. Does nothing during a tick or while
     /// closing.
     pub(super) fn schedule_tick(&mut self, at_ms: u64, builder: &mut StepBuilder<'_>) {
-        if let Phase::Waiting(timer_ms) = self.phase
+        if let TickPhase::Waiting(timer_ms) = self.phase
             && timer_ms.is_none_or(|timer_ms| at_ms < timer_ms)
         {
-            self.phase = Phase::Waiting(Some(at_ms));
+            self.phase = TickPhase::Waiting(Some(at_ms));
             builder.set_timer(TimerId::CacheTick, at_ms);
         }
     }
 
     /// Stops the ticks, and returns the conversations that the next tick would have loaded.
     pub(super) fn close(&mut self, builder: &mut StepBuilder<'_>) -> Vec<ConversationId> {
-        self.phase = Phase::Closing;
+        self.phase = TickPhase::Closing;
         builder.cancel_timer(TimerId::CacheTick);
         std::mem::take(&mut self.next_loads)
     }

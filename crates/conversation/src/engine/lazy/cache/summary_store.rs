@@ -6,16 +6,16 @@
 use litemap::LiteMap;
 
 use crate::engine::io::{OpenError, StepBuilder};
-use crate::store::rows::{IndexRange, IndexRow, LoadSchedule, SummaryRow};
-use crate::store::transition::PutSummary;
-use crate::store::{Key, Read, StoreReader, Table};
+use crate::store::rows::{ConversationSummaryRow, IndexRange, IndexRow, LoadSchedule};
+use crate::store::transition::PutConversationSummary;
+use crate::store::{Key, RowRead, StoreReader, Table};
 use crate::values::ConversationId;
 
 /// The stored summaries, overlaid with the current batch's changes to conversations that are not loaded.
 pub(super) struct SummaryStore {
     source: Box<dyn StoreReader>,
     /// The summaries that the current batch has changed. `None` means that the summary was deleted.
-    uncommitted: LiteMap<ConversationId, Option<SummaryRow>>,
+    uncommitted: LiteMap<ConversationId, Option<ConversationSummaryRow>>,
 }
 
 impl SummaryStore {
@@ -26,26 +26,26 @@ impl SummaryStore {
         }
     }
 
-    pub(super) fn source(&self) -> &dyn StoreReader {
+    pub(super) fn store_reader(&self) -> &dyn StoreReader {
         &*self.source
     }
 
     /// Returns the latest summary of a conversation that is not loaded, or `None` if the conversation is
     /// unknown.
-    pub(super) fn get(&self, id: &ConversationId) -> Result<Option<SummaryRow>, OpenError> {
+    pub(super) fn get(&self, id: &ConversationId) -> Result<Option<ConversationSummaryRow>, OpenError> {
         if let Some(summary) = self.uncommitted.get(id) {
             return Ok(summary.clone());
         }
-        let key = SummaryRow::key_for(*id);
-        let rows = self.source.read(&[Read::Row(Table::Summaries, key.clone())])?;
+        let key = ConversationSummaryRow::key_for(*id);
+        let rows = self.source.read(&[RowRead::Row(Table::Summaries, key.clone())])?;
         Ok(rows.row(&key)?)
     }
 
     /// Returns all committed rows of an index.
-    pub(super) fn index(&self, index: IndexRange<'_>) -> Result<Vec<IndexRow>, OpenError> {
+    pub(super) fn index_rows(&self, index: IndexRange<'_>) -> Result<Vec<IndexRow>, OpenError> {
         let rows = self
             .source
-            .read(&[Read::Prefix(Table::Summaries, index.prefix())])?;
+            .read(&[RowRead::Prefix(Table::Summaries, index.prefix())])?;
         let mut parsed = Vec::new();
         for key in rows.keys(Table::Summaries) {
             parsed.push(IndexRow::parse(key)?);
@@ -83,11 +83,16 @@ impl SummaryStore {
     }
 
     /// Reschedules a conversation that is not loaded.
-    pub(super) fn set_due(&mut self, before: SummaryRow, due: LoadSchedule, builder: &mut StepBuilder<'_>) {
+    pub(super) fn reschedule_load(
+        &mut self,
+        before: ConversationSummaryRow,
+        due: LoadSchedule,
+        builder: &mut StepBuilder<'_>,
+    ) {
         if before.due == Some(due) {
             return;
         }
-        let after = SummaryRow {
+        let after = ConversationSummaryRow {
             due: Some(due),
             ..before.clone()
         };
@@ -98,8 +103,8 @@ impl SummaryStore {
     pub(super) fn replace(
         &mut self,
         id: ConversationId,
-        before: Option<SummaryRow>,
-        after: Option<SummaryRow>,
+        before: Option<ConversationSummaryRow>,
+        after: Option<ConversationSummaryRow>,
         builder: &mut StepBuilder<'_>,
     ) {
         self.uncommitted.insert(id, after.clone());
@@ -122,7 +127,7 @@ impl SummaryStore {
 
     /// Returns the summaries that the batch has changed, and forgets them because the batch is about to be
     /// committed.
-    pub(super) fn end_batch(&mut self) -> LiteMap<ConversationId, Option<SummaryRow>> {
+    pub(super) fn end_batch(&mut self) -> LiteMap<ConversationId, Option<ConversationSummaryRow>> {
         std::mem::take(&mut self.uncommitted)
     }
 }
@@ -130,12 +135,12 @@ impl SummaryStore {
 /// Adds the write of a summary to the current step, unless the summary is unchanged.
 pub(super) fn commit_if_changed(
     conversation_id: ConversationId,
-    before: Option<SummaryRow>,
-    after: Option<SummaryRow>,
+    before: Option<ConversationSummaryRow>,
+    after: Option<ConversationSummaryRow>,
     builder: &mut StepBuilder<'_>,
 ) {
     if before != after {
-        builder.commit(PutSummary {
+        builder.commit(PutConversationSummary {
             conversation_id,
             before: before.map(Box::new),
             after: after.map(Box::new),

@@ -6,7 +6,7 @@
 //! queued. A request that exceeds the member's byte budget is postponed rather than dropped, because the
 //! member may run out of retries before the budget refills.
 
-mod budget;
+mod response_budget;
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
@@ -15,9 +15,9 @@ use super::chain::{Chain, ChainItem};
 use crate::engine::io::limits::{REPEATED_RESPONSE_INTERVAL_MS, REPEATED_RESPONSES_MAX};
 use crate::engine::io::{IgnoreReason, LeakyBucket};
 use crate::values::CatchUpRequest;
-use crate::verification::{Position, VerifiedCatchUpRequest};
+use crate::verification::{HistoryPosition, VerifiedCatchUpRequest};
 
-pub(super) use self::budget::{RequestOrigin, ResponseBudget};
+pub(super) use self::response_budget::{RequestOrigin, ResponseBudget};
 
 /// What the conversation must do about a catch-up request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub(super) struct PendingResponse {
 }
 
 #[derive(Clone, Debug, Default)]
-enum Phase {
+enum ResponsePhase {
     #[default]
     Idle,
     /// The rows for `page` are being read from the store. `queued` is the latest request that the member has
@@ -60,14 +60,14 @@ enum Phase {
 #[derive(Clone, Debug)]
 struct PostponedRequest {
     request: CatchUpRequest,
-    position: Option<Position>,
+    position: Option<HistoryPosition>,
     due_ms: u64,
 }
 
 /// The state kept for one member that has sent a catch-up request.
 #[derive(Clone, Debug)]
-struct Requester {
-    phase: Phase,
+struct CatchUpRequester {
+    phase: ResponsePhase,
     /// The furthest point in the history that the member has sent a catch-up request for, expressed as the
     /// number of records and re-anchors before it plus one. Initially 0.
     furthest: u64,
@@ -81,7 +81,7 @@ struct Requester {
 /// Tracks the catch-up requests from the other members of one conversation.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CatchUpResponder {
-    requesters: LiteMap<AgentId, Requester>,
+    requesters: LiteMap<AgentId, CatchUpRequester>,
 }
 
 impl CatchUpResponder {
@@ -98,8 +98,11 @@ impl CatchUpResponder {
         let request = verified.value();
         let position = verified.position();
         let sender = request.requester_agent_id;
-        let requester = self.requesters.entry(sender).or_insert(Requester::new(now_ms));
-        if let Phase::Reading { page, queued } = &mut requester.phase {
+        let requester = self
+            .requesters
+            .entry(sender)
+            .or_insert(CatchUpRequester::new(now_ms));
+        if let ResponsePhase::Reading { page, queued } = &mut requester.phase {
             if page.request == *request {
                 return Err(IgnoreReason::Duplicate);
             }
@@ -107,7 +110,7 @@ impl CatchUpResponder {
             return Ok(ResponseAction::Queued);
         }
 
-        let index = chain.items_before(position.as_ref());
+        let index = chain.item_count_before(position.as_ref());
         let origin = match index {
             Some(index) if index >= requester.furthest.max(known_items) => RequestOrigin::First(sender),
             _ => RequestOrigin::Repeat(sender),
@@ -138,7 +141,7 @@ impl CatchUpResponder {
                     request,
                     item,
                 });
-                requester.phase = Phase::Reading { page, queued: None };
+                requester.phase = ResponsePhase::Reading { page, queued: None };
                 ResponseAction::Read(item)
             }
             None if chain.ends_at(position.as_ref()) => ResponseAction::AtEnd,
@@ -153,8 +156,8 @@ impl CatchUpResponder {
         member: &AgentId,
     ) -> Option<(PendingResponse, Option<CatchUpRequest>)> {
         match std::mem::take(&mut self.requesters.get_mut(member)?.phase) {
-            Phase::Idle => None,
-            Phase::Reading { page, queued } => Some((*page, queued.map(|request| *request))),
+            ResponsePhase::Idle => None,
+            ResponsePhase::Reading { page, queued } => Some((*page, queued.map(|request| *request))),
         }
     }
 
@@ -164,7 +167,8 @@ impl CatchUpResponder {
 
     /// Returns the number of catch-up responses that are waiting for a store read.
     pub(super) fn pending_reads(&self) -> usize {
-        let is_reading = |requester: &&Requester| matches!(requester.phase, Phase::Reading { .. });
+        let is_reading =
+            |requester: &&CatchUpRequester| matches!(requester.phase, ResponsePhase::Reading { .. });
         self.requesters.values().filter(is_reading).count()
     }
 
@@ -177,10 +181,10 @@ impl CatchUpResponder {
     }
 }
 
-impl Requester {
+impl CatchUpRequester {
     fn new(now_ms: u64) -> Self {
-        Requester {
-            phase: Phase::Idle,
+        CatchUpRequester {
+            phase: ResponsePhase::Idle,
             furthest: 0,
             repeats: LeakyBucket::default(),
             clock_ms: now_ms,
@@ -190,8 +194,8 @@ impl Requester {
 
     /// Returns whether a request for `position` supersedes the postponed request. A member only moves
     /// forwards, so a replay of an older request does not.
-    fn supersedes_postponed(&self, position: Option<&Position>, chain: &Chain) -> bool {
-        let rank = |position| chain.items_before(position).unwrap_or(u64::MAX);
+    fn supersedes_postponed(&self, position: Option<&HistoryPosition>, chain: &Chain) -> bool {
+        let rank = |position| chain.item_count_before(position).unwrap_or(u64::MAX);
         self.postponed
             .as_ref()
             .is_none_or(|waiting| rank(waiting.position.as_ref()) <= rank(position))

@@ -12,7 +12,7 @@
 //! ```
 
 mod own_posts;
-mod send_keys;
+mod send_key_index;
 
 use super::chain::Chain;
 use crate::engine::io::timing::{RESEND_BASE_MS, RESEND_POSTPONED_MS_MAX, RESENDS_MAX, backoff_ms};
@@ -27,7 +27,7 @@ use crate::values::{
 
 pub(super) use self::own_posts::OwnPosts;
 pub(crate) use self::own_posts::PostDependency;
-pub(super) use self::send_keys::KeyedPost;
+pub(super) use self::send_key_index::SendKeyEntry;
 
 #[derive(Clone, Debug)]
 struct Proposal {
@@ -40,7 +40,7 @@ struct Proposal {
 }
 
 #[derive(Clone, Debug, Default)]
-enum Phase {
+enum ProposerPhase {
     /// No proposal is open.
     #[default]
     Idle,
@@ -66,7 +66,7 @@ pub(super) enum ResendAction {
 /// Tracks the local agent's open proposal and schedules its resends.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Proposer {
-    phase: Phase,
+    phase: ProposerPhase,
 }
 
 impl Proposer {
@@ -81,7 +81,7 @@ impl Proposer {
             action,
         }
         .into();
-        self.phase = Phase::Queued(Box::new(Proposal {
+        self.phase = ProposerPhase::Queued(Box::new(Proposal {
             action_hash,
             plaintext: packet.into(),
             resends: 0,
@@ -107,7 +107,7 @@ impl Proposer {
             let at_ms = since_ms + backoff_ms(RESEND_BASE_MS, proposal.resends, builder.randomness);
             builder.set_timer(TimerId::Resend(id), at_ms);
         }
-        self.phase = Phase::Waiting { proposal, since_ms };
+        self.phase = ProposerPhase::Waiting { proposal, since_ms };
     }
 
     /// Decides whether to resend the proposal when the resend timer fires. For the next `busy_ms`
@@ -124,10 +124,12 @@ impl Proposer {
         };
         // The previous copy is still in the outbox, so another would only queue behind it.
         if outbox.has_sequence_below(id, open.queued_below) {
-            self.phase = self.take_proposal().map_or(Phase::Idle, Phase::Queued);
+            self.phase = self
+                .take_proposal()
+                .map_or(ProposerPhase::Idle, ProposerPhase::Queued);
             return ResendAction::No;
         }
-        if let Phase::Waiting { since_ms, .. } = self.phase {
+        if let ProposerPhase::Waiting { since_ms, .. } = self.phase {
             let calm_ms = (now_ms + busy_ms).min(since_ms + RESEND_POSTPONED_MS_MAX);
             let when_calm = (since_ms..calm_ms).contains(&now_ms).then_some(calm_ms);
             if let Some(at_ms) = outbox.rtt().postpone_until_ms(since_ms, now_ms).max(when_calm) {
@@ -155,7 +157,7 @@ impl Proposer {
     /// Returns whether resends are on hold until the Router confirms a publish, because the timer fired while
     /// the proposal was still in the outbox.
     pub(super) fn is_waiting_for_receipt(&self) -> bool {
-        matches!(self.phase, Phase::Queued(_))
+        matches!(self.phase, ProposerPhase::Queued(_))
     }
 
     /// Returns whether the open proposal is for the action with this hash.
@@ -171,22 +173,22 @@ impl Proposer {
 
     fn proposal(&self) -> Option<&Proposal> {
         match &self.phase {
-            Phase::Idle => None,
-            Phase::Queued(proposal) | Phase::Waiting { proposal, .. } => Some(proposal),
+            ProposerPhase::Idle => None,
+            ProposerPhase::Queued(proposal) | ProposerPhase::Waiting { proposal, .. } => Some(proposal),
         }
     }
 
     fn proposal_mut(&mut self) -> Option<&mut Proposal> {
         match &mut self.phase {
-            Phase::Idle => None,
-            Phase::Queued(proposal) | Phase::Waiting { proposal, .. } => Some(proposal),
+            ProposerPhase::Idle => None,
+            ProposerPhase::Queued(proposal) | ProposerPhase::Waiting { proposal, .. } => Some(proposal),
         }
     }
 
     fn take_proposal(&mut self) -> Option<Box<Proposal>> {
         match std::mem::take(&mut self.phase) {
-            Phase::Idle => None,
-            Phase::Queued(proposal) | Phase::Waiting { proposal, .. } => Some(proposal),
+            ProposerPhase::Idle => None,
+            ProposerPhase::Queued(proposal) | ProposerPhase::Waiting { proposal, .. } => Some(proposal),
         }
     }
 }

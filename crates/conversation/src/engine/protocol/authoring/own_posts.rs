@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use conclave_crypto::AgentId;
 
-use super::send_keys::{KeyedPost, SendKeys};
+use super::send_key_index::{SendKeyEntry, SendKeyIndex};
 use crate::engine::io::limits::{SENDS_PER_KEY_MAX, SLEEPERS_UNFINISHED_SENDS_MAX, UNFINISHED_SENDS_MAX};
 use crate::engine::io::timing::DELIVERY_WAIT_MS;
 use crate::engine::io::{Effect, RequestId, SendError, SendKey, SentPost, StepBuilder, TimerId};
@@ -35,7 +35,7 @@ pub(crate) struct OwnPosts {
     unfinished: VecDeque<UnfinishedPost>,
     /// The oldest unfinished post that must wait for another member's post, if any.
     dependency: Option<PostDependency>,
-    keys: SendKeys,
+    keys: SendKeyIndex,
 }
 
 impl OwnPosts {
@@ -85,13 +85,13 @@ impl OwnPosts {
     pub(crate) fn add_send_key(&mut self, key: Option<SendKey>, intent: &PostIntent) -> bool {
         let post_id = intent.post_id;
         let version = intent.sharness_version;
-        key.is_none_or(|key| self.add_keyed_post(key, KeyedPost { post_id, version }))
+        key.is_none_or(|key| self.add_keyed_post(key, SendKeyEntry { post_id, version }))
     }
 
     /// Records the send key of a post whose intent is not in memory. Like
     /// [`add_send_key`](Self::add_send_key), returns `false` if another post already had that key.
     #[must_use]
-    pub(crate) fn add_keyed_post(&mut self, key: SendKey, post: KeyedPost) -> bool {
+    pub(crate) fn add_keyed_post(&mut self, key: SendKey, post: SendKeyEntry) -> bool {
         self.keys.insert(key, post)
     }
 
@@ -113,7 +113,7 @@ impl OwnPosts {
         let differs = SendError::PostDiffers { post_id };
         if let Some(made) = chain.post(requested.author_agent_id, post_id) {
             let link = chain
-                .link(made.ordinal)
+                .record_link(made.ordinal)
                 .filter(|_| made.intent == requested.hash());
             let post = SentPost {
                 conversation_id,
@@ -200,7 +200,7 @@ impl OwnPosts {
     }
 
     /// Returns the post that the host sent with this send key, if any.
-    pub(crate) fn keyed_post(&self, key: &SendKey) -> Option<KeyedPost> {
+    pub(crate) fn post_by_send_key(&self, key: &SendKey) -> Option<SendKeyEntry> {
         self.keys.get(key)
     }
 

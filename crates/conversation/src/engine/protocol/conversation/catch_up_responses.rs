@@ -33,7 +33,7 @@ impl Conversation {
         {
             return Err(IgnoreReason::TooManyResponses);
         }
-        let known_items = self.items_known_to(&sender);
+        let known_items = self.item_count_known_to(&sender);
         let budget = &mut shared.response_budget;
         match self
             .responder
@@ -53,9 +53,11 @@ impl Conversation {
                 },
                 reads: self.item_reads(item),
             }),
-            ResponseAction::AtEnd if self.is_staged() => self.send_successor(Some(sender), shared, builder),
+            ResponseAction::AtEnd if self.has_staged_record() => {
+                self.send_staged_successor(Some(sender), shared, builder)
+            }
             ResponseAction::AtEnd => {
-                self.send_other_instance_votes(sender, shared, builder);
+                self.send_votes_for_other_routers(sender, shared, builder);
                 self.respond_incomplete(verified.value(), shared, builder);
             }
             ResponseAction::Unknown => self.respond_incomplete(verified.value(), shared, builder),
@@ -65,16 +67,21 @@ impl Conversation {
 
     /// Returns how many records and re-anchors `member` must already have, given that it signed a post that
     /// follows them. This lower bound survives a restart.
-    fn items_known_to(&self, member: &AgentId) -> u64 {
+    fn item_count_known_to(&self, member: &AgentId) -> u64 {
         let signed = self
             .actions()
             .filter(|action| action.signatures().contains(member));
-        let counts = signed.filter_map(|action| self.chain.items_before(Some(&action.record().position())));
+        let counts =
+            signed.filter_map(|action| self.chain.item_count_before(Some(&action.record().position())));
         counts.max().unwrap_or(0)
     }
 
     /// Handles the answer timer by processing each postponed catch-up request as if it had just arrived.
-    pub(crate) fn respond_to_postponed(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
+    pub(crate) fn respond_to_postponed_requests(
+        &mut self,
+        shared: &mut SharedState,
+        builder: &mut StepBuilder<'_>,
+    ) {
         for member in self.membership.agent_ids() {
             let postponed = self.responder.take_postponed(&member);
             // Drop the request if the conversation is dormant: the Router instance has changed, and the
@@ -142,7 +149,7 @@ impl Conversation {
 
     /// Sends `requester` the local agent's re-anchor votes that select the head but target a Router instance
     /// other than the current one.
-    fn send_other_instance_votes(
+    fn send_votes_for_other_routers(
         &self,
         requester: AgentId,
         shared: &mut SharedState,

@@ -3,7 +3,7 @@
 use conclave_crypto::AgentId;
 
 use super::{Conversation, ProtocolEvent, SharedState};
-use crate::binding::Epoch;
+use crate::binding::RetentionEpoch;
 use crate::engine::io::{IgnoreReason, RecoveryReason, StepBuilder, TimerId};
 use crate::engine::protocol::recovery::{DeferredWork, RecoveryRun, RecoveryTask, ResumeState};
 use crate::values::{
@@ -27,7 +27,7 @@ impl Conversation {
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        if !may_have_missed && Some(self.chain.instance()) == shared.instance {
+        if !may_have_missed && Some(self.chain.router_instance()) == shared.instance {
             return self.dormancy.defer(DeferredWork::Resume);
         }
         self.dormancy.defer(DeferredWork::Recover);
@@ -42,7 +42,7 @@ impl Conversation {
         let Some(work) = shared.instance.and_then(|_| self.dormancy.wake()) else {
             return;
         };
-        let resume = self.dormancy.take_resume();
+        let resume = self.dormancy.take_resume_state();
         match work {
             DeferredWork::Recover => {
                 let reason = self
@@ -90,7 +90,7 @@ impl Conversation {
                 shared.enqueue(
                     &self.membership,
                     own.encoded().clone().into(),
-                    Epoch::NONE,
+                    RetentionEpoch::NONE,
                     builder,
                 );
             }
@@ -115,14 +115,14 @@ impl Conversation {
             .recovery
             .current_run()
             .map_or(RecoveryReason::HistoryMissing, RecoveryRun::reason);
-        let resume = self.dormancy.take_resume();
+        let resume = self.dormancy.take_resume_state();
         self.start_recovery(reason, resume, shared, builder);
     }
 
     /// Returns the reason to re-anchor if the chain is anchored to a Router instance other than the current
     /// one.
     pub(super) fn reanchor_reason(&self, shared: &SharedState) -> Option<RecoveryReason> {
-        let anchored = self.chain.instance();
+        let anchored = self.chain.router_instance();
         let current = shared.instance?;
         (anchored != current).then_some(RecoveryReason::RouterInstanceChanged { anchored, current })
     }
@@ -264,7 +264,9 @@ impl Conversation {
         }
         let page = VerifiedCatchUpPage::verify(page, &sender, &self.membership, &mut shared.cache)?;
         match page.into_item() {
-            VerifiedCatchUpItem::CertifiedRecord(record) => self.apply_certified(&record, shared, builder),
+            VerifiedCatchUpItem::CertifiedRecord(record) => {
+                self.apply_certified_record(&record, shared, builder)
+            }
             VerifiedCatchUpItem::CompletedReanchor(completed) => {
                 self.adopt_reanchor(*completed, shared, builder)
             }
@@ -304,7 +306,7 @@ impl Conversation {
             RecoveryTask::Request => {
                 let packet: DirectPacket = run.request().clone().into();
                 let at_ms = builder.now_ms + run.retry_delay_ms(builder.randomness);
-                shared.enqueue(&self.membership, packet.into(), Epoch::NONE, builder);
+                shared.enqueue(&self.membership, packet.into(), RetentionEpoch::NONE, builder);
                 builder.set_timer(timer, at_ms);
             }
             RecoveryTask::EndCatchUp => {
@@ -318,7 +320,7 @@ impl Conversation {
             RecoveryTask::EndCatchUpEmpty => self.on_caught_up(shared, builder),
             RecoveryTask::Repeat => {
                 self.schedule_retry(builder);
-                self.send_successor_or_vote(shared, builder);
+                self.send_staged_record_or_reanchor_vote(shared, builder);
             }
         }
     }
@@ -342,8 +344,8 @@ impl Conversation {
         shared.outbox.release_held_back(self.id());
         shared.recovered.push(self.id());
         self.report_status(builder);
-        self.send_successor(None, shared, builder);
-        let resume = run.take_resume();
+        self.send_staged_successor(None, shared, builder);
+        let resume = run.take_resume_state();
         if let Some(resume) = &resume {
             self.resend_after_restart(resume, shared, builder);
         }

@@ -1,15 +1,15 @@
 //! Stages the locked action's record, votes for it and certifies it. Start at `try_stage_and_certify`.
 
 use super::{Conversation, ProtocolEvent, SharedState};
-use crate::binding::{Epoch, HintedMessage};
+use crate::binding::{HintedMessage, RetentionEpoch};
 use crate::certificates::VerifiedEvidence;
 use crate::engine::io::{
-    Delivery, Effect, IgnoreReason, ProtocolStage, RecoveryReason, StepBuilder, post_increment,
+    Delivery, Effect, IgnoreReason, ProtocolStage, RecoveryReason, StepBuilder, fetch_and_increment,
 };
-use crate::engine::protocol::durability::{ActionProgress, NextAction};
+use crate::engine::protocol::durability::{CertificationProgress, NextCertificationStep};
 use crate::engine::protocol::stored::{MacKey, pack_parts, pack_record};
 use crate::store::rows::{DeliveryState, DisseminationObligationRow};
-use crate::store::transition::{CertifyRecord, PostCompletion, PutMac, StageRecord};
+use crate::store::transition::{CertifyRecord, PostCompletion, PutChainMac, StageRecord};
 use crate::values::{
     CertifiedRecord, DeliveryToken, DirectPacket, DurabilityVoteKind, DurabilityVoteStatement, Plaintext,
     RecordHash,
@@ -21,11 +21,11 @@ impl Conversation {
     /// durability votes. Call this after any change that may let the action advance.
     pub(crate) fn try_stage_and_certify(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         while let Some(locked) = self.lock.locked_action() {
-            match locked.next_action(self.may_stage(), &self.membership) {
-                NextAction::Nothing => return,
-                NextAction::Stage => self.stage(shared, builder),
-                NextAction::Certify => {
-                    return match locked.to_certified(self.chain.current_anchor(), &self.membership) {
+            match locked.next_action(self.may_stage_record(), &self.membership) {
+                NextCertificationStep::Nothing => return,
+                NextCertificationStep::Stage => self.stage_locked_record(shared, builder),
+                NextCertificationStep::Certify => {
+                    return match locked.to_certified_record(self.chain.current_anchor(), &self.membership) {
                         Some(certified) => self.certify(certified, false, shared, builder),
                         None => shared.fail_invalid_own_value("failed to assemble a complete record"),
                     };
@@ -36,13 +36,13 @@ impl Conversation {
 
     /// Returns whether the local agent may stage a record now. After voting to re-anchor, it stages no more
     /// records under the old anchor. A GENESIS must also wait for every member's topic signature.
-    fn may_stage(&self) -> bool {
+    fn may_stage_record(&self) -> bool {
         !self.candidates.has_voted() && (self.has_started() || self.topic.unconfirmed.is_empty())
     }
 
     /// Stages the locked action's record for the first time, then sends its action-certified copy followed by
     /// the durability vote.
-    fn stage(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
+    fn stage_locked_record(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         assert!(
             !self.candidates.has_voted(),
             "nothing is staged after a vote to re-anchor"
@@ -62,7 +62,7 @@ impl Conversation {
             obligation: DisseminationObligationRow {
                 conversation_id,
                 record_hash,
-                obligation_sequence: post_increment(&mut shared.numbers.obligation),
+                obligation_sequence: fetch_and_increment(&mut shared.numbers.obligation),
                 outbound_id: None,
             },
         });
@@ -98,12 +98,13 @@ impl Conversation {
             return;
         };
         let anchor = self.chain.anchor(staged.record().anchor_hash());
-        let Some(copy) = anchor.and_then(|anchor| staged.to_action_certified(anchor, &self.membership))
+        let Some(copy) =
+            anchor.and_then(|anchor| staged.to_action_certified_record(anchor, &self.membership))
         else {
             return shared.fail_invalid_own_value("failed to assemble a staged record");
         };
         let packet: DirectPacket = copy.to_value().into();
-        let epoch = Epoch::for_post(staged.ordinal().unwrap_or(self.chain.record_count()));
+        let epoch = RetentionEpoch::for_post(staged.ordinal().unwrap_or(self.chain.record_count()));
         shared.enqueue_record_copy(&self.membership, packet.into(), epoch, *record_hash, builder);
     }
 
@@ -116,7 +117,7 @@ impl Conversation {
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        let Some((completion, delivery)) = self.build_completion(&certified, shared, builder) else {
+        let Some((completion, delivery)) = self.build_post_completion(&certified, shared, builder) else {
             return shared.fail_invalid_own_value("a certified record yields no message");
         };
         let Some(action) = self.lock.release() else {
@@ -167,7 +168,12 @@ impl Conversation {
 
     /// Extends the chained MAC to cover a record that no longer accepts late signatures. The record's row is
     /// rebuilt from memory, because the stored copy may have been altered.
-    fn extend_mac(&mut self, old: &ActionProgress, shared: &SharedState, builder: &mut StepBuilder<'_>) {
+    fn extend_mac(
+        &mut self,
+        old: &CertificationProgress,
+        shared: &SharedState,
+        builder: &mut StepBuilder<'_>,
+    ) {
         if old.ordinal() != Some(self.mac.records) {
             return;
         }
@@ -175,7 +181,7 @@ impl Conversation {
         let packed = pack_parts(record.core(), old.signatures(), old.votes(), &self.membership);
         let hashes = (record.hash(), record.anchor_hash());
         self.mac = MacKey::new(&shared.local, &self.membership).extend_mac(self.mac, hashes, &packed);
-        builder.commit(PutMac {
+        builder.commit(PutChainMac {
             conversation_id: self.id(),
             mac: self.mac,
         });
@@ -183,7 +189,7 @@ impl Conversation {
 
     /// Builds the outcome of certifying a record: a finished local post or, for another member's post, a
     /// pending delivery and the effect that hands it to the host.
-    fn build_completion(
+    fn build_post_completion(
         &self,
         certified: &VerifiedCertifiedRecord,
         shared: &mut SharedState,
@@ -197,12 +203,12 @@ impl Conversation {
         let ordinal = self.chain.record_count();
         let message = shared
             .deliveries
-            .message(post, ordinal, &self.membership, shared.local_id)?;
+            .build_message(post, ordinal, &self.membership, shared.local_id)?;
         let author_name = self.membership.card(record.author())?.agent_name().clone();
         let delivery_token = DeliveryToken::generate(builder.randomness);
         let delivery = Delivery {
             delivery_token,
-            delivery_sequence: post_increment(&mut shared.numbers.delivery),
+            delivery_sequence: fetch_and_increment(&mut shared.numbers.delivery),
             conversation_id: self.id(),
             record_hash: *record.hash(),
             author_agent_id: *record.author(),
@@ -236,11 +242,11 @@ impl Conversation {
             return Err(reason);
         }
         let verified = VerifiedCertifiedRecord::verify(value, &self.membership, &mut shared.cache)?;
-        self.apply_certified(&verified, shared, builder)
+        self.apply_certified_record(&verified, shared, builder)
     }
 
     /// Applies a verified record that arrived already certified, either on its own or in a catch-up page.
-    pub(super) fn apply_certified(
+    pub(super) fn apply_certified_record(
         &mut self,
         verified: &VerifiedCertifiedRecord,
         shared: &mut SharedState,
@@ -262,7 +268,8 @@ impl Conversation {
         }
         let locked = self.lock.locked_action_mut().ok_or(IgnoreReason::NoSubject)?;
         locked.add_certificate(votes);
-        let Some(certified) = locked.to_certified(self.chain.current_anchor(), &self.membership) else {
+        let Some(certified) = locked.to_certified_record(self.chain.current_anchor(), &self.membership)
+        else {
             shared.fail_invalid_own_value("failed to assemble a verified record");
             return Ok(());
         };
@@ -323,7 +330,7 @@ impl Conversation {
         if !is_new || !self.early.try_admit(record, successor, self.chain.position()) {
             return false;
         }
-        let is_applied = self.apply_certified(record, shared, builder).is_ok();
+        let is_applied = self.apply_certified_record(record, shared, builder).is_ok();
         if !is_applied {
             self.early.clear();
         }

@@ -8,13 +8,13 @@ use crate::engine::io::canonical_text::{into_string, to_canonical_text};
 use crate::engine::io::{IgnoreReason, ProtocolStage, SendError, StepBuilder};
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::authoring::OwnPosts;
-use crate::engine::protocol::durability::{ActionProgress, RecentActions};
+use crate::engine::protocol::durability::{CertificationProgress, RecentActions};
 use crate::engine::protocol::proposal_lock::ProposalLock;
-use crate::engine::protocol::recovery::{Dormancy, ReanchorCandidates};
+use crate::engine::protocol::recovery::{DormantConversationState, ReanchorCandidates};
 use crate::membership::Membership;
 use crate::store::rows::{AnchorRow, MembershipRow};
-use crate::store::transition::{GenesisRows, LockGenesis, RestartEmpty};
-use crate::values::{ActionCore, ActionProposal, ClosedValue, RouterAnchor};
+use crate::store::transition::{GenesisRows, LockGenesis, ReplaceGenesisAnchor};
+use crate::values::{ActionCore, ActionProposal, ClosedSchemaValue, RouterAnchor};
 use crate::verification::{
     VerifiedAction, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore,
     VerifiedRouterAnchor,
@@ -66,7 +66,7 @@ impl Conversation {
         let anchor = RouterAnchor::from(genesis.anchor.clone());
         let anchor = VerifiedRouterAnchor::verify(anchor, membership, &mut shared.cache)?;
         let action = VerifiedAction::verify(proposal.action, membership)?;
-        let genesis = ActionProgress::new(VerifiedRecordCore::from_action(action));
+        let genesis = CertificationProgress::new(VerifiedRecordCore::from_action(action));
         let mut conversation = Conversation::new_empty(membership, anchor);
         conversation.set_topic(topic);
         builder.commit(LockGenesis {
@@ -89,19 +89,19 @@ impl Conversation {
             OwnPosts::default(),
             ProposalLock::default(),
             ReanchorCandidates::default(),
-            Dormancy::default(),
+            DormantConversationState::default(),
         )
     }
 
     /// Restarts a conversation that has no records under the new Router instance, and proposes its posts
     /// again.
-    pub(super) fn restart_empty(
+    pub(super) fn restart_empty_conversation(
         &mut self,
         instance: RouterInstanceId,
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        assert!(!self.is_staged(), "a staged GENESIS is kept");
+        assert!(!self.has_staged_record(), "a staged GENESIS is kept");
         let body = self.membership.genesis_anchor(instance);
         let verified = VerifiedRouterAnchor::verify(body.into(), &self.membership, &mut shared.cache);
         let Ok(anchor) = verified else {
@@ -156,13 +156,13 @@ impl Conversation {
         genesis: &VerifiedCertifiedRecord,
         builder: &mut StepBuilder<'_>,
     ) {
-        let RouterAnchor::Genesis(_) = genesis.action_certified().anchor() else {
+        let RouterAnchor::Genesis(_) = genesis.action_certified_record().anchor() else {
             return;
         };
         if self.has_started() || genesis.record().anchor_hash() == self.chain.current_anchor().hash() {
             return;
         }
-        let anchor = genesis.action_certified().verified_anchor();
+        let anchor = genesis.action_certified_record().verified_anchor();
         self.replace_genesis_anchor(anchor, builder);
     }
 
@@ -171,7 +171,7 @@ impl Conversation {
         assert!(self.chain.is_empty(), "a certified GENESIS keeps its anchor");
         let before = self.genesis_rows();
         self.chain = Chain::new(anchor, &self.membership);
-        builder.commit(RestartEmpty {
+        builder.commit(ReplaceGenesisAnchor {
             membership: before.membership,
             expected: before.anchor,
             anchor: self.genesis_rows().anchor,

@@ -3,7 +3,7 @@
 use conclave_crypto::AgentId;
 
 use super::{Conversation, SharedState};
-use crate::binding::{HeadMessage, HeadRole, HeadStatement, MessageHint};
+use crate::binding::{HeadMessage, HeadSignerRole, HeadStatement, MessageKindHint};
 use crate::certificates::{EvidenceSubject, verify_evidence};
 use crate::engine::io::{IgnoreReason, StepBuilder};
 use crate::engine::protocol::head_exchange::HeadReply;
@@ -16,7 +16,7 @@ impl Conversation {
     /// Redundant messages are common, because every member sends a copy of each record and every author
     /// resends the head. Nothing is dropped during a recovery, because a message from any member restarts its
     /// retries.
-    pub(crate) fn is_redundant(&self, hint: MessageHint) -> bool {
+    pub(crate) fn is_redundant(&self, hint: MessageKindHint) -> bool {
         let is_staged = |record| {
             self.lock
                 .staged_action()
@@ -24,12 +24,12 @@ impl Conversation {
         };
         self.is_operating_normally()
             && match hint {
-                MessageHint::Copy(record) => self.chain.contains(&record) || is_staged(record),
-                MessageHint::Head(record) => self.chain.contains(&record),
-                MessageHint::Proposal(_) | MessageHint::Signature(_) | MessageHint::Vote(_) => {
-                    self.early.covers_hint(hint)
+                MessageKindHint::Copy(record) => self.chain.contains(&record) || is_staged(record),
+                MessageKindHint::Head(record) => self.chain.contains(&record),
+                MessageKindHint::Proposal(_) | MessageKindHint::Signature(_) | MessageKindHint::Vote(_) => {
+                    self.early.is_hint_for_early_record(hint)
                 }
-                MessageHint::Notice(..) | MessageHint::Other => false,
+                MessageKindHint::Notice(..) | MessageKindHint::Other => false,
             }
     }
 
@@ -182,7 +182,7 @@ impl Conversation {
             HeadReply::Statement { time_ms } => {
                 let head = self.certified_head();
                 let pending = self.pending_posts();
-                HeadStatement::sign(HeadRole::Confirmer, membership, head, pending, time_ms, key)
+                HeadStatement::sign(HeadSignerRole::Confirmer, membership, head, pending, time_ms, key)
                     .map(HeadMessage::Response)
             }
         })

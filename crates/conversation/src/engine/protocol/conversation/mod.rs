@@ -15,17 +15,17 @@
 //! | `catching_up` | wakes a conversation, and carries out a recovery run |
 //! | `resuming` | resumes after a restart, and keeps a sleeping agent from resending needlessly |
 //! | `reanchoring` | votes for a re-anchor and completes it |
-//! | `successors` | handles a staged successor of the head, which rules out a re-anchor vote |
+//! | `staged_successor_records` | handles a staged successor of the head, which rules out a re-anchor vote |
 //! | `queries`, `status_reports` | expose the conversation's state to the engine and the host application |
 //! | `shared_state`, `events`, `post_ids` | hold the state shared by all conversations, and a step's events |
-//! | `key_reuse` | detects that another endpoint is using the agent's key |
+//! | `key_reuse_detection` | detects that another endpoint is using the agent's key |
 
 mod catch_up_responses;
 mod catching_up;
 mod certifying;
 mod events;
 mod genesis;
-mod key_reuse;
+mod key_reuse_detection;
 mod messages;
 mod post_ids;
 mod proposing;
@@ -35,8 +35,8 @@ mod resuming;
 mod sending;
 mod shared_state;
 mod signing;
+mod staged_successor_records;
 mod status_reports;
-mod successors;
 
 use std::sync::Arc;
 
@@ -47,10 +47,10 @@ use super::answering::CatchUpResponder;
 use super::authoring::{OwnPosts, Proposer};
 use super::chain::Chain;
 use super::durability::RecentActions;
-use super::early_records::EarlyRecords;
+use super::early_applied_records::EarlyAppliedRecords;
 use super::head_exchange::HeadExchange;
 use super::proposal_lock::ProposalLock;
-use super::recovery::{Dormancy, ReanchorCandidates, Recovery};
+use super::recovery::{DormantConversationState, ReanchorCandidates, Recovery};
 use super::resend_state::ResendState;
 use super::status_reporter::StatusReporter;
 use crate::membership::Membership;
@@ -59,7 +59,7 @@ use crate::values::ConversationId;
 
 pub(crate) use self::events::ProtocolEvent;
 pub(crate) use self::genesis::can_seal_to_all;
-pub(crate) use self::key_reuse::proves_key_used_elsewhere;
+pub(crate) use self::key_reuse_detection::proves_key_used_elsewhere;
 pub(crate) use self::post_ids::OwnPostIds;
 pub use self::queries::{ConversationView, LockedPost};
 pub(crate) use self::shared_state::{SequenceNumbers, SharedState};
@@ -89,7 +89,7 @@ pub(crate) struct Conversation {
     /// The chained MAC over the records older than `recent`, which lets a later startup skip verifying their
     /// signatures. A lazy engine does not restore the MAC, so there it may cover no records.
     mac: ChainMac,
-    early: EarlyRecords,
+    early: EarlyAppliedRecords,
 
     // The progress of the next post. The locked action moves from `lock` to `recent` once it is certified.
     intents: OwnPosts,
@@ -101,7 +101,7 @@ pub(crate) struct Conversation {
     responder: CatchUpResponder,
     recovery: Recovery,
     candidates: ReanchorCandidates,
-    dormancy: Dormancy,
+    dormancy: DormantConversationState,
 
     // These two fields have no effect on the history.
     status_reporter: StatusReporter,
@@ -118,7 +118,7 @@ impl Conversation {
         intents: OwnPosts,
         lock: ProposalLock,
         candidates: ReanchorCandidates,
-        dormancy: Dormancy,
+        dormancy: DormantConversationState,
     ) -> Self {
         Conversation {
             topic: TopicState {
@@ -129,7 +129,7 @@ impl Conversation {
             chain,
             recent,
             mac: ChainMac::default(),
-            early: EarlyRecords::default(),
+            early: EarlyAppliedRecords::default(),
             intents,
             proposer: Proposer::default(),
             lock,

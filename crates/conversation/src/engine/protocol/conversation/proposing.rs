@@ -2,7 +2,7 @@
 //! `propose`.
 
 use super::{Conversation, ProtocolEvent, SharedState};
-use crate::binding::Epoch;
+use crate::binding::RetentionEpoch;
 use crate::engine::io::{StepBuilder, TimerId};
 use crate::engine::protocol::authoring::{PostDependency, ResendAction, build_action_at_head};
 use crate::engine::protocol::recovery::ResumeState;
@@ -136,17 +136,18 @@ impl Conversation {
             return;
         };
         // If an action is locked, the topic already has a proposal for this position, which the backend
-        // retains. Later copies therefore use `Epoch::NONE`, which lets them expire.
+        // retains. Later copies therefore use `RetentionEpoch::NONE`, which lets them expire.
         let epoch = if self.is_locked() {
-            Epoch::NONE
+            RetentionEpoch::NONE
         } else {
-            Epoch::for_post(self.chain.record_count())
+            RetentionEpoch::for_post(self.chain.record_count())
         };
         let Some(head) = self.recent.head() else {
             return shared.enqueue_genesis(&self.membership, proposal.clone(), epoch, builder);
         };
         let anchor = self.chain.anchor(head.record().anchor_hash());
-        let Some(record) = anchor.and_then(|anchor| head.to_certified(anchor, &self.membership)) else {
+        let Some(record) = anchor.and_then(|anchor| head.to_certified_record(anchor, &self.membership))
+        else {
             return shared.fail_invalid_own_value("failed to assemble the head");
         };
         let packet: DirectPacket = record.to_value().into();

@@ -3,12 +3,12 @@
 use conclave_crypto::{AgentCard, AgentId};
 
 use super::{Conversation, SharedState};
-use crate::binding::{Head, HeadStatement, MessageHint, PendingPosts};
+use crate::binding::{HeadStatement, HistoryHead, MessageKindHint, PendingPostSummary};
 use crate::certificates::SignerMap;
 use crate::engine::io::{ConversationStatus, RequestId, SendKey};
 use crate::engine::protocol::Chain;
-use crate::engine::protocol::authoring::KeyedPost;
-use crate::engine::protocol::durability::ActionProgress;
+use crate::engine::protocol::authoring::SendKeyEntry;
+use crate::engine::protocol::durability::CertificationProgress;
 use crate::engine::protocol::record_size::RecordSizeEstimate;
 use crate::engine::protocol::recovery::RecoveryRun;
 use crate::membership::Membership;
@@ -62,7 +62,7 @@ impl Conversation {
     pub(crate) fn recent_record(&self, ordinal: u64) -> Option<CertifiedRecord> {
         let action = self.actions().find(|action| action.ordinal() == Some(ordinal))?;
         let anchor = self.chain.anchor(action.record().anchor_hash())?;
-        Some(action.to_certified(anchor, &self.membership)?.to_value())
+        Some(action.to_certified_record(anchor, &self.membership)?.to_value())
     }
 
     pub(crate) fn locked_post(&self) -> Option<LockedPost<'_>> {
@@ -87,9 +87,9 @@ impl Conversation {
     /// signature.
     pub(crate) fn post_with_unsent_signature(&self, shared: &SharedState) -> Option<&PostIntent> {
         let record = self.lock.locked_action()?.record();
-        let signature = MessageHint::Signature(*record.action_hash());
+        let signature = MessageKindHint::Signature(*record.action_hash());
         let is_unsent =
-            *record.author() == shared.local_id && shared.outbox.has_pending_original(&self.id(), signature);
+            *record.author() == shared.local_id && shared.outbox.is_first_copy_pending(&self.id(), signature);
         is_unsent.then(|| record.core().post_intent())
     }
 
@@ -102,7 +102,7 @@ impl Conversation {
     }
 
     /// Returns the actions held in memory: the recently certified ones, followed by the locked one.
-    pub(super) fn actions(&self) -> impl Iterator<Item = &ActionProgress> {
+    pub(super) fn actions(&self) -> impl Iterator<Item = &CertificationProgress> {
         self.recent.actions().iter().chain(self.lock.locked_action())
     }
 
@@ -144,7 +144,7 @@ impl Conversation {
     }
 
     /// Returns whether the locked action's record is staged.
-    pub(crate) fn is_staged(&self) -> bool {
+    pub(crate) fn has_staged_record(&self) -> bool {
         self.lock.staged_action().is_some()
     }
 
@@ -171,17 +171,17 @@ impl Conversation {
     /// Returns the members whose signature on the locked action is missing, or all members if no action is
     /// locked.
     pub(crate) fn missing_signers(&self) -> Vec<AgentId> {
-        self.members_not_in(self.lock.locked_action().map(ActionProgress::signatures))
+        self.members_not_in(self.lock.locked_action().map(CertificationProgress::signatures))
     }
 
     /// Returns each member with the estimated total size of its certified posts.
-    pub(crate) fn certified_bytes(&self) -> impl Iterator<Item = (AgentId, RecordSizeEstimate)> {
+    pub(crate) fn certified_bytes_by_member(&self) -> impl Iterator<Item = (AgentId, RecordSizeEstimate)> {
         let members = self.membership.cards().iter().map(AgentCard::agent_id);
         members.zip(self.chain.stored_bytes().iter().copied())
     }
 
     /// Returns the locked post's author and the estimated size of the post's record.
-    pub(crate) fn locked_bytes(&self) -> Option<(AgentId, RecordSizeEstimate)> {
+    pub(crate) fn locked_post_author_and_size(&self) -> Option<(AgentId, RecordSizeEstimate)> {
         let locked = self.lock.locked_action()?;
         Some((
             *locked.record().author(),
@@ -195,8 +195,8 @@ impl Conversation {
     }
 
     /// Returns where the certified history ends: the number of records and the hash of the last one.
-    pub(crate) fn certified_head(&self) -> Head {
-        self.chain.head().map_or(Head::EMPTY, |hash| Head {
+    pub(crate) fn certified_head(&self) -> HistoryHead {
+        self.chain.head().map_or(HistoryHead::EMPTY, |hash| HistoryHead {
             records: self.chain.record_count(),
             record_hash: *hash,
         })
@@ -204,10 +204,10 @@ impl Conversation {
 
     /// Summarises the posts beyond the certified head: how many local posts are unfinished, and whether a
     /// record is staged.
-    pub(crate) fn pending_posts(&self) -> PendingPosts {
-        PendingPosts {
+    pub(crate) fn pending_posts(&self) -> PendingPostSummary {
+        PendingPostSummary {
             unfinished: u32::try_from(self.intents.posts().len()).unwrap_or(u32::MAX),
-            is_staged: self.is_staged(),
+            is_staged: self.has_staged_record(),
         }
     }
 
@@ -240,8 +240,8 @@ impl Conversation {
     }
 
     /// Returns the local post that the host sent with this send key (idempotency key), if any.
-    pub(crate) fn keyed_post(&self, key: &SendKey) -> Option<KeyedPost> {
-        self.intents.keyed_post(key)
+    pub(crate) fn post_by_send_key(&self, key: &SendKey) -> Option<SendKeyEntry> {
+        self.intents.post_by_send_key(key)
     }
 
     /// Returns the send requests that are waiting for one of the conversation's posts.

@@ -3,16 +3,16 @@
 use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::{Conversation, ProtocolEvent, SharedState};
-use crate::binding::Epoch;
+use crate::binding::RetentionEpoch;
 use crate::certificates::{EvidenceSubject, SignerMap, VerifiedEvidence};
 use crate::engine::io::canonical_text::into_string;
 use crate::engine::io::{IgnoreReason, RecoveryReason, StepBuilder};
 use crate::engine::protocol::durability::evidence_row;
-use crate::engine::protocol::recovery::{CaughtUpAction, RecoveryRun, VoteAction, reanchor_row};
+use crate::engine::protocol::recovery::{AfterCatchUpAction, RecoveryRun, VoteAction, reanchor_row};
 use crate::store::rows::AnchorRow;
 use crate::store::transition::{MergeEvidence, StageReanchor, SwitchAnchor};
 use crate::values::{
-    ClosedValue, CompletedReanchor, DirectPacket, EvidenceStatement, ReanchorBody, ReanchorBodyKind,
+    ClosedSchemaValue, CompletedReanchor, DirectPacket, EvidenceStatement, ReanchorBody, ReanchorBodyKind,
     ReanchorVoteKind, ReanchorVoteStatement, RouterAnchor,
 };
 use crate::verification::{VerifiedCompletedReanchor, VerifiedRouterAnchor};
@@ -23,9 +23,9 @@ impl Conversation {
         let Some(instance) = shared.instance else { return };
         match self
             .candidates
-            .on_caught_up(instance, &self.chain, self.is_staged())
+            .on_caught_up(instance, &self.chain, self.has_staged_record())
         {
-            CaughtUpAction::End => {
+            AfterCatchUpAction::End => {
                 if self
                     .recovery
                     .current_run()
@@ -35,33 +35,33 @@ impl Conversation {
                 }
                 self.end_recovery(shared, builder);
             }
-            CaughtUpAction::RestartEmpty => self.restart_empty(instance, shared, builder),
-            CaughtUpAction::SendSuccessor => {
+            AfterCatchUpAction::RestartEmpty => self.restart_empty_conversation(instance, shared, builder),
+            AfterCatchUpAction::SendSuccessor => {
                 self.schedule_retry(builder);
-                self.send_successor(None, shared, builder);
+                self.send_staged_successor(None, shared, builder);
             }
-            CaughtUpAction::Vote => {
+            AfterCatchUpAction::Vote => {
                 self.schedule_retry(builder);
-                self.stage_candidate(instance, shared, builder);
+                self.stage_reanchor(instance, shared, builder);
                 self.process_buffered_votes(instance, shared, builder);
             }
-            CaughtUpAction::RepeatVote => {
+            AfterCatchUpAction::RepeatVote => {
                 self.schedule_retry(builder);
                 self.send_own_vote(instance, shared, builder);
                 self.process_buffered_votes(instance, shared, builder);
             }
-            CaughtUpAction::Wait => self.schedule_retry(builder),
+            AfterCatchUpAction::Wait => self.schedule_retry(builder),
         }
     }
 
     /// Stages a re-anchor that selects the head, and votes for it.
-    fn stage_candidate(
+    fn stage_reanchor(
         &mut self,
         instance: RouterInstanceId,
         shared: &mut SharedState,
         builder: &mut StepBuilder<'_>,
     ) {
-        assert!(!self.is_staged(), "no re-anchor drops a staged record");
+        assert!(!self.has_staged_record(), "no re-anchor drops a staged record");
         let Some(head) = self.recent.head() else { return };
         let body = ReanchorBody {
             // All members must build an identical re-anchor body, so its wire version comes from the head
@@ -76,7 +76,7 @@ impl Conversation {
         };
         builder.commit(StageReanchor {
             candidate: reanchor_row(&body, None),
-            locked: self.lock.head_lock(),
+            locked: self.lock.lock_hashes(),
         });
         let statement = ReanchorVoteStatement {
             sharness_version: body.sharness_version,
@@ -102,9 +102,13 @@ impl Conversation {
 
     /// Sends the staged but uncertified record that follows the head or, if there is none, the local vote to
     /// re-anchor at the head. Used once catch-up has found the end of the history.
-    pub(super) fn send_successor_or_vote(&self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
-        if self.is_staged() {
-            self.send_successor(None, shared, builder);
+    pub(super) fn send_staged_record_or_reanchor_vote(
+        &self,
+        shared: &mut SharedState,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        if self.has_staged_record() {
+            self.send_staged_successor(None, shared, builder);
         } else if let Some(instance) = shared.instance {
             self.send_own_vote(instance, shared, builder);
         }
@@ -120,7 +124,7 @@ impl Conversation {
             shared.enqueue(
                 &self.membership,
                 vote.encoded().clone().into(),
-                Epoch::NONE,
+                RetentionEpoch::NONE,
                 builder,
             );
         }
@@ -154,7 +158,7 @@ impl Conversation {
                 builder.ignore(reason);
             }
         }
-        self.complete_candidate(instance, shared, builder);
+        self.complete_reanchor_if_quorum(instance, shared, builder);
     }
 
     /// Handles a member's re-anchor vote during recovery.
@@ -178,7 +182,7 @@ impl Conversation {
             return Err(IgnoreReason::NotRecovering);
         };
         let voter = *vote.signer();
-        let has_staged = self.is_staged();
+        let has_staged = self.has_staged_record();
         let vote_use = self
             .candidates
             .on_vote(body, run, instance, &self.chain, has_staged)?;
@@ -186,7 +190,7 @@ impl Conversation {
             VoteAction::Count => {
                 self.candidates.count_vote(instance, vote.clone())?;
                 self.store_vote(&vote, builder);
-                self.complete_candidate(instance, shared, builder);
+                self.complete_reanchor_if_quorum(instance, shared, builder);
             }
             VoteAction::Buffer | VoteAction::BufferAndCatchUp => {
                 if let Some(buffer) = self.recovery.buffer_mut() {
@@ -223,7 +227,7 @@ impl Conversation {
 
     /// Switches to the new anchor once a quorum has voted for the local agent's re-anchor candidate at the
     /// head.
-    fn complete_candidate(
+    fn complete_reanchor_if_quorum(
         &mut self,
         instance: RouterInstanceId,
         shared: &mut SharedState,
@@ -305,7 +309,7 @@ impl Conversation {
         builder.commit(SwitchAnchor {
             reanchor: row,
             anchor: anchor_row,
-            released: self.lock.head_lock(),
+            released: self.lock.lock_hashes(),
             adopted,
         });
         self.chain.push_anchor(VerifiedRouterAnchor::from(completed));
@@ -325,7 +329,7 @@ impl Conversation {
     fn relay_reanchor(&self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         if let RouterAnchor::Completed(completed) = self.chain.current_anchor().value() {
             let packet: DirectPacket = (**completed).clone().into();
-            shared.enqueue(&self.membership, packet.into(), Epoch::NONE, builder);
+            shared.enqueue(&self.membership, packet.into(), RetentionEpoch::NONE, builder);
         }
     }
 }

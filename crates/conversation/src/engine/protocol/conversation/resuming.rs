@@ -1,5 +1,5 @@
 //! Resumes a conversation after a restart, and keeps a sleeping agent (one that starts afresh for each piece
-//! of work) from resending its messages at every start. Start at `wake_unprompted`.
+//! of work) from resending its messages at every start. Start at `wake_without_new_messages`.
 
 use super::{Conversation, SharedState};
 use crate::engine::io::{RecoveryReason, StepBuilder, TimerId};
@@ -15,7 +15,7 @@ impl Conversation {
     /// one catch-up request per Router instance, and then pauses the recovery until a member or the host
     /// becomes active. `has_requested_catch_up` indicates whether that request was already sent. Returns
     /// whether this call sent it.
-    pub(crate) fn wake_unprompted(
+    pub(crate) fn wake_without_new_messages(
         &mut self,
         has_requested_catch_up: bool,
         shared: &mut SharedState,
@@ -37,7 +37,7 @@ impl Conversation {
             let reason = self
                 .reanchor_reason(shared)
                 .unwrap_or(RecoveryReason::HistoryMissing);
-            let resume = self.dormancy.take_resume();
+            let resume = self.dormancy.take_resume_state();
             if self.enter_recovery(reason, resume, shared, builder) {
                 let task = self.prepare_catch_up_request(shared);
                 asks = !has_requested_catch_up || has_unsent;
@@ -108,7 +108,7 @@ impl Conversation {
     /// withheld since a restart, sends one copy of it.
     pub(crate) fn on_own_post_added(&mut self, shared: &mut SharedState, builder: &mut StepBuilder<'_>) {
         self.try_proposing(shared, builder);
-        if self.is_operating_normally() && self.proposer.is_open() && self.resend_state.on_post() {
+        if self.is_operating_normally() && self.proposer.is_open() && self.resend_state.on_new_local_post() {
             self.send_proposal(shared, builder);
         }
     }

@@ -3,7 +3,7 @@
 use super::{Conversation, SharedState};
 use crate::engine::io::canonical_text::to_canonical_text;
 use crate::engine::io::limits::PENDING_OUTBOUND_MAX;
-use crate::engine::io::{RequestId, SendError, SendKey, StepBuilder, post_increment};
+use crate::engine::io::{RequestId, SendError, SendKey, StepBuilder, fetch_and_increment};
 use crate::store::rows::PostIntentRow;
 use crate::store::transition::BindPostIntent;
 use crate::values::{PostId, PostIntent};
@@ -32,7 +32,7 @@ impl Conversation {
             intent: PostIntentRow {
                 author_agent_id: shared.local_id,
                 post_id: intent.post_id,
-                intent_sequence: post_increment(&mut shared.numbers.intent),
+                intent_sequence: fetch_and_increment(&mut shared.numbers.intent),
                 conversation_id: intent.conversation_id,
                 membership_hash: intent.membership_hash,
                 canonical_intent: to_canonical_text(&intent),

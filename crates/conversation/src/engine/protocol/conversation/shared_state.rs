@@ -6,17 +6,17 @@ use std::collections::VecDeque;
 use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId};
 
 use super::events::ProtocolEvent;
-use crate::binding::{Epoch, HintedMessage};
+use crate::binding::{HintedMessage, RetentionEpoch};
 use crate::certificates::{EvidenceCache, VerifiedEvidence};
 use crate::engine::io::{FatalError, LocalAgent, StepBuilder};
 use crate::engine::outbox::{MessagePurpose, Outbox};
-use crate::engine::protocol::Deliveries;
+use crate::engine::protocol::DeliveryTracker;
 use crate::engine::protocol::answering::{RequestOrigin, ResponseBudget};
-use crate::engine::protocol::stored::TrustContext;
+use crate::engine::protocol::stored::RowVerificationContext;
 use crate::membership::Membership;
 use crate::outer_message::seal_and_sign;
-use crate::store::rows::StoredBucket;
-use crate::store::transition::{AttachObligation, Enqueue};
+use crate::store::rows::StoredLeakyBucket;
+use crate::store::transition::{EnqueueOutbound, EnqueueRecordCopy};
 use crate::values::{ConversationId, EvidenceStatement, Plaintext, PostIntent, RecordHash};
 
 /// The next value of each of the store's sequence numbers. They are tracked in memory, because the engine is
@@ -37,7 +37,7 @@ pub(crate) struct SharedState {
     pub(super) numbers: SequenceNumbers,
     pub(super) cache: EvidenceCache,
     pub(super) outbox: Outbox,
-    pub(super) deliveries: Deliveries,
+    pub(super) deliveries: DeliveryTracker,
     pub(super) response_budget: ResponseBudget,
     /// The conversations whose recovery has ended. Drained by
     /// [`take_recovered_conversations`](Self::take_recovered_conversations).
@@ -57,7 +57,7 @@ impl SharedState {
         local: LocalAgent,
         numbers: SequenceNumbers,
         outbox: Outbox,
-        deliveries: Deliveries,
+        deliveries: DeliveryTracker,
         cache: EvidenceCache,
     ) -> Self {
         SharedState {
@@ -91,8 +91,8 @@ impl SharedState {
     }
 
     /// Returns the keys, accepted versions and cache used to verify stored rows.
-    pub(crate) fn trust_context(&mut self) -> TrustContext<'_> {
-        TrustContext::new(&self.local, &mut self.cache)
+    pub(crate) fn trust_context(&mut self) -> RowVerificationContext<'_> {
+        RowVerificationContext::new(&self.local, &mut self.cache)
     }
 
     /// Returns the number of signed statements in the verification cache.
@@ -101,7 +101,7 @@ impl SharedState {
     }
 
     /// Returns the Router instance that the transport last reported.
-    pub(crate) fn instance(&self) -> Option<RouterInstanceId> {
+    pub(crate) fn router_instance(&self) -> Option<RouterInstanceId> {
         self.instance
     }
 
@@ -118,23 +118,23 @@ impl SharedState {
         &mut self.outbox
     }
 
-    pub(crate) fn deliveries(&self) -> &Deliveries {
+    pub(crate) fn deliveries(&self) -> &DeliveryTracker {
         &self.deliveries
     }
 
-    pub(crate) fn deliveries_mut(&mut self) -> &mut Deliveries {
+    pub(crate) fn deliveries_mut(&mut self) -> &mut DeliveryTracker {
         &mut self.deliveries
     }
 
     /// Appends the levels of the buckets that limit catch-up responses to `buckets`, so that they can be
     /// persisted.
-    pub(crate) fn export_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
+    pub(crate) fn export_buckets(&mut self, buckets: &mut Vec<StoredLeakyBucket>, now_ms: u64) {
         self.response_budget.export_buckets(buckets, now_ms);
     }
 
     /// Restores a persisted bucket level that was measured at `counted_ms`, if the bucket limits catch-up
     /// responses.
-    pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
+    pub(crate) fn restore_bucket(&mut self, bucket: &StoredLeakyBucket, counted_ms: u64) {
         self.response_budget.restore(bucket, counted_ms);
     }
 
@@ -170,7 +170,7 @@ impl SharedState {
         &mut self,
         membership: &Membership,
         plaintext: Plaintext,
-        epoch: Epoch,
+        epoch: RetentionEpoch,
         builder: &mut StepBuilder<'_>,
     ) {
         self.seal_and_enqueue(
@@ -189,7 +189,7 @@ impl SharedState {
         &mut self,
         membership: &Membership,
         plaintext: Plaintext,
-        epoch: Epoch,
+        epoch: RetentionEpoch,
         record_hash: RecordHash,
         builder: &mut StepBuilder<'_>,
     ) {
@@ -209,7 +209,7 @@ impl SharedState {
         &mut self,
         membership: &Membership,
         plaintext: Plaintext,
-        epoch: Epoch,
+        epoch: RetentionEpoch,
         builder: &mut StepBuilder<'_>,
     ) {
         self.seal_and_enqueue(
@@ -234,7 +234,7 @@ impl SharedState {
             membership,
             notice,
             MessagePurpose::Notice,
-            Epoch::NONE,
+            RetentionEpoch::NONE,
             None,
             builder,
         );
@@ -250,7 +250,14 @@ impl SharedState {
         builder: &mut StepBuilder<'_>,
     ) {
         let purpose = MessagePurpose::CatchUpResponse(origin.agent());
-        let bytes = self.seal_and_enqueue(membership, plaintext, purpose, Epoch::NONE, None, builder);
+        let bytes = self.seal_and_enqueue(
+            membership,
+            plaintext,
+            purpose,
+            RetentionEpoch::NONE,
+            None,
+            builder,
+        );
         self.response_budget.charge(origin, bytes as u64, builder.now_ms);
     }
 
@@ -261,7 +268,7 @@ impl SharedState {
         membership: &Membership,
         plaintext: Plaintext,
         purpose: MessagePurpose,
-        epoch: Epoch,
+        epoch: RetentionEpoch,
         obligation: Option<RecordHash>,
         builder: &mut StepBuilder<'_>,
     ) -> usize {
@@ -300,8 +307,8 @@ impl SharedState {
             epoch,
         );
         match obligation {
-            None => builder.commit(Enqueue { outbound }),
-            Some(record_hash) => builder.commit(AttachObligation {
+            None => builder.commit(EnqueueOutbound { outbound }),
+            Some(record_hash) => builder.commit(EnqueueRecordCopy {
                 record_hash,
                 outbound,
             }),

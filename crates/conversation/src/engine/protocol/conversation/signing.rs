@@ -7,10 +7,10 @@
 use conclave_crypto::{AgentId, EncodedSignedMessage};
 
 use super::{Conversation, ProtocolEvent, SharedState};
-use crate::binding::Epoch;
+use crate::binding::RetentionEpoch;
 use crate::certificates::{EvidenceSubject, SignerMap, VerifiedEvidence, verify_evidence};
 use crate::engine::io::{IgnoreReason, StepBuilder};
-use crate::engine::protocol::durability::ActionProgress;
+use crate::engine::protocol::durability::CertificationProgress;
 use crate::engine::protocol::stored::pack_statement;
 use crate::store::rows::EvidenceKind;
 use crate::store::transition::AddLateEvidence;
@@ -69,7 +69,7 @@ impl Conversation {
             return;
         };
         locked.add_and_store_evidence(&signed, builder);
-        let epoch = Epoch::for_post(self.chain.record_count());
+        let epoch = RetentionEpoch::for_post(self.chain.record_count());
         shared.enqueue(&self.membership, signed.encoded().clone().into(), epoch, builder);
         shared.push_event(&self.membership, ProtocolEvent::NewMessage);
     }
@@ -136,7 +136,7 @@ impl Conversation {
         self.require_extends_head(&value, &shared.local_id)?;
         // Every member sends a copy. Skip verification if the record is staged and the copy has no new
         // signer.
-        let brings_nothing = |staged: &ActionProgress| {
+        let brings_nothing = |staged: &CertificationProgress| {
             let mut signatures = value.action_certificate.signatures.iter();
             *staged.record().hash() == value.record_hash
                 && signatures.all(|signature| staged.signatures().contains(&signature.sender()))

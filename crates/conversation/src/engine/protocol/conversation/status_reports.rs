@@ -5,7 +5,9 @@ use conclave_crypto::AgentId;
 
 use super::{Conversation, SharedState};
 use crate::certificates::{SignerMap, quorum};
-use crate::engine::io::{AwaitedMessageKind, Effect, RecoveryPhase, RecoveryState, Stall, StepBuilder};
+use crate::engine::io::{
+    AwaitedMessageKind, ConversationStall, Effect, RecoveryPhase, RecoveryState, StepBuilder,
+};
 use crate::engine::protocol::status_reporter::WaitState;
 
 impl Conversation {
@@ -31,7 +33,7 @@ impl Conversation {
 
     /// Returns which messages the conversation is currently waiting for and from which members, or `None` if
     /// it is idle.
-    pub(crate) fn current_stall(&self, shared: &SharedState) -> Option<Stall> {
+    pub(crate) fn current_stall(&self, shared: &SharedState) -> Option<ConversationStall> {
         let behind_another = self.intents.blocking_author().is_some()
             || self.lock.locked_action().is_some_and(|progress| {
                 *progress.record().author() != shared.local_id && !self.intents.is_empty()
@@ -79,7 +81,7 @@ impl Conversation {
                 vec![self.intents.blocking_author()?],
             ),
         };
-        Some(Stall {
+        Some(ConversationStall {
             waiting_for,
             members,
             behind_another,

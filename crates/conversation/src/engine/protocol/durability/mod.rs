@@ -1,6 +1,6 @@
 //! Decides when a record is staged, and when it is certified ("Action validity and storage durability" in the
-//! conversation specification). Start at [`ActionProgress::next_action`]. `conversation/certifying.rs` acts
-//! on its answer, and `tests/engine/certification.rs` tests the rule.
+//! conversation specification). Start at [`CertificationProgress::next_action`]. `conversation/certifying.rs`
+//! acts on its answer, and `tests/engine/certification.rs` tests the rule.
 //!
 //! ```text
 //!     Signing ── enough signatures ──▶ Staged ── a quorum of votes ──▶ Certified
@@ -25,7 +25,7 @@ pub(super) use self::recent_actions::RecentActions;
 pub(super) use self::rows::{evidence_row, staged_row_from_text, subject_id};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+enum CertificationPhase {
     /// The action is collecting signatures. Votes do not count yet.
     Signing,
     /// The record is stored durably and is collecting votes.
@@ -37,7 +37,7 @@ enum Phase {
 /// What the conversation must do next for an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub(crate) enum NextAction {
+pub(crate) enum NextCertificationStep {
     Nothing,
     /// Store the record, send a copy of it, and vote for it.
     Stage,
@@ -47,10 +47,10 @@ pub(crate) enum NextAction {
 
 /// Tracks one action's progress from being locked to becoming a certified record.
 #[derive(Clone, Debug)]
-pub(crate) struct ActionProgress {
+pub(crate) struct CertificationProgress {
     /// The record core that contains the action.
     record: VerifiedRecordCore,
-    phase: Phase,
+    phase: CertificationPhase,
     signatures: SignerMap,
     /// The durability votes for the record.
     votes: SignerMap,
@@ -58,12 +58,12 @@ pub(crate) struct ActionProgress {
     content_bytes: usize,
 }
 
-impl ActionProgress {
+impl CertificationProgress {
     /// Starts tracking an action with no signatures or votes.
     pub(crate) fn new(record: VerifiedRecordCore) -> Self {
-        let signatures = SignerMap::new(record.action_subject());
-        let votes = SignerMap::new(record.durability_subject());
-        ActionProgress::from_certificates(record, signatures, votes)
+        let signatures = SignerMap::new(record.action_evidence_subject());
+        let votes = SignerMap::new(record.durability_evidence_subject());
+        CertificationProgress::from_certificates(record, signatures, votes)
     }
 
     /// Starts tracking an action with the signatures and votes of a stored record.
@@ -72,10 +72,10 @@ impl ActionProgress {
         signatures: SignerMap,
         votes: SignerMap,
     ) -> Self {
-        ActionProgress {
+        CertificationProgress {
             content_bytes: record.core().post_intent().content.as_str().len(),
             record,
-            phase: Phase::Signing,
+            phase: CertificationPhase::Signing,
             signatures,
             votes,
         }
@@ -83,17 +83,21 @@ impl ActionProgress {
 
     /// Decides whether the action is ready to be staged or certified. `may_stage` indicates whether the local
     /// agent may currently vote for a record.
-    pub(crate) fn next_action(&self, may_stage: bool, membership: &Membership) -> NextAction {
+    pub(crate) fn next_action(&self, may_stage: bool, membership: &Membership) -> NextCertificationStep {
         match self.phase {
-            Phase::Signing if may_stage && self.has_enough_signatures(membership) => NextAction::Stage,
-            Phase::Staged
+            CertificationPhase::Signing if may_stage && self.has_enough_signatures(membership) => {
+                NextCertificationStep::Stage
+            }
+            CertificationPhase::Staged
                 if self
                     .votes
                     .satisfies(&CertificateRule::Durability, membership.len()) =>
             {
-                NextAction::Certify
+                NextCertificationStep::Certify
             }
-            Phase::Signing | Phase::Staged | Phase::Certified { .. } => NextAction::Nothing,
+            CertificationPhase::Signing
+            | CertificationPhase::Staged
+            | CertificationPhase::Certified { .. } => NextCertificationStep::Nothing,
         }
     }
 
@@ -101,7 +105,7 @@ impl ActionProgress {
     pub(crate) fn add_evidence(&mut self, evidence: VerifiedEvidence) -> Result<ProtocolStage, IgnoreReason> {
         let by = *evidence.signer();
         let (signers, stage) = match evidence.subject() {
-            EvidenceSubject::Record { .. } if self.phase == Phase::Signing => {
+            EvidenceSubject::Record { .. } if self.phase == CertificationPhase::Signing => {
                 return Err(IgnoreReason::NotStaged);
             }
             EvidenceSubject::Record { .. } => (&mut self.votes, ProtocolStage::Stored { by }),
@@ -142,12 +146,12 @@ impl ActionProgress {
 
     /// Marks the record as staged, so that votes count from now on.
     pub(crate) fn on_staged(&mut self) {
-        self.phase = Phase::Staged;
+        self.phase = CertificationPhase::Staged;
     }
 
     /// Marks the record as staged at startup, with the votes loaded from the store.
     pub(crate) fn restore_staged(&mut self, votes: SignerMap) {
-        (self.phase, self.votes) = (Phase::Staged, votes);
+        (self.phase, self.votes) = (CertificationPhase::Staged, votes);
     }
 
     pub(crate) fn record(&self) -> &VerifiedRecordCore {
@@ -164,14 +168,14 @@ impl ActionProgress {
 
     /// Returns whether the record is stored durably, which includes certified records.
     pub(crate) fn is_staged(&self) -> bool {
-        self.phase != Phase::Signing
+        self.phase != CertificationPhase::Signing
     }
 
     /// Returns the record's index in the chain, or `None` until it is certified.
     pub(crate) fn ordinal(&self) -> Option<u64> {
         match self.phase {
-            Phase::Certified { ordinal } => Some(ordinal),
-            Phase::Signing | Phase::Staged => None,
+            CertificationPhase::Certified { ordinal } => Some(ordinal),
+            CertificationPhase::Signing | CertificationPhase::Staged => None,
         }
     }
 
@@ -187,11 +191,11 @@ impl ActionProgress {
     /// Returns whether the action has enough signatures for its certificate.
     pub(crate) fn has_enough_signatures(&self, membership: &Membership) -> bool {
         self.signatures
-            .satisfies(&self.record.action_rule(), membership.len())
+            .satisfies(&self.record.action_certificate_rule(), membership.len())
     }
 
     /// Returns the record with its action certificate, or `None` until there are enough signatures.
-    pub(crate) fn to_action_certified(
+    pub(crate) fn to_action_certified_record(
         &self,
         anchor: &VerifiedRouterAnchor,
         membership: &Membership,
@@ -205,12 +209,12 @@ impl ActionProgress {
     }
 
     /// Returns the record with both certificates, or `None` until there are enough signatures and votes.
-    pub(crate) fn to_certified(
+    pub(crate) fn to_certified_record(
         &self,
         anchor: &VerifiedRouterAnchor,
         membership: &Membership,
     ) -> Option<VerifiedCertifiedRecord> {
-        let action_certified = self.to_action_certified(anchor, membership)?;
+        let action_certified = self.to_action_certified_record(anchor, membership)?;
         VerifiedCertifiedRecord::assemble(action_certified, self.votes.clone(), membership)
     }
 

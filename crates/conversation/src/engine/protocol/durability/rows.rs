@@ -2,7 +2,7 @@
 
 use crate::certificates::{EvidenceSubject, VerifiedEvidence};
 use crate::engine::io::canonical_text::{message_text, to_canonical_text};
-use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow, SubjectId};
+use crate::store::rows::{EvidenceRow, EvidenceSubjectId, ProposalLockRow, StagedRecordRow};
 use crate::values::ConversationId;
 use crate::verification::VerifiedRecordCore;
 
@@ -53,7 +53,7 @@ pub(crate) fn evidence_row(
 }
 
 /// Returns the hash under which statements about `subject` are stored, or `None` if they are never stored.
-pub(crate) fn subject_id(subject: EvidenceSubject) -> Option<SubjectId> {
+pub(crate) fn subject_id(subject: EvidenceSubject) -> Option<EvidenceSubjectId> {
     match subject {
         EvidenceSubject::Action(hash) => Some(hash.into()),
         EvidenceSubject::Record { record_hash, .. } => Some(record_hash.into()),

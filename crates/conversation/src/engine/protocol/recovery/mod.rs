@@ -20,27 +20,29 @@
 //!
 //! | file | decides |
 //! | - | - |
-//! | `run` | when a run sends a request, retries, pauses, or has found the end of the history |
-//! | `buffer` | which of the members' messages are buffered until they can be used |
-//! | `candidates` | whether the local agent votes for a re-anchor, and which votes count |
-//! | `dormancy` | what is deferred until the conversation is needed, after a restart or new instance |
+//! | `recovery_run` | when a run sends a request, retries, pauses, or has found the end of the history |
+//! | `message_buffer` | which of the members' messages are buffered until they can be used |
+//! | `reanchor_candidates` | whether the local agent votes for a re-anchor, and which votes count |
+//! | `dormant_conversation` | what is deferred until the conversation is needed, after a restart or new instance |
 
-mod buffer;
-mod candidates;
-mod dormancy;
-mod run;
+mod dormant_conversation;
+mod message_buffer;
+mod reanchor_candidates;
+mod recovery_run;
 
 use std::collections::BTreeSet;
 
 use conclave_crypto::AgentId;
 
-use self::buffer::MessageBuffer;
+use self::message_buffer::MessageBuffer;
 use crate::engine::io::{ConversationStatus, IgnoreReason, RecoveryReason};
 use crate::values::{CatchUpRequest, RecordHash};
 
-pub(super) use self::candidates::{CaughtUpAction, ReanchorCandidates, VoteAction, reanchor_row};
-pub(super) use self::dormancy::{DeferredWork, Dormancy, ResumeState};
-pub(super) use self::run::{RecoveryRun, RecoveryTask};
+pub(super) use self::dormant_conversation::{DeferredWork, DormantConversationState, ResumeState};
+pub(super) use self::reanchor_candidates::{
+    AfterCatchUpAction, ReanchorCandidates, VoteAction, reanchor_row,
+};
+pub(super) use self::recovery_run::{RecoveryRun, RecoveryTask};
 
 #[derive(Clone, Debug, Default)]
 enum Phase {
@@ -86,7 +88,7 @@ impl Recovery {
         members: usize,
         resume: Option<ResumeState>,
     ) -> bool {
-        let resume = resume.or_else(|| self.current_run_mut()?.take_resume());
+        let resume = resume.or_else(|| self.current_run_mut()?.take_resume_state());
         self.phase = Phase::Running(Box::new(RecoveryRun::new(reason, request, members, resume)));
         self.is_reanchoring()
     }

@@ -1,18 +1,18 @@
 //! Reads a single record or re-anchor back from the store, for a catch-up response or a page of history.
 
-use super::{TrustContext, load_anchor_at, load_certified_record};
-use crate::engine::io::Corruption;
+use super::{RowVerificationContext, load_anchor_at, load_certified_record};
+use crate::engine::io::CorruptRowError;
 use crate::engine::protocol::{ChainItem, Conversation};
 use crate::store::rows::{AnchorRow, CertifiedRecordRow};
-use crate::store::{Key, Read, Row, Snapshot};
+use crate::store::{Key, Row, RowRead, Snapshot};
 use crate::values::{AnchorHash, CatchUpItem, RouterAnchor};
 
 impl Conversation {
     /// Returns the store reads needed to load `item`, a record or re-anchor.
-    pub(crate) fn item_reads(&self, item: ChainItem) -> Vec<Read> {
+    pub(crate) fn item_reads(&self, item: ChainItem) -> Vec<RowRead> {
         let id = *self.membership().conversation_id();
         let key = Key::single(id);
-        let anchor_read = |hash: AnchorHash| Read::Row(AnchorRow::TABLE, key.clone().with(hash));
+        let anchor_read = |hash: AnchorHash| RowRead::Row(AnchorRow::TABLE, key.clone().with(hash));
         match item {
             ChainItem::Anchor(index) => self
                 .chain()
@@ -22,10 +22,10 @@ impl Conversation {
                 .into_iter()
                 .collect(),
             ChainItem::Record(ordinal) => {
-                let Some(link) = self.chain().link(ordinal) else {
+                let Some(link) = self.chain().record_link(ordinal) else {
                     return Vec::new();
                 };
-                let mut reads = vec![Read::Row(CertifiedRecordRow::TABLE, key.clone().with(ordinal))];
+                let mut reads = vec![RowRead::Row(CertifiedRecordRow::TABLE, key.clone().with(ordinal))];
                 let anchor = self.chain().anchor_for_record(link);
                 reads.extend(anchor.map(|anchor| anchor_read(*anchor.hash())));
                 reads
@@ -39,11 +39,11 @@ impl Conversation {
         &self,
         rows: &Snapshot,
         item: ChainItem,
-        trust: &mut TrustContext<'_>,
-    ) -> Result<Option<CatchUpItem>, Corruption> {
+        trust: &mut RowVerificationContext<'_>,
+    ) -> Result<Option<CatchUpItem>, CorruptRowError> {
         match item {
             ChainItem::Record(ordinal) => {
-                let Some(link) = self.chain().link(ordinal) else {
+                let Some(link) = self.chain().record_link(ordinal) else {
                     return Ok(None);
                 };
                 let record =

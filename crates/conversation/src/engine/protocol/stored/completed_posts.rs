@@ -5,17 +5,17 @@ use std::sync::Arc;
 
 use conclave_crypto::AgentId;
 
-use super::{RecordOutline, corrupt, require_consistent, unpack_action};
-use crate::engine::io::{Corruption, Delivery};
-use crate::engine::protocol::Deliveries;
-use crate::engine::protocol::authoring::{KeyedPost, OwnPosts};
+use super::{UnverifiedRecordOutline, corrupt_row_error, require_consistent, unpack_action};
+use crate::engine::io::{CorruptRowError, Delivery};
+use crate::engine::protocol::DeliveryTracker;
+use crate::engine::protocol::authoring::{OwnPosts, SendKeyEntry};
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, PostOrigin};
 
 /// The finished local posts and the deliveries found in the certified records read so far.
 pub(crate) struct CompletedPosts {
     local_id: AgentId,
-    deliveries: Deliveries,
+    deliveries: DeliveryTracker,
     pending: Vec<Delivery>,
     local_posts: u64,
     remote_posts: u64,
@@ -25,7 +25,7 @@ impl CompletedPosts {
     pub(crate) fn new(local_id: AgentId) -> Self {
         CompletedPosts {
             local_id,
-            deliveries: Deliveries::default(),
+            deliveries: DeliveryTracker::default(),
             pending: Vec::new(),
             local_posts: 0,
             remote_posts: 0,
@@ -45,10 +45,10 @@ impl CompletedPosts {
     pub(super) fn add(
         &mut self,
         row: &CertifiedRecordRow,
-        outline: &RecordOutline,
+        outline: &UnverifiedRecordOutline,
         membership: &Arc<Membership>,
         intents: &mut OwnPosts,
-    ) -> Result<(), Corruption> {
+    ) -> Result<(), CorruptRowError> {
         let is_local = outline.metadata.author_agent_id == self.local_id;
         let state = match &row.origin {
             PostOrigin::Local(key) => {
@@ -58,7 +58,7 @@ impl CompletedPosts {
                 let version = outline.version;
                 let is_unique = key
                     .clone()
-                    .is_none_or(|key| intents.add_keyed_post(key, KeyedPost { post_id, version }));
+                    .is_none_or(|key| intents.add_keyed_post(key, SendKeyEntry { post_id, version }));
                 return require_consistent(row, is_unique, "its key is already used by another post");
             }
             PostOrigin::Remote(state) => state,
@@ -72,10 +72,10 @@ impl CompletedPosts {
             let intent = action.post_intent();
             let message = self
                 .deliveries
-                .message(intent, row.ordinal, membership, self.local_id);
+                .build_message(intent, row.ordinal, membership, self.local_id);
             let (message, author) = message
                 .zip(membership.card(&intent.author_agent_id))
-                .ok_or_else(|| corrupt(row, "the post yields no message"))?;
+                .ok_or_else(|| corrupt_row_error(row, "the post yields no message"))?;
             self.pending.push(Delivery {
                 delivery_token: state.delivery_token,
                 delivery_sequence: state.delivery_sequence,
@@ -104,7 +104,7 @@ impl CompletedPosts {
     }
 
     /// Returns all deliveries by token, and the unacknowledged ones in commit order.
-    pub(crate) fn into_deliveries(mut self) -> (Deliveries, Vec<Delivery>) {
+    pub(crate) fn into_deliveries(mut self) -> (DeliveryTracker, Vec<Delivery>) {
         conclave_crypto::sort::by_key(&mut self.pending, |delivery| delivery.delivery_sequence);
         (self.deliveries, self.pending)
     }

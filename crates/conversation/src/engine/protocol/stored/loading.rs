@@ -1,20 +1,20 @@
 //! Verifies one conversation's rows at startup: first its chain, then its lock, re-anchor candidates and
 //! dissemination obligations.
 
+use super::checkpoint_pages::page_entry;
 use super::evidence::load_evidence;
-use super::intents::load_intents;
-use super::pages::page_entry;
+use super::post_intents::load_intents;
 use super::{
-    ChainVerifier, CompletedPosts, ConversationMetadata, TrustContext, corrupt, load_record,
-    require_consistent, unpack_action, verify_row,
+    ChainVerifier, CompletedPosts, ConversationMetadata, RowVerificationContext, corrupt_row_error,
+    load_record, require_consistent, unpack_action, verify_row,
 };
 use crate::certificates::{EvidenceCache, EvidenceSubject};
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
-use crate::engine::io::{Corruption, LocalAgent};
-use crate::engine::protocol::authoring::{KeyedPost, OwnPosts};
-use crate::engine::protocol::durability::{ActionProgress, RecentActions};
+use crate::engine::io::{CorruptRowError, LocalAgent};
+use crate::engine::protocol::authoring::{OwnPosts, SendKeyEntry};
+use crate::engine::protocol::durability::{CertificationProgress, RecentActions};
 use crate::engine::protocol::proposal_lock::ProposalLock;
-use crate::engine::protocol::recovery::{Dormancy, ReanchorCandidates, reanchor_row};
+use crate::engine::protocol::recovery::{DormantConversationState, ReanchorCandidates, reanchor_row};
 use crate::engine::protocol::{Chain, Conversation};
 use crate::membership::Membership;
 use crate::store::rows::{
@@ -22,7 +22,7 @@ use crate::store::rows::{
     RecordMetadata, RecordPageRow, StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot, Table};
-use crate::values::{ActionCore, ClosedValue, ConversationId, ReanchorBody, RecordHash};
+use crate::values::{ActionCore, ClosedSchemaValue, ConversationId, ReanchorBody, RecordHash};
 use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
 /// How the hashes and signatures of a stored certified record are checked.
@@ -47,8 +47,8 @@ impl ConversationLoader {
     pub(crate) fn start(
         rows: &Snapshot,
         id: ConversationId,
-        trust: &mut TrustContext<'_>,
-    ) -> Result<Self, Corruption> {
+        trust: &mut RowVerificationContext<'_>,
+    ) -> Result<Self, CorruptRowError> {
         let base = ConversationMetadata::load(rows, &id, trust)?;
         Ok(ConversationLoader {
             walk: ChainVerifier::start(&base),
@@ -70,13 +70,14 @@ impl ConversationLoader {
 
     /// Appends the next records to the chain from a checkpoint page instead of their own rows. The page must
     /// not cover any of the most recent records, which are kept in memory in full.
-    pub(crate) fn append_page(&mut self, mut page: RecordPageRow) -> Result<(), Corruption> {
+    pub(crate) fn append_page(&mut self, mut page: RecordPageRow) -> Result<(), CorruptRowError> {
         self.walk.skip_page(&self.base, &page)?;
         for facts in std::mem::take(&mut page.records) {
             self.chain.push_metadata(&facts, &self.base.membership);
             let post_id = facts.post_id;
             let is_unique = facts.send_key.is_none_or(|(key, version)| {
-                self.intents.add_keyed_post(key, KeyedPost { post_id, version })
+                self.intents
+                    .add_keyed_post(key, SendKeyEntry { post_id, version })
             });
             require_consistent(&page, is_unique, "two posts have the same key")?;
         }
@@ -92,16 +93,19 @@ impl ConversationLoader {
         row: &CertifiedRecordRow,
         verifier: VerificationMethod,
         completions: &mut CompletedPosts,
-        trust: &mut TrustContext<'_>,
-    ) -> Result<Option<RecordMetadata>, Corruption> {
+        trust: &mut RowVerificationContext<'_>,
+    ) -> Result<Option<RecordMetadata>, CorruptRowError> {
         let membership = &self.base.membership;
         let outline = self.walk.verify_next_record(&self.base, row)?;
         completions.add(row, &outline, membership, &mut self.intents)?;
         self.chain.push_metadata(&outline.metadata, membership);
         if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= self.base.record_count() {
             let unpacked = verify_row(row, unpack_action(row, membership)?, membership, trust.cache)?;
-            let progress =
-                ActionProgress::from_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
+            let progress = CertificationProgress::from_certificates(
+                unpacked.record,
+                unpacked.signatures,
+                unpacked.votes,
+            );
             self.recent.push(progress, row.ordinal);
         } else if verifier == VerificationMethod::Loader {
             // An old record is unlikely to be read soon, so don't fill the cache with its signatures.
@@ -122,8 +126,8 @@ impl ConversationLoader {
         rows: &Snapshot,
         posts: Vec<PostIntentRow>,
         local: &LocalAgent,
-        trust: &mut TrustContext<'_>,
-    ) -> Result<Conversation, Corruption> {
+        trust: &mut RowVerificationContext<'_>,
+    ) -> Result<Conversation, CorruptRowError> {
         let ConversationLoader {
             base,
             walk,
@@ -139,11 +143,11 @@ impl ConversationLoader {
         for later in &anchors[1..] {
             chain.push_anchor(later.anchor.clone());
         }
-        let candidates = load_candidates(rows, &key, &chain, &membership, trust)?;
+        let candidates = load_reanchor_candidates(rows, &key, &chain, &membership, trust)?;
         let voting = load_lock(rows, &key, &chain, &membership, trust)?;
         let staged = usize::from(voting.staged_action().is_some());
         if rows.count_with_prefix(Table::StagedRecords, &key) != staged {
-            return Err(Corruption::at(
+            return Err(CorruptRowError::at(
                 Table::StagedRecords,
                 &key,
                 "a staged record is not locked",
@@ -153,14 +157,14 @@ impl ConversationLoader {
             .locked_action()
             .map_or(0, |locked| locked.signatures().len() + locked.votes().len());
         if rows.count_with_prefix(Table::ProtocolEvidence, &key) != live_evidence + candidates.vote_count() {
-            return Err(Corruption::at(
+            return Err(CorruptRowError::at(
                 Table::ProtocolEvidence,
                 &key,
                 "a statement's subject is not stored",
             ));
         }
         load_intents(posts, &mut intents, &chain, &membership, local)?;
-        let dormancy = Dormancy::after_restart(load_obligations(rows, &key)?);
+        let dormancy = DormantConversationState::after_restart(load_unsent_record_copies(rows, &key)?);
         Ok(Conversation::from_parts(
             membership, chain, recent, intents, voting, candidates, dormancy,
         ))
@@ -169,17 +173,17 @@ impl ConversationLoader {
 
 /// Loads the re-anchor candidates. Each must replace the current anchor, select a certified record and target
 /// a different Router instance from the other candidates.
-fn load_candidates(
+fn load_reanchor_candidates(
     rows: &Snapshot,
     key: &Key,
     chain: &Chain,
     membership: &Membership,
-    trust: &mut TrustContext<'_>,
-) -> Result<ReanchorCandidates, Corruption> {
+    trust: &mut RowVerificationContext<'_>,
+) -> Result<ReanchorCandidates, CorruptRowError> {
     let mut candidates = ReanchorCandidates::default();
-    for row in rows.with_prefix::<ReanchorRow>(key)? {
+    for row in rows.rows_with_prefix::<ReanchorRow>(key)? {
         let body = ReanchorBody::decode_with_versions(trust.history, row.canonical_body.as_bytes())
-            .map_err(|error| corrupt(&row, error))?;
+            .map_err(|error| corrupt_row_error(&row, error))?;
         require_consistent(
             &row,
             reanchor_row(&body, None) == row,
@@ -209,13 +213,13 @@ fn load_lock(
     key: &Key,
     chain: &Chain,
     membership: &Membership,
-    trust: &mut TrustContext<'_>,
-) -> Result<ProposalLock, Corruption> {
+    trust: &mut RowVerificationContext<'_>,
+) -> Result<ProposalLock, CorruptRowError> {
     let id = *membership.conversation_id();
     let head = chain.head().copied();
     let row: Option<ProposalLockRow> = rows.row(&ProposalLockRow::key_for(id, head))?;
     if rows.count_with_prefix(Table::ProposalLocks, key) != usize::from(row.is_some()) {
-        return Err(Corruption::at(
+        return Err(CorruptRowError::at(
             Table::ProposalLocks,
             key,
             "a lock is not at the head",
@@ -225,9 +229,9 @@ fn load_lock(
         return Ok(ProposalLock::default());
     };
     let core = ActionCore::decode_with_versions(trust.history, row.canonical_action_core.as_bytes())
-        .map_err(|error| corrupt(&row, error))?;
-    let action = VerifiedAction::verify(core, membership).map_err(|error| corrupt(&row, error))?;
-    let mut progress = ActionProgress::new(VerifiedRecordCore::from_action(action));
+        .map_err(|error| corrupt_row_error(&row, error))?;
+    let action = VerifiedAction::verify(core, membership).map_err(|error| corrupt_row_error(&row, error))?;
+    let mut progress = CertificationProgress::new(VerifiedRecordCore::from_action(action));
     let record = progress.record();
     require_consistent(
         &row,
@@ -246,8 +250,13 @@ fn load_lock(
         "a certified record already has the post id of the locked action",
     )?;
     let staged_key = key.clone().with(*record.hash());
-    let about_record = record.durability_subject();
-    progress.set_signatures(load_evidence(rows, record.action_subject(), membership, trust)?);
+    let about_record = record.durability_evidence_subject();
+    progress.set_signatures(load_evidence(
+        rows,
+        record.action_evidence_subject(),
+        membership,
+        trust,
+    )?);
     if let Some(staged) = rows.row::<StagedRecordRow>(&staged_key)? {
         load_record(&staged, membership)?;
         require_consistent(
@@ -262,9 +271,9 @@ fn load_lock(
 
 /// Verifies the obligations to send a copy of each staged record to the other members, and returns the
 /// records whose copy has not been queued yet.
-fn load_obligations(rows: &Snapshot, key: &Key) -> Result<Vec<RecordHash>, Corruption> {
+fn load_unsent_record_copies(rows: &Snapshot, key: &Key) -> Result<Vec<RecordHash>, CorruptRowError> {
     let mut owed = Vec::new();
-    let mut obligations = rows.with_prefix::<DisseminationObligationRow>(key)?;
+    let mut obligations = rows.rows_with_prefix::<DisseminationObligationRow>(key)?;
     conclave_crypto::sort::by_key(&mut obligations, |row| row.obligation_sequence);
     for row in obligations {
         let staged = rows.bytes(Table::StagedRecords, &row.key()).is_some();

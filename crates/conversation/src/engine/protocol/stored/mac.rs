@@ -12,7 +12,7 @@ use sha2::Sha256;
 use super::VerificationMethod;
 use crate::binding::{derive_key, with_domain_separator};
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
-use crate::engine::io::{Corruption, LocalAgent};
+use crate::engine::io::{CorruptRowError, LocalAgent};
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, ChainMac, ConversationStateRow, MacTag, PackedRecord};
 use crate::values::{AnchorHash, RecordHash};
@@ -125,7 +125,7 @@ impl MacCheck {
     /// # Errors
     /// Fails if the stored MAC does not match its records, although the records themselves may still be
     /// valid.
-    pub(crate) fn finish(self) -> Result<(ChainMac, bool), Corruption> {
+    pub(crate) fn finish(self) -> Result<(ChainMac, bool), CorruptRowError> {
         super::require_consistent(
             &self.state,
             self.has_matched,

@@ -3,14 +3,14 @@
 //! conversation.
 
 mod chain_items;
+mod checkpoint_pages;
 mod completed_posts;
 mod evidence;
-mod intents;
 mod loading;
 mod mac;
-mod outline;
-mod packing;
-mod pages;
+mod post_intents;
+mod record_outline;
+mod record_packing;
 #[cfg(any(test, feature = "test-support"))]
 mod replaced_rows;
 
@@ -18,46 +18,48 @@ use std::sync::Arc;
 
 use conclave_crypto::{TrustedKeys, WireVersions};
 
-use self::outline::RecordOutline;
+use self::record_outline::UnverifiedRecordOutline;
 use super::durability::staged_row_from_text;
 use crate::certificates::EvidenceCache;
-use crate::engine::io::{Corruption, LocalAgent};
+use crate::engine::io::{CorruptRowError, LocalAgent};
 use crate::membership::Membership;
 use crate::store::rows::{
     AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, PAGE_RECORDS, RecordPageRow,
     StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot};
-use crate::values::{AnchorHash, ClosedValue, ConversationId, RecordCore, RecordHash, RouterAnchor};
+use crate::values::{AnchorHash, ClosedSchemaValue, ConversationId, RecordCore, RecordHash, RouterAnchor};
 use crate::verification::{
-    Position, SeenPosts, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore,
+    HistoryPosition, SeenPosts, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore,
     VerifiedRouterAnchor,
 };
 
+pub(crate) use self::checkpoint_pages::{
+    full_page_count, page_reads, require_matching_page_entry, verify_page,
+};
 pub(crate) use self::completed_posts::CompletedPosts;
-pub(crate) use self::intents::posts_by_conversation;
 pub(crate) use self::loading::{ConversationLoader, VerificationMethod};
 pub(crate) use self::mac::{MacCheck, MacKey};
+pub(crate) use self::post_intents::posts_by_conversation;
 #[cfg_attr(
     not(feature = "test-support"),
     allow(unreachable_pub, reason = "tests build rows with it")
 )]
-pub use self::packing::pack_record;
-pub(crate) use self::packing::{pack_parts, pack_statement, unpack_action, verify_row};
-pub(crate) use self::pages::{full_page_count, page_reads, require_matching_page_entry, verify_page};
+pub use self::record_packing::pack_record;
+pub(crate) use self::record_packing::{pack_parts, pack_statement, unpack_action, verify_row};
 #[cfg(any(test, feature = "test-support"))]
 pub use self::replaced_rows::restore_replaced_rows;
 
 /// The Registry key, accepted versions and cache used to verify stored rows.
-pub(crate) struct TrustContext<'a> {
+pub(crate) struct RowVerificationContext<'a> {
     pub(crate) registry: &'a dyn TrustedKeys,
     pub(crate) history: &'a WireVersions,
     pub(crate) cache: &'a mut EvidenceCache,
 }
 
-impl<'a> TrustContext<'a> {
+impl<'a> RowVerificationContext<'a> {
     pub(crate) fn new(local: &'a LocalAgent, cache: &'a mut EvidenceCache) -> Self {
-        TrustContext {
+        RowVerificationContext {
             registry: &local.registry,
             history: &local.history,
             cache,
@@ -66,8 +68,8 @@ impl<'a> TrustContext<'a> {
 }
 
 /// Builds the error for a corrupt row.
-pub(crate) fn corrupt<R: Row>(row: &R, problem: impl ToString) -> Corruption {
-    Corruption::at(R::TABLE, &row.key(), problem)
+pub(crate) fn corrupt_row_error<R: Row>(row: &R, problem: impl ToString) -> CorruptRowError {
+    CorruptRowError::at(R::TABLE, &row.key(), problem)
 }
 
 /// Returns a corruption error for `row` unless `agrees` is true.
@@ -75,11 +77,11 @@ pub(crate) fn require_consistent(
     row: &impl Row,
     agrees: bool,
     problem: &'static str,
-) -> Result<(), Corruption> {
+) -> Result<(), CorruptRowError> {
     if agrees {
         Ok(())
     } else {
-        Err(corrupt(row, problem))
+        Err(corrupt_row_error(row, problem))
     }
 }
 
@@ -102,8 +104,8 @@ impl ConversationMetadata {
     pub(crate) fn load(
         rows: &Snapshot,
         id: &ConversationId,
-        trust: &mut TrustContext<'_>,
-    ) -> Result<Self, Corruption> {
+        trust: &mut RowVerificationContext<'_>,
+    ) -> Result<Self, CorruptRowError> {
         let key = Key::single(id);
         let state: ConversationStateRow = rows.require_row(&key)?;
         let row: MembershipRow = rows.require_row(&key)?;
@@ -118,7 +120,7 @@ impl ConversationMetadata {
             state.membership_hash == row.membership_hash,
             "membership hash mismatch",
         )?;
-        let mut anchor_rows: Vec<AnchorRow> = rows.with_prefix(&key)?;
+        let mut anchor_rows: Vec<AnchorRow> = rows.rows_with_prefix(&key)?;
         conclave_crypto::sort::by_key(&mut anchor_rows, |row| row.position);
         let mut anchors = Vec::new();
         for (index, row) in (0..).zip(anchor_rows) {
@@ -145,7 +147,7 @@ impl ConversationMetadata {
     }
 
     /// Advances `position` to the anchor at `index`. Fails unless that anchor extends `position`.
-    fn advance_to_anchor(&self, index: usize, position: &mut Position) -> Result<(), &'static str> {
+    fn advance_to_anchor(&self, index: usize, position: &mut HistoryPosition) -> Result<(), &'static str> {
         let next = self.anchors.get(index).ok_or("the record's anchor is missing")?;
         let previous = Some(position.anchor_hash);
         let selected = position.record_hash;
@@ -161,7 +163,7 @@ impl ConversationMetadata {
 pub(crate) struct ChainVerifier {
     /// The index of the walk's current anchor.
     anchor_index: usize,
-    position: Position,
+    position: HistoryPosition,
     records: u64,
     posts: SeenPosts,
 }
@@ -171,7 +173,7 @@ impl ChainVerifier {
     pub(crate) fn start(base: &ConversationMetadata) -> Self {
         ChainVerifier {
             anchor_index: 0,
-            position: Position {
+            position: HistoryPosition {
                 record_hash: None,
                 anchor_hash: *base.anchors[0].anchor.hash(),
             },
@@ -187,11 +189,11 @@ impl ChainVerifier {
         &mut self,
         base: &ConversationMetadata,
         row: &CertifiedRecordRow,
-    ) -> Result<RecordOutline, Corruption> {
+    ) -> Result<UnverifiedRecordOutline, CorruptRowError> {
         require_consistent(row, row.ordinal == self.records, "a record is missing before it")?;
-        let outline = RecordOutline::from_row(row, &base.membership)?;
+        let outline = UnverifiedRecordOutline::from_row(row, &base.membership)?;
         self.advance_to_anchor(base, &row.anchor_hash)
-            .map_err(|problem| corrupt(row, problem))?;
+            .map_err(|problem| corrupt_row_error(row, problem))?;
         require_consistent(
             row,
             outline.previous == self.position.record_hash,
@@ -200,7 +202,7 @@ impl ChainVerifier {
         let facts = &outline.metadata;
         self.posts
             .add(facts.author_agent_id, facts.post_id, facts.intent_hash)
-            .map_err(|error| corrupt(row, error))?;
+            .map_err(|error| corrupt_row_error(row, error))?;
         self.position.record_hash = Some(row.record_hash);
         self.records += 1;
         Ok(outline)
@@ -208,7 +210,11 @@ impl ChainVerifier {
 
     /// Advances past the records summarised in a checkpoint `page`, checking their anchors but not their
     /// hashes or signatures. The next record must extend the page's last record.
-    fn skip_page(&mut self, base: &ConversationMetadata, page: &RecordPageRow) -> Result<(), Corruption> {
+    fn skip_page(
+        &mut self,
+        base: &ConversationMetadata,
+        page: &RecordPageRow,
+    ) -> Result<(), CorruptRowError> {
         require_consistent(
             page,
             page.number * PAGE_RECORDS == self.records,
@@ -216,7 +222,7 @@ impl ChainVerifier {
         )?;
         for facts in &page.records {
             self.advance_to_anchor(base, &facts.anchor_hash)
-                .map_err(|problem| corrupt(page, problem))?;
+                .map_err(|problem| corrupt_row_error(page, problem))?;
             self.position.record_hash = Some(facts.record_hash);
             self.records += 1;
         }
@@ -238,7 +244,7 @@ impl ChainVerifier {
 
     /// Checks that the stored head matches the end of the chain, and that any anchors after the last record
     /// extend it.
-    pub(crate) fn finish(mut self, base: &ConversationMetadata) -> Result<(), Corruption> {
+    pub(crate) fn finish(mut self, base: &ConversationMetadata) -> Result<(), CorruptRowError> {
         let state = &base.state;
         let agrees =
             state.head_record_hash == self.position.record_hash && state.record_count() == Some(self.records);
@@ -247,7 +253,7 @@ impl ChainVerifier {
             self.anchor_index += 1;
             let row = &base.anchors[self.anchor_index].row;
             base.advance_to_anchor(self.anchor_index, &mut self.position)
-                .map_err(|problem| corrupt(row, problem))?;
+                .map_err(|problem| corrupt_row_error(row, problem))?;
         }
         Ok(())
     }
@@ -259,8 +265,8 @@ pub(crate) fn load_certified_record(
     ordinal: u64,
     record_hash: &RecordHash,
     membership: &Membership,
-    trust: &mut TrustContext<'_>,
-) -> Result<VerifiedCertifiedRecord, Corruption> {
+    trust: &mut RowVerificationContext<'_>,
+) -> Result<VerifiedCertifiedRecord, CorruptRowError> {
     let row: CertifiedRecordRow = rows.require_row(&CertifiedRecordRow::key_for(
         *membership.conversation_id(),
         ordinal,
@@ -275,7 +281,7 @@ pub(crate) fn load_certified_record(
     let anchor = load_anchor(&rows.require_row(&key)?, membership, trust)?;
     VerifiedActionCertifiedRecord::assemble(unpacked.record, &anchor, unpacked.signatures, membership)
         .and_then(|record| VerifiedCertifiedRecord::assemble(record, unpacked.votes, membership))
-        .ok_or_else(|| corrupt(&row, "the record does not match its anchor"))
+        .ok_or_else(|| corrupt_row_error(&row, "the record does not match its anchor"))
 }
 
 /// Reads and verifies the anchor at `index`.
@@ -284,8 +290,8 @@ fn load_anchor_at(
     hash: &AnchorHash,
     index: u64,
     membership: &Membership,
-    trust: &mut TrustContext<'_>,
-) -> Result<VerifiedRouterAnchor, Corruption> {
+    trust: &mut RowVerificationContext<'_>,
+) -> Result<VerifiedRouterAnchor, CorruptRowError> {
     let row: AnchorRow = rows.require_row(&anchor_key(membership, hash))?;
     require_consistent(&row, row.position == index, "another anchor has this index")?;
     load_anchor(&row, membership, trust)
@@ -300,10 +306,10 @@ pub(crate) fn load_membership(
     row: &impl Row,
     canonical: &str,
     id: &ConversationId,
-    trust: &TrustContext<'_>,
-) -> Result<Membership, Corruption> {
+    trust: &RowVerificationContext<'_>,
+) -> Result<Membership, CorruptRowError> {
     let membership = Membership::decode(canonical.as_bytes(), trust.registry, trust.history)
-        .map_err(|error| corrupt(row, error))?;
+        .map_err(|error| corrupt_row_error(row, error))?;
     require_consistent(
         row,
         membership.conversation_id() == id,
@@ -315,12 +321,12 @@ pub(crate) fn load_membership(
 fn load_anchor(
     row: &AnchorRow,
     membership: &Membership,
-    trust: &mut TrustContext<'_>,
-) -> Result<VerifiedRouterAnchor, Corruption> {
+    trust: &mut RowVerificationContext<'_>,
+) -> Result<VerifiedRouterAnchor, CorruptRowError> {
     let value = RouterAnchor::decode_with_versions(trust.history, row.canonical_anchor.as_bytes())
-        .map_err(|error| corrupt(row, error))?;
-    let anchor =
-        VerifiedRouterAnchor::verify(value, membership, trust.cache).map_err(|error| corrupt(row, error))?;
+        .map_err(|error| corrupt_row_error(row, error))?;
+    let anchor = VerifiedRouterAnchor::verify(value, membership, trust.cache)
+        .map_err(|error| corrupt_row_error(row, error))?;
     let (previous, selected) = match anchor.value() {
         RouterAnchor::Genesis(_) => (None, None),
         RouterAnchor::Completed(completed) => (
@@ -355,13 +361,14 @@ fn load_anchor(
 pub(super) fn load_record(
     row: &StagedRecordRow,
     membership: &Membership,
-) -> Result<VerifiedRecordCore, Corruption> {
+) -> Result<VerifiedRecordCore, CorruptRowError> {
     let core = RecordCore::decode_with_versions(
         membership.accepted_versions(),
         row.canonical_record_core.as_bytes(),
     )
-    .map_err(|error| corrupt(row, error))?;
-    let record = VerifiedRecordCore::verify(core, membership).map_err(|error| corrupt(row, error))?;
+    .map_err(|error| corrupt_row_error(row, error))?;
+    let record =
+        VerifiedRecordCore::verify(core, membership).map_err(|error| corrupt_row_error(row, error))?;
     // No need to encode the core again: decoding accepts only its canonical text.
     let written = staged_row_from_text(&record, row.canonical_record_core.clone());
     require_consistent(row, written == *row, "a column disagrees with the record core")?;
@@ -369,7 +376,7 @@ pub(super) fn load_record(
 }
 
 /// Returns the conversations that have a membership row.
-pub(crate) fn stored_conversation_ids(rows: &Snapshot) -> Result<Vec<ConversationId>, Corruption> {
+pub(crate) fn stored_conversation_ids(rows: &Snapshot) -> Result<Vec<ConversationId>, CorruptRowError> {
     let memberships = rows.rows::<MembershipRow>()?;
     Ok(memberships.iter().map(|row| row.conversation_id).collect())
 }

@@ -3,7 +3,7 @@
 
 use super::{unpack_action, verify_row};
 use crate::certificates::EvidenceCache;
-use crate::engine::protocol::durability::ActionProgress;
+use crate::engine::protocol::durability::CertificationProgress;
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, MembershipRow};
 use crate::store::{Key, Row, Snapshot};
@@ -19,14 +19,17 @@ pub fn restore_replaced_rows(mut rows: Snapshot) -> Snapshot {
         let text = stored.canonical_membership.as_bytes();
         let membership = Membership::decode(text, &registry(), &history_versions()).expect("a membership");
         for row in rows
-            .with_prefix::<CertifiedRecordRow>(&Key::single(stored.conversation_id))
+            .rows_with_prefix::<CertifiedRecordRow>(&Key::single(stored.conversation_id))
             .expect("records")
         {
             let action = unpack_action(&row, &membership).expect("an action");
             let unpacked =
                 verify_row(&row, action, &membership, &mut EvidenceCache::new(0)).expect("a record");
-            let progress =
-                ActionProgress::from_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
+            let progress = CertificationProgress::from_certificates(
+                unpacked.record,
+                unpacked.signatures,
+                unpacked.votes,
+            );
             let mut writes = vec![progress.lock_row().put(), progress.staged_row().put()];
             writes.extend(progress.evidence_rows().iter().map(Row::put));
             rows.apply(&writes);

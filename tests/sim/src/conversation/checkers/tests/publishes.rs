@@ -2,7 +2,7 @@
 
 use conclave_conversation::store::{
     rows::NoticeRow,
-    transition::{CompleteOutbound, PutNotice},
+    transition::{CompleteOutbound, PutPostNotice},
 };
 
 use super::*;
@@ -55,7 +55,11 @@ fn a_later_post_may_not_take_another_trip_publish_or_commit_and_is_shown_after_o
                 outbound_sequence: None,
                 is_passed_over: false,
             };
-            history.push(at_us, member, Event::Durable(vec![PutNotice { notice }.into()]));
+            history.push(
+                at_us,
+                member,
+                Event::Durable(vec![PutPostNotice { notice }.into()]),
+            );
         }
         let result = Ok(SentPost {
             conversation_id: CONVERSATION,

@@ -1,0 +1,41 @@
+// Tests how the cause of a gap in a view's rows is determined.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { findUnreadBeforeWindow, gapReason } from "./post_row_gaps.ts";
+
+const gapIn = (page) => gapReason({ ...page, unloadedUnread: findUnreadBeforeWindow(page) });
+const post = (hash, author = "agent:ben") => ({ hash, author });
+const PAGE = {
+  rows: [{ followsGap: false }],
+  entries: [post("loaded")],
+  preview: [],
+  hasOlder: true,
+  hasNewer: false,
+  members: [],
+  unread: new Set(["loaded"]),
+  allDeliveries: [post("loaded")],
+};
+const UNREAD_ABOVE = { ...PAGE, unread: new Set(["older", "loaded"]), allDeliveries: [post("older"), post("loaded")] };
+
+test("a post in an older page is a gap until it is marked as read", () => {
+  assert.deepEqual([gapIn(UNREAD_ABOVE), gapIn(PAGE)], ["unread", undefined]);
+});
+
+test("an own post does not close the gap, because it may have been written below that gap too", () => {
+  assert.equal(gapIn({ ...UNREAD_ABOVE, rows: [{ mine: true, marks: [] }] }), "unread");
+});
+
+test("no older page is offered for a preview, although its gap is above the first row", () => {
+  assert.equal(gapIn({ ...PAGE, rows: [{ followsGap: true }], preview: [post("newest")] }), "loading");
+});
+
+test("no older page is offered for the posts of a new device, unless it also has unread ones", () => {
+  const members = [{ agent: "agent:phone", device: "unaccepted" }];
+  const withHeld = (page) => ({
+    ...page,
+    members,
+    allDeliveries: [post("held", "agent:phone"), ...page.allDeliveries],
+  });
+  assert.deepEqual([gapIn(withHeld(PAGE)), gapIn(withHeld(UNREAD_ABOVE))], ["hidden", "unread"]);
+});

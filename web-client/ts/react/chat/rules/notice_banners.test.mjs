@@ -1,0 +1,249 @@
+// Tests which banners a chat shows in each state of its view and connection, and whether the user can write.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ConclaveError, storageFullError } from "../../../rules/errors.ts";
+import { LOADING } from "../../../conversations/rules/loading_placeholders.ts";
+import {
+  pendingNoticeInfo,
+  selectNotices,
+  shouldOfferBlock,
+  conversationWarnings,
+  composerMode,
+} from "./notice_banners.ts";
+import { postDisplayStatus } from "./post_status.ts";
+
+const ann = (fields) => ({ agent: "agent:u-ann", user: "user:ann", device: "ok", isAwaited: false, ...fields });
+const AWAITED = { members: [ann({ isAwaited: true })] };
+const ELSEWHERE = { error: new ConclaveError("not-a-member", "elsewhere") };
+
+function factsOf({
+  status = "online",
+  failure,
+  warnings,
+  isEndedByApp = false,
+  isLoadingUnread = false,
+  postsNeedingYou = 0,
+  ...view
+}) {
+  return {
+    view: { ...LOADING, isLoading: false, members: [ann()], ...view },
+    warnings: { changedKeys: [], fullMembers: [], isPaused: false, ...warnings },
+    connection: { status, error: failure },
+    isEndedByApp,
+    isLoadingUnread,
+    postsNeedingYou,
+  };
+}
+
+function assertStates(states) {
+  for (const [facts, kinds, writing] of states) {
+    const said = selectNotices(factsOf(facts)).map(({ kind }) => kind);
+    assert.deepEqual([said.join(" "), composerMode(factsOf(facts))], [kinds, writing], JSON.stringify(facts));
+  }
+}
+
+test("the chat says since when a member is awaited", () => {
+  const notices = selectNotices(factsOf({ ...AWAITED, waitingSince: 7 }));
+  assert.deepEqual(notices, [
+    { kind: "waitingForMembers", members: ["user:ann"], since: 7, enough: undefined, posts: 0 },
+  ]);
+});
+
+test("the chat says how many of the awaited members are enough, unless all are needed", () => {
+  const members = ["ben", "cem"].map((name) => ({ agent: `agent:${name}`, isAwaited: true }));
+  const enoughOf = (signaturesNeeded) => {
+    const progress = { stage: "proposed", signedBy: ["agent:ann", "agent:dan"], signaturesNeeded };
+    return selectNotices(factsOf({ members, rows: [{ author: "agent:ann", progress }] }))[0].enough;
+  };
+  assert.deepEqual([3, 4].map(enoughOf), [1, undefined]);
+});
+
+test("the chat asks her to come back for a post, unless that cannot help", () => {
+  const needing = { postsNeedingYou: 1 };
+  const unsigned = { author: "agent:u-ann", progress: { stage: "proposed", signedBy: [] } };
+  assertStates([
+    [needing, "comeBackOnline", "open"],
+    [{ ...needing, ...AWAITED }, "waitingForMembers", "open"],
+    [{ ...needing, status: "offline" }, "offline", "open"],
+    [{ ...needing, isBlocked: true }, "blocked", "closed"],
+    [{ ...needing, isEndedByApp: true }, "ended", "closed"],
+    [
+      { ...needing, rows: [unsigned], members: [ann({ isAwaited: true, device: "retired" })] },
+      "certificationStopped",
+      "open",
+    ],
+  ]);
+});
+
+/** Returns everything that Eve's chat shows about why `rows` are waiting: first the banners, then each row's status. */
+function saidOfWait(rows, { members = AWAITED.members, ...more } = {}) {
+  const own = "agent:eve";
+  const postsNeedingYou = rows.filter(({ author, needsAuthor }) => author === own && needsAuthor).length;
+  const facts = factsOf({ rows, members: [...members, { agent: own }], postsNeedingYou, ...more });
+  const notices = selectNotices(facts);
+  const noticed = pendingNoticeInfo(notices, facts.view);
+  const outcomes = rows.map((row, index) =>
+    postDisplayStatus(row, { own, members: facts.view.members, isQueued: index > 0, noticed }, true),
+  );
+  return [...notices, ...outcomes].map(({ kind, members = [], posts }) =>
+    [kind, ...members, ...(posts ? [posts] : [])].join(" "),
+  );
+}
+
+function rowOf(author, stage, needsAuthor = true) {
+  const signedBy = stage === "proposed" ? [author] : [];
+  return { author, status: "sent", needsAuthor, receivedAt: 1, progress: { author, stage, signedBy } };
+}
+
+test("between two people, one notice explains the wait, and no row repeats it", () => {
+  const own = [rowOf("agent:eve", "proposed"), rowOf("agent:eve", "sent")];
+  assert.deepEqual(saidOfWait(own), ["waitingForMembers user:ann 2", "sent", "sent"]);
+  const others = [rowOf("agent:u-ann", "sent"), rowOf("agent:u-ann", "sent")];
+  assert.deepEqual(saidOfWait(others), ["waitingForMembers user:ann", "sent", "sent"]);
+  const warnings = { fullMembers: ["agent:u-ann"] };
+  assert.deepEqual(saidOfWait(others, { warnings }), ["memberStorageFull user:ann", "sent", "sent"]);
+});
+
+test("a row says what no notice says about its wait", () => {
+  const own = [rowOf("agent:eve", "proposed")];
+  assert.deepEqual(saidOfWait(own, { members: [ann()] }), ["comeBackOnline 1", "waitingFor user:ann"]);
+  assert.deepEqual(saidOfWait(own, { status: "offline" }), ["offline", "waitingThenMustBeOnline user:ann"]);
+
+  const moved = ann({ isAwaited: true, movedTo: { user: "user:ann", isAccepted: true } });
+  assert.deepEqual(saidOfWait(own, { members: [moved] }), [
+    "waitingForMembers user:ann",
+    "membersSwitchedDevice user:ann",
+    "waitingThenMustBeOnline user:ann",
+  ]);
+
+  const group = ["ben", "cem", "dan"].map((name) => ({ agent: `agent:${name}`, isAwaited: true }));
+  const rows = [rowOf("agent:eve", "proposed", false), rowOf("agent:ben", "sent")];
+  assert.deepEqual(saidOfWait(rows, { members: group }), [
+    "waitingForMembers agent:ben agent:cem agent:dan",
+    "sent",
+    "queuedBehindPost agent:ben",
+  ]);
+});
+
+test("a retired device that has not signed its post is named, but not as a wait, and does not silence the others", () => {
+  const facts = factsOf({ members: [ann({ isAwaited: true, device: "retired" })], status: "offline" });
+  assert.deepEqual(selectNotices(facts), [{ kind: "certificationStopped", members: ["user:ann"] }]);
+  assert.equal(composerMode(facts), "open");
+});
+
+test("each state of a view has its notice", () => {
+  assertStates([
+    [{}, "", "open"],
+    [{ isLoading: true, status: "opening" }, "", "early"],
+    [{ status: "opening" }, "checkingPosts", "early"],
+    [AWAITED, "waitingForMembers", "open"],
+    [{ ...AWAITED, status: "offline" }, "offline", "open"],
+    [{ ...AWAITED, warnings: { fullMembers: ["agent:u-ann"] } }, "memberStorageFull", "open"],
+    [{ warnings: { isPaused: true } }, "catchingUp", "open"],
+    [{ warnings: { changedKeys: ["agent:u-ann"] } }, "changedKey", "open"],
+    [{ invitation: { from: "user:ann", isWaiting: true } }, "invitation", "closed"],
+    [{ invitation: { from: "user:ann", isWaiting: false } }, "invitation", "open"],
+    [{ members: [ann({ device: "unaccepted" })] }, "newDevice", "open"],
+    [{ ...AWAITED, isFull: true }, "storageLimitReached", "open"],
+    [{ ...AWAITED, isBlocked: true }, "blocked", "closed"],
+    [{ hasNewer: true }, "newerPostsExist", "closed"],
+    [{ status: "offline", error: storageFullError(), failure: storageFullError() }, "error", "open"],
+  ]);
+});
+
+test("a person who can write is warned of a gap, and of posts that have changed", () => {
+  assertStates([
+    [{ gap: "loading" }, "postsNotShown", "open"],
+    [{ ...AWAITED, changedRows: ["a key"] }, "postsChanged waitingForMembers", "open"],
+    [{ gap: "loading", changedRows: ["a key"], isBlocked: true }, "blocked", "closed"],
+  ]);
+});
+
+test("while the chat loads its unread pages, it neither warns of them nor takes a post", () => {
+  assertStates([[{ gap: "unread", isLoadingUnread: true }, "", "early"]]);
+});
+
+test("unread posts that only the person can load are not shown as a wait", () => {
+  assertStates([
+    [{ gap: "unread" }, "olderUnreadPosts", "open"],
+    [{ gap: "hidden", members: [ann({ device: "unaccepted" })] }, "newDevice postsNotShown", "open"],
+  ]);
+});
+
+test("a final state is never shown as a wait, and takes no post", () => {
+  const retired = new ConclaveError("device-retired", "retired");
+  const corrupt = new ConclaveError("corrupt", "damaged");
+  assertStates([
+    [{ ...AWAITED, status: "offline", isEnded: true }, "membersRetired", "closed"],
+    [{ ...AWAITED, isEndedByApp: true }, "ended", "closed"],
+    [{ status: "offline", warnings: { isReadOnly: true } }, "readOnly", "closed"],
+    [{ isEnded: true, isBlocked: true }, "membersRetired blocked", "closed"],
+    [ELSEWHERE, "onOtherDevice", "closed"],
+    [{ ...ELSEWHERE, isEndedByApp: true }, "ended", "closed"],
+    [{ ...AWAITED, status: "retired", failure: retired, isEnded: true }, "deviceRetired", "closed"],
+    [{ status: "failed", failure: corrupt, error: corrupt }, "error", "closed"],
+  ]);
+});
+
+test("the notice of an end names only those whose device is retired", () => {
+  const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben", device: "retired" })];
+  assert.deepEqual(selectNotices(factsOf({ members, isEnded: true })), [
+    { kind: "membersRetired", members: ["user:ben"] },
+  ]);
+});
+
+test("the header offers a block only between two people, and only where no notice does", () => {
+  const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben" })];
+  const offers = (view) => shouldOfferBlock(factsOf({ members, ...view }));
+  assert.equal(offers({}), true);
+  for (const view of [
+    { isBlocked: true },
+    { isEnded: true },
+    { warnings: { isReadOnly: true } },
+    { invitation: { from: "user:ben" } },
+    { members: [ann(), ann({ agent: "agent:shop", user: undefined })] },
+    { members: [...members, ann({ agent: "agent:u-cem", user: "user:cem" })] },
+  ])
+    assert.equal(offers(view), false, JSON.stringify(view));
+});
+
+test("a chat warns only of its own members and its own conversation", () => {
+  const state = {
+    connection: {},
+    keyChanges: [{ address: "agent:bob" }, { address: "agent:zoe" }],
+    quotas: [{ kind: "member-full", address: "agent:zoe", member: "agent:zoe" }],
+    conversations: [{ address: "agent:zoe" }],
+  };
+  assert.deepEqual(
+    ["agent:bob", "agent:zoe"].map((address) => conversationWarnings(state, address, "agent:own")),
+    [
+      { changedKeys: ["agent:bob"], fullMembers: [], isPaused: false, isReadOnly: false },
+      {
+        changedKeys: ["agent:zoe"],
+        fullMembers: ["agent:zoe"],
+        isPaused: true,
+        isReadOnly: false,
+      },
+    ],
+  );
+});
+
+test("an unknown agent and somebody else's link are named before she writes", () => {
+  assertStates([
+    [{ unregistered: ["agent:shop"] }, "agentsNotFound", "open"],
+    [{ error: new ConclaveError("user-not-in-group", "not yours") }, "noAccess", "closed"],
+  ]);
+});
+
+test("a move is named below its wait, but not offline, for a stranger, or before she accepts the device", () => {
+  const moved = (isAccepted) => ({
+    members: [ann({ isAwaited: true, movedTo: { agent: "agent:u-phone", user: "user:ann", isAccepted } })],
+  });
+  assertStates([
+    [moved(true), "waitingForMembers membersSwitchedDevice", "open"],
+    [moved(false), "waitingForMembers newDevice", "open"],
+    [{ ...moved(true), status: "offline" }, "offline", "open"],
+    [{ ...moved(true), invitation: { from: "user:ann" } }, "invitation waitingForMembers", "open"],
+  ]);
+});

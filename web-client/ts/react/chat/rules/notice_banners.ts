@@ -1,0 +1,308 @@
+/**
+ * Decides which banners (`Notice`s) a chat shows above its message field, and whether the user can write. A
+ * conversation can be offline, blocked, ended or on another device, and the user needs to know which. Does no I/O.
+ */
+import { hasCode } from "../../../rules/errors.js";
+import type { EndpointState } from "../../../rules/events.js";
+import type { Address, AgentAddress, Party } from "../../../rules/types.js";
+import { membersOf } from "../../../conversations/rules/address.js";
+import { distinctParties, partyOfMember } from "../../../conversations/rules/membership.js";
+import { isStuckOnRetiredAuthor } from "../../../conversations/rules/posts_needing_author.js";
+import type { ConversationInvitation, ConversationSnapshot } from "../../../conversations/rules/types.js";
+import { areSameParties, type PendingPostBannerInfo, currentStepProgress } from "./post_status.js";
+
+/** Conditions affecting a conversation that come from the endpoint's state rather than from the conversation's view. */
+export interface ConversationWarnings {
+  /** The members whose name has been seen with a second, different key. */
+  readonly changedKeys: readonly AgentAddress[];
+  /** The members that have no storage quota left for further posts. */
+  readonly fullMembers: readonly AgentAddress[];
+  /** Whether the conversation is in recovery, during which it accepts no posts. */
+  readonly isPaused: boolean;
+  readonly isReadOnly: boolean;
+}
+
+export function conversationWarnings(state: EndpointState, address: Address, own: AgentAddress): ConversationWarnings {
+  const members = membersOf(address, own);
+  return {
+    changedKeys: state.keyChanges.map((change) => change.address).filter((agent) => members.includes(agent)),
+    fullMembers: state.quotas.flatMap((one) =>
+      one.kind === "member-full" && one.address === address ? one.member : [],
+    ),
+    isPaused: state.conversations.some((one) => one.address === address),
+    isReadOnly: state.connection.isReadOnly === true,
+  };
+}
+
+export interface ChatState {
+  readonly view: ConversationSnapshot;
+  readonly warnings: ConversationWarnings;
+  readonly connection: {
+    readonly status: "opening" | "connecting" | "online" | "offline" | "retired" | "failed";
+    readonly error: Error | undefined;
+  };
+  readonly isEndedByApp: boolean;
+  /** Whether the chat is still loading older pages that contain unread posts. */
+  readonly isLoadingUnread: boolean;
+  /**
+   * The number of the user's posts that cannot be certified unless this device is online again. It is 0 until one of
+   * this device's posts is overdue.
+   */
+  readonly postsNeedingYou: number;
+  /** Set if the user has skipped past unread rows without seeing them. */
+  readonly missed: { readonly canDismiss: boolean } | undefined;
+}
+
+/**
+ * A banner shown above the message field. Each `kind` except `error` is also the key of the banner's text in
+ * `ChatLabels`.
+ */
+export type Notice =
+  | { readonly kind: "error"; readonly error: Error; readonly canRetry: boolean }
+  | {
+      readonly kind:
+        | "onOtherDevice"
+        | "noAccess"
+        | "invalidAddress"
+        | "deviceRetired"
+        | "ended"
+        | "readOnly"
+        | "blocked"
+        | "storageLimitReached"
+        | "newerPostsExist"
+        | "postsChanged"
+        | "olderUnreadPosts"
+        | "postsNotShown"
+        | "checkingPosts"
+        | "offline"
+        | "catchingUp";
+    }
+  | { readonly kind: "skippedUnreadPosts"; readonly canDismiss: boolean }
+  | ({ readonly kind: "invitation" } & ConversationInvitation)
+  | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
+  | {
+      readonly kind: "waitingForMembers";
+      readonly members: readonly Party[];
+      readonly since: number | undefined;
+      readonly enough: number | undefined;
+      /**
+       * The number of the user's posts that need this device to be online again. This replaces a separate
+       * `comeBackOnline` banner.
+       */
+      readonly posts: number;
+    }
+  | { readonly kind: "comeBackOnline"; readonly posts: number }
+  | {
+      readonly kind:
+        | "changedKey"
+        | "memberStorageFull"
+        | "membersRetired"
+        | "certificationStopped"
+        | "membersSwitchedDevice"
+        | "agentsNotFound";
+      readonly members: readonly Party[];
+    };
+
+/** Returns the banner for a permanent state, such as an ended conversation, or `undefined` if none applies. */
+function permanentNotice({ view, warnings, connection, isEndedByApp }: ChatState): Notice | undefined {
+  if (connection.status === "retired") return { kind: "deviceRetired" };
+  if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "onOtherDevice" };
+  if (hasCode(view.error, "user-not-in-group")) return { kind: "noAccess" };
+  // Use a fixed text, because the error's message quotes the address, which anyone can put in a link.
+  if (hasCode(view.error, "invalid-address")) return { kind: "invalidAddress" };
+  if (isEndedByApp) return { kind: "ended" };
+  if (view.isEnded)
+    return {
+      kind: "membersRetired",
+      members: distinctParties(view.members.filter(({ device }) => device === "retired")),
+    };
+  return warnings.isReadOnly ? { kind: "readOnly" } : undefined;
+}
+
+/**
+ * Returns the banner for a conversation that is stuck behind a post that a retired device proposed but never signed.
+ * The message field stays available, because the other members can still read new posts, and a witness (an
+ * always-online program that is a member) can record when the backend received them. Otherwise a member could stop the
+ * user from cancelling a deal by signing out.
+ *
+ * This uses the member's `isAwaited` flag, which has a grace period. `isStuckOnRetiredAuthor` would trigger too early,
+ * because the retired device's signature may still be in flight.
+ */
+function certificationStoppedNotice({ members }: ConversationSnapshot): Notice | undefined {
+  const retired = distinctParties(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
+  return retired.length > 0 ? { kind: "certificationStopped", members: retired } : undefined;
+}
+
+/**
+ * Returns whether no post can be certified here, however long the user waits. In that case, no row may be shown as
+ * waiting.
+ */
+export function isPermanentlyClosed(facts: ChatState): boolean {
+  const { rows, members, isBlocked } = facts.view;
+  return permanentNotice(facts) !== undefined || isBlocked || isStuckOnRetiredAuthor(rows, members);
+}
+
+/**
+ * Returns how many more members the proposed post needs for its current step, if that is fewer than the `awaited`
+ * members. Otherwise returns `undefined`.
+ */
+function membersStillNeeded({ rows }: ConversationSnapshot, awaited: number): number | undefined {
+  const post = rows.find(({ author, progress }) => progress?.signedBy.includes(author))?.progress;
+  if (post === undefined) return undefined;
+  const { done, needed } = currentStepProgress(post);
+  const missing = needed - done.length;
+  return missing > 0 && missing < awaited ? missing : undefined;
+}
+
+/**
+ * Returns the number of posts for which the user is asked to bring this device online again. It is 0 while the server
+ * is unreachable, because another banner covers that case.
+ */
+function countPostsNeedingDevice(facts: ChatState): number {
+  const { status } = facts.connection;
+  const isExplained = status !== "online" && status !== "connecting";
+  return isExplained || isPermanentlyClosed(facts) ? 0 : facts.postsNeedingYou;
+}
+
+const pendingMembers = ({ members }: ConversationSnapshot): Party[] =>
+  distinctParties(members.filter(({ isAwaited }) => isAwaited));
+
+/**
+ * Returns the banner that explains why posts are not being certified right now. Only the first cause found is reported,
+ * because it also explains the later ones: being offline, for example, explains a wait for other members.
+ */
+function waitNotice({ view, warnings, connection }: ChatState): Notice | undefined {
+  const { status } = connection;
+  if (status === "opening") return { kind: "checkingPosts" };
+  if (status === "offline") return { kind: "offline" };
+  const full = distinctParties(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
+  if (full.length > 0) return { kind: "memberStorageFull", members: full };
+  const members = pendingMembers(view);
+  if (members.length > 0)
+    return {
+      kind: "waitingForMembers",
+      members,
+      since: view.waitingSince,
+      enough: membersStillNeeded(view, members.length),
+      posts: 0,
+    };
+  return warnings.isPaused ? { kind: "catchingUp" } : undefined;
+}
+
+/**
+ * Returns the banners about awaited members who have moved to another device, shown after the `waitingForMembers`
+ * banner. A new conversation is offered only once the user has accepted the new device, because it may belong to a
+ * thief.
+ */
+function deviceChangeNotices({ members, invitation }: ConversationSnapshot): Notice[] {
+  const devices = members.flatMap(({ movedTo }) => movedTo ?? []);
+  if (devices.length === 0 || invitation !== undefined) return [];
+  const unaccepted = devices.find(({ isAccepted }) => !isAccepted);
+  if (unaccepted !== undefined) return [{ kind: "newDevice", from: unaccepted.user, device: unaccepted.agent }];
+  return [{ kind: "membersSwitchedDevice", members: [...new Set(devices.map(({ user }) => user))] }];
+}
+
+/**
+ * Returns the banner for the `cause` of a wait, together with advice on what the user can do. `waitingForMembers` and
+ * `comeBackOnline` are merged into a single banner.
+ */
+function waitNoticesWithAdvice(cause: Notice | undefined, facts: ChatState): Notice[] {
+  const posts = countPostsNeedingDevice(facts);
+  if (cause?.kind === "waitingForMembers") {
+    const moves = deviceChangeNotices(facts.view);
+    // Keeping this page open does not help while a member is on another device.
+    return moves.length > 0 ? [cause, ...moves] : [{ ...cause, posts }];
+  }
+  const causes = cause === undefined ? [] : [cause];
+  return posts > 0 ? [...causes, { kind: "comeBackOnline", posts }] : causes;
+}
+
+/**
+ * Returns the banners that ask the user for a decision: to unblock, to accept an invitation or to allow more storage.
+ */
+function noticesNeedingDecision({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
+  if (isBlocked) return [{ kind: "blocked" }];
+  if (invitation !== undefined) return [{ kind: "invitation", ...invitation }];
+  return isFull ? [{ kind: "storageLimitReached" }] : [];
+}
+
+/**
+ * Returns the banners that tell the user that their next post would be shown with a caveat, such as that they had not
+ * seen some earlier posts. The user must learn this before writing.
+ */
+function nextPostWarnings(facts: ChatState): Notice[] {
+  if (composerMode(facts) !== "open") return [];
+  const { changedRows, gap } = facts.view;
+  if (changedRows.length > 0) return [{ kind: "postsChanged" }];
+  if (gap === "unread") return [{ kind: "olderUnreadPosts" }];
+  const missed: Notice[] = facts.missed ? [{ kind: "skippedUnreadPosts", ...facts.missed }] : [];
+  return gap === undefined ? missed : [{ kind: "postsNotShown" }, ...missed];
+}
+
+/** Returns the banners to show in a chat, most urgent first. */
+export function selectNotices(facts: ChatState): Notice[] {
+  const { view, warnings, connection } = facts;
+  const notices: Notice[] = [];
+  const changed = distinctParties(view.members.filter(({ agent }) => warnings.changedKeys.includes(agent)));
+  if (changed.length > 0) notices.push({ kind: "changedKey", members: changed });
+  const error = [view.error, connection.error].find(
+    (one) => one && !hasCode(one, "not-a-member", "user-not-in-group", "invalid-address", "device-retired"),
+  );
+  if (error !== undefined) notices.push({ kind: "error", error, canRetry: connection.status === "failed" });
+  if (view.hasNewer) notices.push({ kind: "newerPostsExist" });
+  // Unaccepted devices have their posts hidden, so report them even after the conversation has ended.
+  for (const member of view.members)
+    if (member.device === "unaccepted")
+      notices.push({ kind: "newDevice", from: partyOfMember(member), device: member.agent });
+
+  const final = permanentNotice(facts);
+  // A block also applies to the user's other conversations, so it can be lifted even after this one has ended.
+  const canUnblock = view.isBlocked && !warnings.isReadOnly && connection.status !== "retired";
+  if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
+  // The message field stays available, because each send queries the Registry again.
+  if (view.unregistered.length > 0) notices.push({ kind: "agentsNotFound", members: view.unregistered });
+  const asked = noticesNeedingDecision(view);
+  const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
+  const cause = certificationStoppedNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
+  return [...notices, ...nextPostWarnings(facts), ...asked, ...waitNoticesWithAdvice(cause, facts)];
+}
+
+/** Returns what the banners already say about pending posts, so that the rows do not repeat it. */
+export function pendingNoticeInfo(notices: readonly Notice[], view: ConversationSnapshot): PendingPostBannerInfo {
+  return {
+    namesAwaited: notices.some(
+      (one) =>
+        (one.kind === "waitingForMembers" || one.kind === "memberStorageFull") &&
+        areSameParties(one.members, pendingMembers(view)),
+    ),
+    asksToComeBack: notices.some((one) => "posts" in one && one.posts > 0),
+  };
+}
+
+/**
+ * Returns whether the header shows a button to block the other user in a two-person conversation. An invitation has its
+ * own block button.
+ */
+export function shouldOfferBlock(facts: ChatState): boolean {
+  const { members, isBlocked, invitation } = facts.view;
+  const areTwoPeople = members.length === 2 && members.every(({ user }) => user !== undefined);
+  return areTwoPeople && !isBlocked && invitation === undefined && permanentNotice(facts) === undefined;
+}
+
+/**
+ * Whether the user can write and send in a chat.
+ *
+ * - `open`: the user can write and send.
+ * - `early`: the user can write but not yet send, because a reload would lose the post, or because the post would state
+ *   that the user had not seen the posts that are still loading.
+ * - `closed`: no post can be sent, or it would follow rows that the user has not seen.
+ */
+export type ComposerMode = "open" | "early" | "closed";
+
+export function composerMode(facts: ChatState): ComposerMode {
+  const { view, connection } = facts;
+  const isUnusable = connection.status === "failed" || (view.error !== undefined && !view.error.retryable);
+  if (isUnusable || permanentNotice(facts) !== undefined || view.isBlocked || view.hasNewer) return "closed";
+  if (view.invitation?.isWaiting) return "closed";
+  return view.isLoading || facts.isLoadingUnread || connection.status === "opening" ? "early" : "open";
+}

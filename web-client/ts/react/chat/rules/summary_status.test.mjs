@@ -1,9 +1,0 @@
-// Tests the status label that an item in the conversation list shows instead of its time.
-
-import assert from "node:assert/strict";
-import { test } from "node:test";
-import { summaryStatus } from "./summary_status.ts";
-
-test("an unsent post comes first, with a label of its own, because the line shows another post", () => {
-  assert.equal(summaryStatus({ isEnded: true }, { hasFailed: true, isEarlier: true, needsYou: true }), "statusUnsent");
-});

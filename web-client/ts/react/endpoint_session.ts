@@ -1,0 +1,193 @@
+/**
+ * The endpoint's lifecycle, as an observable state machine. It is independent of React, because React mounts and
+ * unmounts at will, whereas an endpoint opens slowly and can fail. A session opens the endpoint, reports its connection
+ * status, and reopens it with exponential backoff after a retryable failure. Start at `#run`.
+ */
+import { waitForCloseError } from "../endpoint/close_error.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import { startTimer } from "../time/timer.js";
+import { ConclaveError, invalidOptionsError, storageFullError } from "../rules/errors.js";
+import type { ConnectionEvent } from "../rules/events.js";
+import type { AgentAddress } from "../rules/types.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import { isError } from "../rules/util/type_guards.js";
+import { backoffMs } from "../rules/util/time.js";
+
+/** The exponential backoff after a failure to open. */
+const RETRY_MS = { first: 1_000, longest: 30_000 };
+
+export type SessionState =
+  /**
+   * The endpoint is opening. `early` gives read access to it while its store is still being verified, and only
+   * conversation views can use it.
+   */
+  | { readonly status: "opening"; readonly endpoint?: undefined; readonly error?: undefined; readonly early?: Endpoint }
+  | { readonly status: ConnectionEvent["state"]; readonly endpoint: Endpoint; readonly error: Error | undefined }
+  | { readonly status: "retired"; readonly endpoint: Endpoint; readonly error: Error }
+  | { readonly status: "failed"; readonly endpoint?: undefined; readonly error: Error };
+
+export const OPENING: SessionState = { status: "opening" };
+
+/** The functions with which a session opens its endpoint and deletes its store. */
+export interface EndpointOpener {
+  open(signal: AbortSignal, onReadable: (endpoint: Endpoint) => void): Promise<Endpoint>;
+  /**
+   * Deletes the store of `closed` or, if that is `undefined`, the store that failed to open. Absent if the app owns the
+   * endpoint and closes it itself.
+   */
+  deleteStore?(closed: Endpoint | undefined): Promise<void>;
+}
+
+export class EndpointSession {
+  readonly #opener: EndpointOpener;
+  readonly #listeners = new Set<() => void>();
+  #state = OPENING;
+  /**
+   * Cancels the current attempt to open the endpoint, or the delay before it. `undefined` while the session is stopped.
+   */
+  #cancel: (() => void) | undefined;
+  /** The number of failed attempts since the endpoint last opened successfully. */
+  #failures = 0;
+  /**
+   * The endpoint opened by the last attempt. It is kept after closing so that a reset deletes the right store, even if
+   * another user has logged in by then.
+   */
+  #opened: Endpoint | undefined;
+  #lastAddress: AgentAddress | undefined;
+  #deletion: Promise<void> | undefined;
+
+  constructor(opener: EndpointOpener) {
+    this.#opener = opener;
+  }
+
+  /**
+   * The address of the agent that was most recently open or readable. It is kept after a failure, but cleared by a
+   * reset.
+   */
+  get lastAddress(): AgentAddress | undefined {
+    return this.#lastAddress;
+  }
+
+  get isStarted(): boolean {
+    return this.#cancel !== undefined;
+  }
+
+  readonly get = (): SessionState => this.#state;
+
+  readonly subscribe = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
+
+  /**
+   * Schedules the endpoint to open in a later task. StrictMode calls start, stop and start in immediate succession, and
+   * the endpoint must open only once.
+   */
+  start(): void {
+    this.#openAfter(0);
+  }
+
+  /** Closes the endpoint, even if it is still opening. The session can be started again. */
+  stop(): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+    this.#setState(OPENING);
+  }
+
+  /** Resolves with the endpoint once it has opened, or rejects if the session has failed. */
+  async whenOpen(): Promise<Endpoint> {
+    while (this.#state.status === "opening") {
+      await new Promise<void>((resolve) => {
+        const stop = this.subscribe(() => (stop(), resolve()));
+      });
+    }
+    if (this.#state.status === "failed") throw this.#state.error;
+    return this.#state.endpoint;
+  }
+
+  /** Reopens the endpoint after a failure. */
+  readonly retry = (): void => {
+    if (this.#state.status !== "failed") return;
+    this.#setState(OPENING);
+    this.start();
+  };
+
+  /**
+   * Deletes the store, and opens a new one unless the session is stopped. If deletion fails, the existing store is
+   * reopened.
+   */
+  readonly deleteStoreAndReopen = (): Promise<void> =>
+    (this.#deletion ??= this.#deleteStoreAndReopen().finally(() => (this.#deletion = undefined)));
+
+  async #deleteStoreAndReopen(): Promise<void> {
+    if (this.#opener.deleteStore === undefined)
+      throw invalidOptionsError("an endpoint passed as a prop must be deleted with `Endpoint.deleteStore`");
+    const endpoint = this.#opened;
+    let isWanted = this.#cancel !== undefined;
+    // Forget the deleted agent's address, or the chat would keep showing its draft.
+    this.#lastAddress = undefined;
+    this.stop();
+    if (isWanted) this.#cancel = () => (isWanted = false);
+    try {
+      await endpoint?.close();
+      await this.#opener.deleteStore(endpoint);
+    } finally {
+      if (isWanted) this.start();
+    }
+  }
+
+  #openAfter(delayMs: number): void {
+    this.#cancel?.();
+    const attempt = new AbortController();
+    const cancelTimer = startTimer(() => void this.#run(attempt.signal), delayMs);
+    this.#cancel = () => {
+      cancelTimer();
+      attempt.abort();
+    };
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const failure = await this.#openAndTrack(signal).catch((thrown: unknown) => thrown);
+    if (signal.aborted) return;
+    this.#setState({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
+    if (!(this.#opener.deleteStore && failure instanceof ConclaveError && failure.retryable)) return;
+    this.#openAfter(backoffMs(RETRY_MS, ++this.#failures));
+  }
+
+  /**
+   * Opens the endpoint and tracks its connection status until the signal aborts or the endpoint ends. Returns the
+   * reason why it ended.
+   */
+  async #openAndTrack(signal: AbortSignal): Promise<unknown> {
+    this.#opened = undefined;
+    const endpoint = await this.#opener.open(signal, (early) => {
+      if (signal.aborted) return;
+      this.#opened = early;
+      // During an automatic retry, keep showing the previous error, because this attempt may fail too.
+      if (this.#state.status === "opening") this.#setState({ status: "opening", early });
+    });
+    if (!signal.aborted) this.#opened = endpoint;
+    this.#failures = 0;
+    for await (const _ of endpoint.events({ signal })) {
+      const { state, isRetired, isStorageFull } = endpoint.state.connection;
+      const hasError = isRetired === true || isStorageFull === true;
+      const isShown =
+        (isRetired ? "retired" : state) === this.#state.status && hasError === (this.#state.error !== undefined);
+      if (signal.aborted || isShown) continue;
+      const error = isRetired && new ConclaveError("device-retired", "this device is retired");
+      this.#setState(
+        error
+          ? { status: "retired", endpoint, error }
+          : { status: state, endpoint, error: isStorageFull && storageFullError() },
+      );
+    }
+    if (signal.aborted) return this.#opener.deleteStore && endpoint.close();
+    return waitForCloseError(endpoint);
+  }
+
+  #setState(state: SessionState): void {
+    this.#state = state;
+    this.#lastAddress = (state.status === "opening" ? state.early : state.endpoint)?.address ?? this.#lastAddress;
+    for (const listener of [...this.#listeners]) listener();
+  }
+}

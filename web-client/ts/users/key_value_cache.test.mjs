@@ -1,0 +1,14 @@
+// Tests what the cache of stored values returns after a write.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ValueCache } from "./key_value_cache.ts";
+
+test("a tab reads its own write, even if it misses the event", async () => {
+  let stored = 1;
+  const values = { get: async () => stored, update: async (_, change) => (stored = change(stored)) };
+  const cache = new ValueCache({ values, onEvent: () => undefined, closed: new Promise(() => undefined) });
+  assert.equal(await cache.get("key"), 1);
+  await cache.update("key", (value) => value + 1);
+  assert.equal(await cache.get("key"), 2);
+});
