@@ -9,7 +9,7 @@
  */
 export { AgentObject, type AgentOptions } from "./cloudflare/agent_object.js";
 export {
-  agentWithSecret,
+  authenticateWithSecret,
   type Caller,
   routeOperator,
   type RouteOperatorOptions,

@@ -2,7 +2,7 @@
 // An app with its backend, an `AgentObject` and the operator's route. `POST /NAME/METHOD` calls a method.
 
 import { contentText } from "@conclave/client";
-import { AgentObject, agentWithSecret, routeOperator } from "@conclave/client/cloudflare";
+import { AgentObject, authenticateWithSecret, routeOperator } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
@@ -62,7 +62,7 @@ export class Agent extends AgentObject {
 
 export default {
   async fetch(request, env, ctx) {
-    const authenticateOperator = agentWithSecret("desk", env.CONCLAVE_OPERATOR_TOKEN);
+    const authenticateOperator = authenticateWithSecret("desk", env.CONCLAVE_OPERATOR_TOKEN);
     const answer =
       (await routeOperator(request, env.AGENT, { authenticateOperator })) ?? (await routeConclave(request, env, ctx));
     if (answer) return answer;

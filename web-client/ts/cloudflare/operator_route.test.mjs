@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { agentWithSecret, routeOperator } from "./operator_route.ts";
+import { authenticateWithSecret, routeOperator } from "./operator_route.ts";
 
 const SECRET = "a-secret-of-32-characters-or-more";
 const HEADERS = { authorization: `Bearer ${SECRET}`, "content-type": "application/json" };
@@ -22,7 +22,7 @@ const ECHOES = {
 async function call({
   path = "erase",
   headers,
-  authenticateOperator = agentWithSecret("desk", SECRET),
+  authenticateOperator = authenticateWithSecret("desk", SECRET),
   agents = ECHOES,
   ...init
 } = {}) {
@@ -60,7 +60,10 @@ test("a wrong secret is refused, and so is every caller if the app's secret is m
       await assertRejected(401, "unauthenticated", { ...target, headers: { authorization } });
   for (const secret of [undefined, "", "x".repeat(31)]) {
     const headers = { authorization: `Bearer ${secret}` };
-    await assertRejected(401, "unauthenticated", { headers, authenticateOperator: agentWithSecret("desk", secret) });
+    await assertRejected(401, "unauthenticated", {
+      headers,
+      authenticateOperator: authenticateWithSecret("desk", secret),
+    });
   }
 });
 

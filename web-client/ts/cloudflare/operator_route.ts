@@ -30,7 +30,7 @@ export interface RouteOperatorOptions {
   /**
    * Authenticates the operator, and returns the agent that they may check and erase users from, or `null` to reject the
    * request. `agent` is the object name passed to `getByName`, so never take it from the request unchecked. The request
-   * has its body and cookies removed. Returning a `user` rejects the request. See {@link agentWithSecret}.
+   * has its body and cookies removed. Returning a `user` rejects the request. See {@link authenticateWithSecret}.
    */
   readonly authenticateOperator: (request: Request) => Caller | Promise<Caller>;
 }
@@ -48,7 +48,7 @@ interface AgentStub {
  *
  * @example
  * ```ts
- * const authenticateOperator = agentWithSecret("shouter", env.CONCLAVE_OPERATOR_TOKEN);
+ * const authenticateOperator = authenticateWithSecret("shouter", env.CONCLAVE_OPERATOR_TOKEN);
  * return (await routeOperator(request, env.Shouter, { authenticateOperator })) ?? myApp(request);
  * ```
  */
@@ -134,7 +134,7 @@ function workerFailure(message: string, thrown: unknown): JsonResponse {
  * `Authorization: Bearer SECRET`. The comparison does not leak the secret through timing. **If `secret` is missing or
  * shorter than 32 characters, every caller is rejected.**
  */
-export function agentWithSecret(
+export function authenticateWithSecret(
   agent: string,
   secret: string | undefined,
 ): (request: Request) => Promise<{ readonly agent: string } | null> {

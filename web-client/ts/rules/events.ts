@@ -124,14 +124,14 @@ export interface RecoveryEvent {
   readonly kind: "recovery";
   readonly address: Address;
   /** What the recovery is waiting for, or `null` once the conversation has recovered. */
-  readonly waitingFor: RecoveryWait | null;
+  readonly waitingFor: RecoveryProgress | null;
 }
 
 /**
  * The current phase of a recovery, and its progress.
  * @inline
  */
-export interface RecoveryWait {
+export interface RecoveryProgress {
   readonly phase: /** Waiting for enough other members to report any history that this agent lacks. */
     | "catch-up"
     /**
@@ -288,7 +288,7 @@ export interface StallEvent {
   readonly kind: "stall";
   readonly address: Address;
   /** What the conversation is waiting for, or `null` once it has resumed. */
-  readonly waitingFor: StallWait | null;
+  readonly waitingFor: StallDetails | null;
 }
 
 /**
@@ -296,7 +296,7 @@ export interface StallEvent {
  * contact the missing ones.
  * @inline
  */
-export interface StallWait {
+export interface StallDetails {
   readonly for: /** Signatures for the next post. */
     | "signatures"
     /** Votes confirming that members have stored the post. */
@@ -326,7 +326,7 @@ export interface PendingMembers {
    * but not yet proposed, even if no local post is queued behind it. In a group of four or more, other members' posts
    * do not wait for that proposal.
    */
-  readonly for: StallWait["for"];
+  readonly for: StallDetails["for"];
   /**
    * When the wait started, in milliseconds since the epoch: the time at which the backend received the waiting post or,
    * if later, the conversation's latest step. It can be up to five seconds early, and is `undefined` if the store has

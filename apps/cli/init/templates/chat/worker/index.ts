@@ -1,6 +1,6 @@
 // The Worker: Conclave's backend at /conclave/, and the app's own routes at /api/.
 
-import { agentWithSecret, routeOperator } from "@conclave/client/cloudflare";
+import { authenticateWithSecret, routeOperator } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
 import { routeAssistant } from "./assistant_routes.ts";
 import { authenticate, routeLogin } from "./login.ts";
@@ -12,7 +12,7 @@ export { Assistant } from "./assistant.ts";
 export default {
   async fetch(request, env, ctx) {
     // Lets `npx conclave operate` check the assistant's health and erase a user's data from it.
-    const authenticateOperator = agentWithSecret("assistant", env.CONCLAVE_OPERATOR_TOKEN);
+    const authenticateOperator = authenticateWithSecret("assistant", env.CONCLAVE_OPERATOR_TOKEN);
     return (
       (await routeConclave(request, env, ctx, { authenticate })) ??
       (await routeOperator(request, env.Assistant, { authenticateOperator })) ??
