@@ -1,5 +1,5 @@
 //! Runs one RPC: checks its credential and headers, reads its body, and calls the backend. Start with
-//! [`RpcCall::wait_for_response`].
+//! [`RpcCall::handle`].
 
 use std::{rc::Rc, time::Duration};
 

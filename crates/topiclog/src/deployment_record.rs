@@ -82,8 +82,8 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         })
     }
 
-    /// Fails with a [moved] error if the encoded `request` assumes a shard count that differs from the
-    /// record's.
+    /// Fails with a [moved](shard_count_redirect::moved_error) error if the encoded `request` assumes a shard
+    /// count that differs from the record's.
     pub(crate) async fn check_shard_count(&self, request: &[u8]) -> Result<(), Status> {
         let Some(named) = shard_count_redirect::parse_shard_count(request) else {
             return Ok(());

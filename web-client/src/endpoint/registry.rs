@@ -170,8 +170,8 @@ impl RegistryClient {
         self.cards.borrow().values().for_each(visit);
     }
 
-    /// Returns whether an agent card is pinned for `name`. Unlike [`Self::pinned`], this does not verify its
-    /// signature.
+    /// Returns whether an agent card is pinned for `name`. Unlike [`Self::pinned_card`], this does not verify
+    /// its signature.
     pub(crate) fn is_pinned(&self, name: &AgentName) -> Result<bool, RegistryError> {
         let is_cached = self.cards.borrow().contains_key(name.as_str());
         if is_cached || !self.store.supports_sync_reads() {

@@ -53,8 +53,8 @@ impl<'a> LayoutParser<'a> {
         Ok(text)
     }
 
-    /// Reads a string as [`Self::text`] does, and converts it with `convert`. If the conversion fails, the
-    /// error's offset is the start of the string.
+    /// Reads a string as [`Self::read_text`] does, and converts it with `convert`. If the conversion fails,
+    /// the error's offset is the start of the string.
     pub(crate) fn read_value<T, E>(
         &mut self,
         literal: &str,

@@ -1,5 +1,5 @@
 //! Discovers the deployment's shard count. A Worker starts with a guess, and retries an RPC if an object
-//! responds with [moved](crate::redirect). Start at `Backend::run_with_rerouting`.
+//! responds with [moved](crate::shard_count_redirect). Start at `Backend::run_with_rerouting`.
 
 use std::{cell::Cell, rc::Rc};
 

@@ -8,7 +8,7 @@
 //!
 //! - 0: the key of a row inserted after the snapshot;
 //! - 1: the old values of a changed or deleted row;
-//! - 2: an entry of kind 0 or 1 that the [change log](super::changes) has claimed;
+//! - 2: an entry of kind 0 or 1 that the [change log](super::change_log) has claimed;
 //! - 3: the table's last key at the time of the snapshot.
 
 use conclave_sql::{Sql, SqlError};

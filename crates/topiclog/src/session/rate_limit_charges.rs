@@ -101,8 +101,8 @@ impl StreamRateLimitCharges {
     }
 
     /// Charges the caller's rate limit for `bytes` of new envelopes that a shard pushed but the stream
-    /// skipped. An error ends the stream, because [muting](super::muting) would stop the pushes for only one
-    /// topic of one stream at a time.
+    /// skipped. An error ends the stream, because [muting](super::lagging_topic_muting) would stop the pushes
+    /// for only one topic of one stream at a time.
     pub(super) fn pay_skipped_bytes(&self, bytes: usize) -> Result<(), Status> {
         let category = RateLimitCategory::Transfer(TransferKind::Skipped);
         let kib = bytes.div_ceil(1_024);

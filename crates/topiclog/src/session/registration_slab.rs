@@ -35,7 +35,7 @@ pub(super) struct Registration {
     pub(super) is_read_pending: bool,
     /// Whether at least one history read has completed for this topic.
     pub(super) has_read_history: bool,
-    /// Whether the shard has been told to [stop pushing this topic's envelopes](super::muting).
+    /// Whether the shard has been told to [stop pushing this topic's envelopes](super::lagging_topic_muting).
     pub(super) is_muted: bool,
 }
 

@@ -116,7 +116,7 @@ impl World {
         self.handle(member, input, false);
     }
 
-    /// Like [`input`](Self::input). Also records what the step costs if its input is junk.
+    /// Like [`Self::handle_input`]. Also records what the step costs if its input is junk.
     pub(super) fn handle(&mut self, member: usize, mut input: Input, is_junk: bool) {
         self.alter_input(member, &mut input);
         self.inputs += 1;

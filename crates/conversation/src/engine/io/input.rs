@@ -213,8 +213,8 @@ pub enum Input {
         member_mask: u32,
     },
     /// Sends a nudge (an empty envelope that wakes sleeping agents) in each conversation that is waiting for
-    /// a member, unless all other members are devices. An agent that [sleeps](super::Policy::sleeps) does
-    /// this once a day, because webhooks can be lost.
+    /// a member, unless all other members are devices. An agent that [sleeps](super::ResourcePolicy::sleeps)
+    /// does this once a day, because webhooks can be lost.
     Nudge,
     /// An input for a lazy engine's conversation cache.
     Cache(super::CacheInput),

@@ -250,8 +250,8 @@ pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 pub const DEFERRED_TRANSITIONS_MAX: usize = 256;
 
 /// The number of parties (users or standalone agents) needed to fill all
-/// [cache slots](super::Policy::cache_slots) of a lazy engine. Each party may use at most the total number of
-/// slots divided by this value.
+/// [cache slots](super::ResourcePolicy::cache_slots) of a lazy engine. Each party may use at most the total
+/// number of slots divided by this value.
 pub const PARTIES_TO_FILL_CACHE: usize = 8;
 
 /// The number of posts per additional cache slot: a loaded conversation takes one more slot each time it

@@ -9,11 +9,11 @@ pub enum AcceptPolicy {
     #[default]
     WhileRoom,
     /// Accept only conversations started by known agents. A stranger's invitation waits for a
-    /// [`Choice`](super::Choice).
+    /// [`ConsentChoice`](super::ConsentChoice).
     Nobody,
     /// Accept nothing automatically. Even a known agent's new conversation waits for a
-    /// [`Choice`](super::Choice), because being known is a low bar: all members of a group become known as
-    /// soon as the local agent posts to it.
+    /// [`ConsentChoice`](super::ConsentChoice), because being known is a low bar: all members of a group
+    /// become known as soon as the local agent posts to it.
     OnlyChosen,
 }
 

@@ -281,8 +281,8 @@ impl Outbox {
         }
     }
 
-    /// Decides what a [ready](Self::ready) conversation publishes next on the topic that `keys` belong to.
-    /// Returns `None` if it must wait.
+    /// Decides what a [ready](Self::ready_conversations) conversation publishes next on the topic that `keys`
+    /// belong to. Returns `None` if it must wait.
     pub(crate) fn next_publish(
         &self,
         conversation: &ConversationId,

@@ -157,7 +157,7 @@ impl EarlyHistoryReader {
         })
     }
 
-    /// Builds and verifies a page of history from the results of the plan's [reads](EarlyReadPlan::reads).
+    /// Builds and verifies a page of history from the results of the plan's [reads](EarlyHistoryPlan::reads).
     /// The page omits re-anchors, and its cursors do not count them.
     ///
     /// Every signature is verified, each record must extend the previous record on the page, and the

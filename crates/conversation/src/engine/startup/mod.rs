@@ -40,7 +40,7 @@ pub(super) use self::watched_conversations::load_watched_conversation;
 
 impl Engine {
     /// Opens an engine from all the rows of a store by running [`StartupVerifier`] to completion, retrying
-    /// with its [fallback](Startup::fallback_config) if necessary.
+    /// with its [fallback](StartupVerifier::fallback_config) if necessary.
     ///
     /// # Errors
     /// [`OpenError`]; see [`StartupVerifier::start`] and [`StartupVerifier::finish`].
