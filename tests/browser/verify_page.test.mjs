@@ -185,7 +185,12 @@ describe("the page that checks a history", () => {
     await page.getByTestId("file").setInputFiles([file, file]);
     await page.getByTestId("comparison").waitFor();
     const values = await page.evaluate(() => window.values);
-    assert.deepEqual([values.indexOf(1), values], [values.length - 1, values.toSorted()]);
+    // The other values depend on the machine's speed, and the end of a file may be reported twice.
+    assert.deepEqual([...new Set(values.filter((value) => value === 0.5 || value === 1))], [0.5, 1]);
+    assert.deepEqual(
+      values,
+      values.toSorted((one, other) => one - other),
+    );
   });
 
   test("an overtaken reply is shown with the post that it answers, and a note that leaves the file green", async (t) => {
