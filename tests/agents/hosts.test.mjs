@@ -84,7 +84,7 @@ test("everything works when the globals are those of another realm, as under Vit
     const file = await alice.export(bob.address);
     const key = await alice.registryKey();
     const bytes = await file.arrayBuffer();
-    for (const form of [new NativeBlob([bytes]), bytes, Buffer.from(bytes)]) console.log((await verify(form, key)).verified);
+    for (const form of [new NativeBlob([bytes]), bytes, Buffer.from(bytes)]) console.log((await verify(form, key)).signaturesValid);
     console.log((await checkExport(file, { key })).result.signaturesValid);
     console.log((await (await Backend.connect({ url })).newest(topics.groupMessages(Buffer.alloc(16)))).size);
     await Promise.all([alice.close(), bob.close()]);`,

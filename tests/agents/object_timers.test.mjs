@@ -57,7 +57,7 @@ async function sendAndLeave(endpoint, address, ...texts) {
 /** Makes the backend's time of a post the deadline. */
 async function closeAt(name, address, reader, { hash }) {
   const closesAt = await eventually("the bid", async () => (await reader.receivedAt(address, [hash]))[0]);
-  await objects.call(name, "begin", { address, closesAt, graceEndsAt: closesAt + HOUR_MS });
+  await objects.call(name, "startAuction", { address, closesAt, graceEndsAt: closesAt + HOUR_MS });
   return closesAt;
 }
 
@@ -102,7 +102,7 @@ describe("an object with timers", { concurrency: true, timeout: 12 * DEFAULT_DEA
 
   test("closes an auction in which nobody has written", async (t) => {
     const gus = await open(t, "gus");
-    await objects.call("lot-0", "begin", { address: "group:gus,lot-0", closesAt: 0, graceEndsAt: 0 });
+    await objects.call("lot-0", "startAuction", { address: "group:gus,lot-0", closesAt: 0, graceEndsAt: 0 });
     assert.equal(await textLike(gus, "agent:lot-0", /sold/i), "Not sold.");
     await assertNotes("lot-0", []);
   });

@@ -64,7 +64,7 @@ const scenario = (name) => `
     const { message } = (await bob.messages().next()).value;
     expect(message.content[0].value).toEqual({ order: 17 });
     expect(await (await bob.download(readFiles(message.content)[0])).text()).toBe("quote");
-    expect((await verify(await alice.export(bob.address), await alice.registryKey())).verified).toBe(true);
+    expect((await verify(await alice.export(bob.address), await alice.registryKey())).signaturesValid).toBe(true);
     await expect(alice.send("agent:nobody", "hello")).rejects.toMatchObject({ code: "unknown-agent" });
     if (globalThis.document) {
       const { sendInChat } = await import("../chat.js");

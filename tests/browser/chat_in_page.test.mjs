@@ -378,7 +378,7 @@ describe("a chat in an app's page", () => {
       await page.evaluate(() => window.draw({ labels: { displayName: () => undefined }, locale: "de_CH" }));
     await page.getByRole("heading", { name: "ben" }).waitFor();
     const warnings = await page.evaluate(() => window.warnings.join("\n"));
-    assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["locale", "labels.displayName"]);
+    assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["labels.displayName", "locale"]);
   });
 
   check("a sent text stays in sight until it has a row", async () => {

@@ -176,8 +176,8 @@ describe("the backend in an app's own Worker", () => {
     const { verify } = await import(pathToFileURL(user.file("node_modules/@conclave/client/dist/verify.js")));
     await until("the post to be in a valid export", async () => {
       const { text, key } = await uma.run(exported, address);
-      const { signaturesValid: verified, posts } = await verify(new Blob([text]), key);
-      return verified && posts.length === 1;
+      const { signaturesValid, posts } = await verify(new Blob([text]), key);
+      return signaturesValid && posts.length === 1;
     });
   });
 
