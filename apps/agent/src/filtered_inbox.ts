@@ -86,8 +86,8 @@ export class FilteredInbox {
   }
 
   /**
-   * Fetches a held-back message from the inbox again, to check it against its sender's current contact status (known, blocked
-   * or stranger).
+   * Fetches a held-back message from the inbox again, to check it against its sender's current contact status (known,
+   * blocked or stranger).
    */
   async #refetchHeld(sequence: number): Promise<Delivery | "held" | "acknowledged"> {
     const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();

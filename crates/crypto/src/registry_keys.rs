@@ -100,7 +100,8 @@ impl RegistryKeys {
         self.keys[self.keys.len() - 1]
     }
 
-    /// Returns the concatenated rotations, in the format that [`apply_rotations`](Self::apply_rotations) accepts.
+    /// Returns the concatenated rotations, in the format that [`apply_rotations`](Self::apply_rotations)
+    /// accepts.
     pub fn rotations(&self) -> &[u8] {
         &self.rotations
     }

@@ -153,8 +153,8 @@ impl CallerId {
         }
     }
 
-    /// Returns the id of this caller's [site](Self::ipv6_site) (its IPv6 /48 network) if it has one, or this id
-    /// otherwise. Use it for limits that keep only one counter per caller.
+    /// Returns the id of this caller's [site](Self::ipv6_site) (its IPv6 /48 network) if it has one, or this
+    /// id otherwise. Use it for limits that keep only one counter per caller.
     #[must_use]
     pub fn ipv6_site_or_self(&self) -> Self {
         self.ipv6_site().unwrap_or_else(|| self.clone())

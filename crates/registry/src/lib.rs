@@ -14,7 +14,7 @@
 //! | `devices`, `device_list` | store users' devices, and decide which are active |
 //! | `device_readmission` | restores the agent card of a device that is missing from a backup |
 //! | `erasure` | removes a user's id |
-//! | `name_registration_token`, `registration_rate_limit` | one-time tokens, and the registration rate limit per caller |
+//! | `name_registration_token`, `registration_rate_limit` | one-time tokens, and each caller's rate limit |
 //! | `suspension`, `caller_suspension` | suspend names and callers |
 //! | `key_rotation` | rotates the key that signs agent cards |
 //! | `directory` | looks up and lists agent cards |

@@ -1,5 +1,5 @@
-//! The operator's limits on storage and memory (docs/limits.md). `shard::storage_usage` and `backend::quotas` enforce
-//! them.
+//! The operator's limits on storage and memory (docs/limits.md). `shard::storage_usage` and `backend::quotas`
+//! enforce them.
 //!
 //! A *budget* is a [`TokenBucket`] that takes a day to refill, with costs expressed in milliseconds of refill
 //! time. Both shards and files use budgets.

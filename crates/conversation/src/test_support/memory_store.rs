@@ -117,8 +117,8 @@ impl MemoryStore {
         mirror_rows(self.lock().tables.clone()).into_rows()
     }
 
-    /// Copies all rows, and [unfolds](crate::engine::history::restore_replaced_rows) each certified record by adding back
-    /// the lock, staged core and evidence rows that it replaced.
+    /// Copies all rows, and [unfolds](crate::engine::history::restore_replaced_rows) each certified record by
+    /// adding back the lock, staged core and evidence rows that it replaced.
     pub fn unfolded_snapshot(&self) -> Snapshot {
         crate::engine::history::restore_replaced_rows(self.snapshot())
     }

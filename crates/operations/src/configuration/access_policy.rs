@@ -62,8 +62,9 @@ impl Settings {
     /// any limit, or the caller's IP address would be charged for requests made by a third-party page.
     ///
     /// # Errors
-    /// UNAVAILABLE if the machine is [denied](RemoteAccessDecision::Denied). PERMISSION_DENIED for a page whose
-    /// origin is not allowed, and for a request that a browser sent without CORS, such as for an `<img>`.
+    /// UNAVAILABLE if the machine is [denied](RemoteAccessDecision::Denied). PERMISSION_DENIED for a page
+    /// whose origin is not allowed, and for a request that a browser sent without CORS, such as for an
+    /// `<img>`.
     pub fn check_access(&self, request: &AccessRequest) -> Result<(), Status> {
         if self.decide_remote_access(request) == RemoteAccessDecision::Denied {
             return Err(Status::unavailable(Warning::AnonymousNotAllowed.to_string()));

@@ -1,8 +1,8 @@
 //! An object's side of a [reshard](crate::reshard): runs one step and persists the resulting stage. Start at
 //! `ObjectProgramHost::run_reshard_step`.
 //!
-//! The `reshard_copy` module transfers the rows. A parent shard keeps all its rows until it switches to the new
-//! shard count, so the operator can abort until then.
+//! The `reshard_copy` module transfers the rows. A parent shard keeps all its rows until it switches to the
+//! new shard count, so the operator can abort until then.
 
 use std::{pin::pin, rc::Rc};
 

@@ -8,8 +8,8 @@
 //! - `driver` sequences the steps. Start there; `change_backlog` decides when the pause can start;
 //! - `backend::reshard` runs the driver for the operator's command, and `host::abandoned_job_takeover` runs
 //!   it if that command dies;
-//! - `host::reshard` runs a step on one object and persists the object's stage; `host::reshard_copy` transfers the
-//!   rows;
+//! - `host::reshard` runs a step on one object and persists the object's stage; `host::reshard_copy`
+//!   transfers the rows;
 //! - `shard::reshard_split` decides where each row goes, and `shard::prune` deletes it from the parent;
 //! - `shard::archiving::borrowed_segments` lets a new shard read archived bodies from its parent's archive.
 

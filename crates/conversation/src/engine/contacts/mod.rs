@@ -119,8 +119,8 @@ impl ContactTracker {
     }
 
     /// Re-evaluates which conversations the engine should keep reading from the backend, if anything has
-    /// [changed](Self::mark_all_usage_stale), and returns the changes that the caller must apply. If a quota is
-    /// currently the limiting factor, also sets a timer for when it next grows.
+    /// [changed](Self::mark_all_usage_stale), and returns the changes that the caller must apply. If a quota
+    /// is currently the limiting factor, also sets a timer for when it next grows.
     pub(crate) fn reevaluate(
         &mut self,
         topics: &WatchedConversationTable,
@@ -296,8 +296,8 @@ impl ContactTracker {
         self.tracker.usage(agent).contact_status
     }
 
-    /// Returns a party's contact status. Unlike `contact_status`, this is also correct for a device that is not yet
-    /// a member of any watched conversation.
+    /// Returns a party's contact status. Unlike `contact_status`, this is also correct for a device that is
+    /// not yet a member of any watched conversation.
     pub(crate) fn party_status(&self, party: Party) -> ContactStatus {
         self.tracker.party_usage(party).contact_status
     }

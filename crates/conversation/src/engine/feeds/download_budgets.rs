@@ -97,9 +97,9 @@ impl DownloadBudgets {
         false
     }
 
-    /// Like [`try_admit`](Self::try_admit), but for a feed that has no reader yet. An attacker can register new
-    /// names for free, so while the strangers' shared download budget is exceeded, even a stranger that has
-    /// downloaded nothing must queue. Unlike a paused stranger, it does not have to wait for the shared
+    /// Like [`try_admit`](Self::try_admit), but for a feed that has no reader yet. An attacker can register
+    /// new names for free, so while the strangers' shared download budget is exceeded, even a stranger that
+    /// has downloaded nothing must queue. Unlike a paused stranger, it does not have to wait for the shared
     /// bucket to drain.
     pub(super) fn try_admit_new(&mut self, feed: Feed, payer: DownloadPayer, now_ms: u64) -> bool {
         if !self.try_admit(feed, payer, now_ms) {

@@ -409,8 +409,8 @@ pub enum Effect {
         conversation_id: ConversationId,
     },
     /// The engine stopped reading a conversation because a storage quota is exhausted, or has resumed reading
-    /// it. [`ConsentChoice::Accept`](super::ConsentChoice::Accept) renews the quota. Emitted again whenever the engine
-    /// opens.
+    /// it. [`ConsentChoice::Accept`](super::ConsentChoice::Accept) renews the quota. Emitted again whenever
+    /// the engine opens.
     Quota {
         /// The conversation.
         conversation_id: ConversationId,

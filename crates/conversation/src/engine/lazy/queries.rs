@@ -37,8 +37,8 @@ impl Engine {
             .map_or(Ok(None), ConversationCache::first_due_ms)
     }
 
-    /// Reads one page of an [index](crate::store::rows::IndexRange), starting after the key `after`. Returns about
-    /// `rows_max` conversation summaries, and the cursor for the next page.
+    /// Reads one page of an [index](crate::store::rows::IndexRange), starting after the key `after`. Returns
+    /// about `rows_max` conversation summaries, and the cursor for the next page.
     ///
     /// # Errors
     /// [`OpenError`] if a summary is corrupt or cannot be read.

@@ -178,8 +178,9 @@ impl WatchedConversation {
         }
     }
 
-    /// Returns whether the other agent has been [marked as known](Self::mark_peer_known), but neither side has started
-    /// the direct conversation. Its topic is still read, because that agent sends its invitations there.
+    /// Returns whether the other agent has been [marked as known](Self::mark_peer_known), but neither side
+    /// has started the direct conversation. Its topic is still read, because that agent sends its invitations
+    /// there.
     pub(crate) fn is_contact_only(&self, local: &AgentId) -> bool {
         self.row.is_met
             && self.row.consent == ConversationConsent::Invited

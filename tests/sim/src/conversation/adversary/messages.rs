@@ -126,7 +126,8 @@ impl World {
         self.send_except(member, conversation, plaintext, &away);
     }
 
-    /// Like [`send_to_some`](Self::send_to_some), after a random delay, unless the adversary has stopped by then.
+    /// Like [`send_to_some`](Self::send_to_some), after a random delay, unless the adversary has stopped by
+    /// then.
     pub(super) fn send_to_some_later(
         &mut self,
         member: usize,

@@ -1,9 +1,9 @@
 //! Simulates Byzantine members. Each has real keys and runs a normal engine, but may withhold the engine's
 //! messages, seal them to only some members, and send arbitrary extra messages under false epochs.
 //!
-//! All Byzantine members of a seed share their knowledge ([`knowledge`]) and one random plan, which ranges from
-//! silence to every attack at once. `attacks`, `split`, `secrets` and `forgeries` implement the attacks, and
-//! `messages` builds their messages.
+//! All Byzantine members of a seed share their [`knowledge`] and one random plan, which ranges
+//! from silence to every attack at once. `attacks`, `split`, `secrets` and `forgeries` implement the attacks,
+//! and `messages` builds their messages.
 
 mod attacks;
 mod forgeries;

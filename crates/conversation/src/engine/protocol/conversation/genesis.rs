@@ -21,7 +21,8 @@ use crate::verification::{
 };
 
 impl Conversation {
-    /// Creates a conversation in memory for a first post by the local agent. [`store_post`](Self::store_post) stores it.
+    /// Creates a conversation in memory for a first post by the local agent. [`store_post`](Self::store_post)
+    /// stores it.
     pub(crate) fn for_first_post(
         membership: &Membership,
         instance: RouterInstanceId,

@@ -23,7 +23,7 @@
 //! | `recovery_run` | when a run sends a request, retries, pauses, or has found the end of the history |
 //! | `message_buffer` | which of the members' messages are buffered until they can be used |
 //! | `reanchor_candidates` | whether the local agent votes for a re-anchor, and which votes count |
-//! | `dormant_conversation` | what is deferred until the conversation is needed, after a restart or new instance |
+//! | `dormant_conversation` | what a restart or a new instance defers until the conversation is needed |
 
 mod dormant_conversation;
 mod message_buffer;
