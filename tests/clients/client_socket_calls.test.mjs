@@ -39,7 +39,7 @@ async function start(t, greeting = "") {
 
 test("answers find their calls in any order, and a refusal is not repeated", async (t) => {
   const { say, publish } = await start(t);
-  const calls = [publish(), publish().catch(({ end, routerInstance }) => `${end.code} ${routerInstance}`)];
+  const calls = [publish(), publish().catch(({ status, routerInstance }) => `${status.code} ${routerInstance}`)];
   await settle();
   say("id:2\r\ngrpc-status:9\r\nconclave-router-instance:new");
   say("id:1", ...SUCCESS);
