@@ -1,4 +1,4 @@
-//! Asks the app that hosts the backend to identify a caller (docs/decisions/0065-users-in-the-registry.md).
+//! Asks the app that hosts the backend to identify a caller (docs/decisions/0065-users-and-devices.md).
 
 use conclave_grpc_web::Status;
 use conclave_limits::LoginStatus;

@@ -3,7 +3,7 @@
 //! `worker` offers no random numbers or signature verification, does not know our RPC method, and passes a
 //! socket's attachment through serde. The functions in `edge/js` replace its body streams and WebSocket
 //! events, for reasons given in each file's header. Speed and size are not among them
-//! (docs/decisions/0001-worker-build.md).
+//! (docs/decisions/0001-worker-build-and-panic-recovery.md).
 
 use js_sys::{Array, Promise, Uint8Array};
 use wasm_bindgen::prelude::*;

@@ -1,5 +1,5 @@
 //! Opens a bidirectional stream, in HTTP bodies or on a WebSocket
-//! (docs/decisions/0012-streams-on-the-wire.md).
+//! (docs/decisions/0012-streams-and-websocket-calls.md).
 
 use std::{rc::Rc, time::Duration};
 

@@ -1,4 +1,4 @@
-// Tests the rows that a page shows before the check of its store has ended (docs/decisions/0086-early-rows.md).
+// Tests the rows that a page shows before the check of its store has ended (docs/decisions/0085-verifying-stored-records.md).
 
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";

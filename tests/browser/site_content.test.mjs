@@ -79,7 +79,7 @@ describe("the site's content", () => {
       assert.match(markdown, /^# /, address);
       for (const [, link] of markdown.matchAll(/\]\(([^):#]+\.md)[#)]/g)) reached.add(link);
     }
-    assert.ok(reached.has("/docs/decisions/0042-one-local-server.md"));
+    assert.ok(reached.has("/docs/decisions/0042-command-and-local-server.md"));
   });
 
   test("a link cannot publish a hidden file, or one outside the checkout", () => {

@@ -1,4 +1,4 @@
-// The size budgets of the Worker and the client (docs/decisions/0043-the-border-of-the-client.md). Only release builds
+// The size budgets of the Worker and the client (docs/decisions/0043-client-structure-and-size.md). Only release builds
 // meet them.
 
 import assert from "node:assert/strict";

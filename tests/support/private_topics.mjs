@@ -121,7 +121,7 @@ export function firstMessage(content) {
 }
 
 /**
- * Rebuilds a packed message (decision 0055). Each layer has one empty member, which takes the next layer as base64url.
+ * Rebuilds a packed message (decision 0032). Each layer has one empty member, which takes the next layer as base64url.
  * @param {Buffer} packed @param {string[]} layers @returns {Buffer}
  */
 function unpack(packed, [member, ...inner]) {

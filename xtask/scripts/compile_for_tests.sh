@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs rustc on the workspace's crates while xtask compiles the tests, with settings that no cargo profile can express.
-# docs/decisions/0044-quick-builds-and-tests.md has the reasons.
+# docs/decisions/0044-test-runs-and-benchmarks.md has the reasons.
 
 # Cargo optimises a whole package or none of it. Some libraries are worth it, but their tests take longer to optimise than to run.
 for argument; do

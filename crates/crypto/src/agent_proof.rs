@@ -1,5 +1,5 @@
 //! Signs and verifies agent proofs: the tokens with which an endpoint proves its agent's identity to a
-//! deployment (docs/decisions/0013-credentials-and-records.md).
+//! deployment (docs/decisions/0013-authentication-and-logging.md).
 //!
 //! A proof is a compact JWS, signed with the agent's key. It contains the agent card, so the Registry's
 //! public key is enough to verify it.

@@ -1,5 +1,5 @@
 //! Timestamps signed by the Registry. Each attests that the Registry saw a hash before a given time, and
-//! records the status of the signers at that time. See `docs/decisions/0039-evidence.md`.
+//! records the status of the signers at that time. See `docs/decisions/0039-exports-and-reports.md`.
 
 use crate::{AgentKey, IssuedAt, Signature, TrustedKeys};
 

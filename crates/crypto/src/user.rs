@@ -1,4 +1,4 @@
-//! Users, and the agents that are their devices (docs/decisions/0065-users-in-the-registry.md).
+//! Users, and the agents that are their devices (docs/decisions/0065-users-and-devices.md).
 //!
 //! An agent card has no field for a user. Instead, a device's card carries the hash of the [`UserId`] as its
 //! `principalId`, and the name produced by [`device_name`]. [`AgentCard::user`] reads both.

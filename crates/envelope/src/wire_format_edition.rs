@@ -3,7 +3,7 @@
 //! The newest edition adds two fields to those in the contract: a group message's signature, and the
 //! `sealed_commit_log_entry` payload. Under the contract these are unknown fields, which may contain anything
 //! and are dropped. An envelope is therefore first decoded without them, and they are read only if the
-//! contract's edition would reject it (docs/decisions/0051-two-editions.md).
+//! contract's edition would reject it (docs/decisions/0051-xmtp-wire-editions.md).
 
 use bytes::Bytes;
 use conclave_proto::xmtp::{

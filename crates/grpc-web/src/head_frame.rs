@@ -1,4 +1,4 @@
-//! The *head frame*: a call's headers, sent before its message (docs/decisions/0012-streams-on-the-wire.md).
+//! The *head frame*: a call's headers, sent before its message (docs/decisions/0012-streams-and-websocket-calls.md).
 //!
 //! A web page sends a head frame where HTTP headers would trigger a CORS preflight, and on a WebSocket, whose
 //! messages have no headers. The frame has the flag `0x40` and contains `name:value` lines, like a trailer

@@ -1,4 +1,4 @@
-//! Limits the unary calls on one WebSocket (docs/decisions/0012-streams-on-the-wire.md). Start at
+//! Limits the unary calls on one WebSocket (docs/decisions/0012-streams-and-websocket-calls.md). Start at
 //! [`CallBudget`].
 
 /// The subprotocol of a Subscribe WebSocket that starts with a head frame and can carry calls.

@@ -1,4 +1,4 @@
-//! A caller's identity in the app that the deployment serves (docs/decisions/0065-users-in-the-registry.md).
+//! A caller's identity in the app that the deployment serves (docs/decisions/0065-users-and-devices.md).
 
 use conclave_crypto::{AgentName, PrincipalId, UserId};
 use conclave_grpc_web::Status;

@@ -99,7 +99,7 @@ impl RateLimitCategory {
     }
 
     /// Returns this category's default rates for a caller of the given `kind`. The rates for publishes and
-    /// identity updates are explained in docs/decisions/0047-who-pays.md and 0051-two-editions.md.
+    /// identity updates are explained in docs/decisions/0047-rate-limits-and-quotas.md and 0051-xmtp-wire-editions.md.
     pub(crate) fn default_rates(self, kind: CallerKind) -> Rates {
         let minute = |count| Rates::from_slice(&[Rate::new(count, 60)]);
         let minute_and_hour =

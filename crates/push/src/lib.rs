@@ -1,6 +1,6 @@
 #![forbid(unsafe_code)]
 //! The push notification logic (PUSH) for two channels: webhooks and Web Push. The caller supplies storage,
-//! time, randomness and the network (docs/decisions/0061-push.md).
+//! time, randomness and the network (docs/decisions/0061-push-dispatcher.md).
 //!
 //! - [`dispatcher`]: stores recipients, subscriptions and pending deliveries, and chooses what to send. Start
 //!   here;

@@ -1,5 +1,5 @@
 //! Stores users' devices: who owns each, when the app was last opened on it, and whether it is retired
-//! (docs/decisions/0065-users-in-the-registry.md). `device_list` decides which of them are active.
+//! (docs/decisions/0065-users-and-devices.md). `device_list` decides which of them are active.
 
 use conclave_crypto::{AgentCard, AgentId, AgentName, UserId, agent_proof, user::device_name};
 use conclave_grpc_web::Status;

@@ -1,5 +1,5 @@
 //! A hybrid logical clock, which gives each publish a later `server_ns` than the previous one
-//! (docs/decisions/0051-two-editions.md).
+//! (docs/decisions/0051-xmtp-wire-editions.md).
 //!
 //! XMTP clients sort and page messages by that timestamp alone, and the platform's clock has only millisecond
 //! resolution and can be set back.

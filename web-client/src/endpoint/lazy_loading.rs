@@ -1,4 +1,4 @@
-//! Connects the engine's conversation cache to JavaScript (decision 0074). Its counterpart is
+//! Connects the engine's conversation cache to JavaScript (decision 0063). Its counterpart is
 //! `ts/endpoint/conversation_cache.ts`.
 //!
 //! In a Durable Object, the engine loads lazily and keeps only conversations with pending work in memory, so

@@ -1,4 +1,4 @@
-//! Lets JavaScript read posts while the store is still being verified at startup (decision 0086). Start at
+//! Lets JavaScript read posts while the store is still being verified at startup (decision 0085). Start at
 //! `EarlyReadHandle`.
 
 use std::cell::RefCell;

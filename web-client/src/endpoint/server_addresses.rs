@@ -1,5 +1,5 @@
 //! Tracks the server addresses to which a store's agent may send its proof of identity
-//! (`docs/decisions/0049-hosts-and-mistakes.md`).
+//! (`docs/decisions/0049-runtimes-and-bundlers.md`).
 //!
 //! A deployment's identifier and its Registry's key are public, so any server can impersonate the deployment
 //! and then replay the agent's proofs against the real one. No response can rule this out, because an

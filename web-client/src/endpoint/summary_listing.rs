@@ -1,5 +1,5 @@
 //! Lists a lazy engine's conversations, contacts, invitations and topics from their summary rows, without
-//! loading any conversation (decision 0074).
+//! loading any conversation (decision 0063).
 
 use conclave_conversation::binding::ConversationTopic;
 use conclave_conversation::engine::ContactStatus;

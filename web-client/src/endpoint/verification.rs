@@ -56,7 +56,7 @@ pub(super) async fn verify_store(
     }
 }
 
-/// Lets the web page read posts during verification, until the returned value is dropped (decision 0086).
+/// Lets the web page read posts during verification, until the returned value is dropped (decision 0085).
 /// Returns `None` on any error, leaving the full verification to report it.
 async fn offer_early_reads(
     store: &Rc<HostStore>,

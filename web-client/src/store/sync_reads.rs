@@ -1,4 +1,4 @@
-//! Synchronous store reads, for an engine that loads its conversations lazily (decision 0074). Only a Durable
+//! Synchronous store reads, for an engine that loads its conversations lazily (decision 0063). Only a Durable
 //! Object's database supports them.
 
 use std::rc::Rc;

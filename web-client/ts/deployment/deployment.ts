@@ -2,7 +2,7 @@
  * Identifies the deployment behind an address when an endpoint opens. The address alone is not enough: a deployment can
  * have several addresses, and a different deployment can take over an address. The deployment's identifier selects the
  * store, and the key of its Registry (the service that signs agents' names) verifies that the store really belongs to
- * that deployment. Start at `chooseStore`; see `docs/decisions/0016-store-openings.md`.
+ * that deployment. Start at `chooseStore`; see `docs/decisions/0016-store-migrations.md`.
  */
 import { errorFields } from "../rules/log/line.js";
 import { whenSettled } from "../rules/util/when_settled.js";

@@ -1,5 +1,5 @@
 /**
- * Draws attached pictures, for both the chat and the report (decision 0094). A picture must look the same to a member
+ * Draws attached pictures, for both the chat and the report (decision 0087). A picture must look the same to a member
  * as to the reader of a report. An `<img>` cannot guarantee that, because it plays animations and lets the page's
  * background show through.
  */

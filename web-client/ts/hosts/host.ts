@@ -1,7 +1,7 @@
 /**
  * The interface of a *host*, which hides how a platform stores data and takes locks, so that the same endpoint runs in
  * browsers, Node and Durable Objects. `browser/browser.ts` implements it with IndexedDB and Web Locks, and
- * `node/host.ts` with SQLite files and local sockets. See `docs/decisions/0031-store-in-a-file.md`.
+ * `node/host.ts` with SQLite files and local sockets. See `docs/decisions/0049-runtimes-and-bundlers.md`.
  */
 import type { ConclaveError } from "../rules/errors.js";
 import type { StorageUseEvent } from "../rules/events.js";

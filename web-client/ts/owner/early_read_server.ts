@@ -1,6 +1,6 @@
 /**
  * Serves the few reads that a page needs to show its conversations while the store is still being verified (decision
- * 0086). Verifying a long history takes seconds, and the engine only starts afterwards.
+ * 0085). Verifying a long history takes seconds, and the engine only starts afterwards.
  * `endpoint/opening/early_read_client.ts` is the page's side.
  */
 import type { EarlyReadHandle } from "../conclave_web_client.js";

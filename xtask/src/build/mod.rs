@@ -1,7 +1,7 @@
 //! Builds everything into `target/`, with tools from package registries. Start at [`parts()`]. Each part has
 //! a module.
 //!
-//! A WebAssembly module takes these steps (docs/decisions/0001-worker-build.md):
+//! A WebAssembly module takes these steps (docs/decisions/0001-worker-build-and-panic-recovery.md):
 //!
 //! 1. cargo compiles the crate ([`wasm`]);
 //! 2. `wasm-bindgen-cli-support`, linked into xtask, generates the JavaScript glue;

@@ -1,6 +1,6 @@
 //! Mutants are patches that put one bug each into production code. This module checks that each bug is found.
 //!
-//! docs/decisions/0005-simulation.md describes the format of the patch files.
+//! docs/decisions/0005-deterministic-simulation.md describes the format of the patch files.
 
 use std::{
     fs::{self, File},

@@ -1,4 +1,4 @@
-//! Encodes the outer messages in an envelope, each with its hint (decision 0055). Start at `HintedMessage`.
+//! Encodes the outer messages in an envelope, each with its hint (decision 0032). Start at `HintedMessage`.
 //!
 //! The content is `0x06`, followed by these fields for each message:
 //!

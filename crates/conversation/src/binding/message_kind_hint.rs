@@ -1,5 +1,5 @@
 //! Hints: unsigned labels that describe an outer message, so that a member can skip a redundant one without
-//! decrypting it (decision 0055).
+//! decrypting it (decision 0032).
 
 use conclave_crypto::{AgentId, EncodedSignedMessage};
 

@@ -1,4 +1,4 @@
-//! Packs an outer message into fewer bytes, and rebuilds its exact text (decision 0055).
+//! Packs an outer message into fewer bytes, and rebuilds its exact text (decision 0032).
 //!
 //! A message's ciphertext is wrapped in base64url three times, which makes it 2.4 times as long. The packed
 //! form is:

@@ -1,5 +1,5 @@
 //! The short form of an outer message, which carries only what the receiver cannot compute. The receiver
-//! rebuilds the signed message from it (decision 0055).
+//! rebuilds the signed message from it (decision 0032).
 //!
 //! | bytes | content |
 //! | - | - |

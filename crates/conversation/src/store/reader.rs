@@ -1,5 +1,5 @@
 //! Synchronous store reads, which let a lazy engine load a conversation while it is handling an input
-//! (decision 0074).
+//! (decision 0063).
 
 use super::{Key, RowRead, Snapshot, Table};
 

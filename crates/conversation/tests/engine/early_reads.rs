@@ -1,4 +1,4 @@
-//! Tests what a web page can read while its store is still being verified (decision 0086). The store belongs
+//! Tests what a web page can read while its store is still being verified (decision 0085). The store belongs
 //! to member 0.
 
 use conclave_conversation::engine::history::{HistoryPage, HistoryStart};

@@ -1,5 +1,5 @@
 //! Tests envelopes that carry several messages, and which messages a member drops unopened because of their
-//! hints, the unsigned labels that give each message's kind (decision 0055).
+//! hints, the unsigned labels that give each message's kind (decision 0032).
 
 use conclave_conversation::binding::{HintedMessage, MessageKindHint};
 use conclave_conversation::engine::{ConsentChoice, IgnoreReason};

@@ -1,5 +1,5 @@
 //! Tests that member 0 does not resend messages that are already on the topic while another member is offline
-//! (decision 0074).
+//! (decision 0063).
 
 use conclave_conversation::engine::limits::SLEEPERS_UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::RESENDS_MAX;

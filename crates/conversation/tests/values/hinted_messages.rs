@@ -1,5 +1,5 @@
 //! Tests the wire forms of outer messages, and their hints, the unsigned labels that give each message's kind
-//! (decision 0055).
+//! (decision 0032).
 
 use conclave_conversation::binding::{
     FramingError, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, MessageKindHint, TopicContent,

@@ -1,5 +1,5 @@
 //! The short form: a compact encoding of a [`SealingMaterial`] plus a summary from which the recipients can
-//! reconstruct the plaintext (decision 0055). It consists of:
+//! reconstruct the plaintext (decision 0032). It consists of:
 //!
 //! - the initialisation vector (12 bytes)
 //! - for each recipient, the ephemeral key (32 bytes) and the wrapped content key (40 bytes)

@@ -1,5 +1,5 @@
 //! Evicts readers (streams and responses being sent to a client) and unfinished transfers, to free memory for
-//! a call (docs/decisions/0047-who-pays.md).
+//! a call (docs/decisions/0047-rate-limits-and-quotas.md).
 //!
 //! Network buffers hide a reader's progress, so for several seconds a slow reader looks like a stalled one. A
 //! caller can evict its own readers after a short grace period. Other callers' readers get a much longer one,

@@ -1,4 +1,4 @@
-//! Stores old envelope bodies outside their shard (docs/decisions/0036-archive.md).
+//! Stores old envelope bodies outside their shard (docs/decisions/0036-envelope-archive.md).
 //!
 //! A *segment* is the concatenated bodies of a run of neighbouring envelopes. It is immutable and has a
 //! random name. It is stored either in the deployment's bucket or in a *volume*, an archive object that

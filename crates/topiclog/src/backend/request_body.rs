@@ -1,5 +1,5 @@
 //! Receives the body of a request or a file upload. A client can declare any length and then send nothing, so
-//! memory is reserved only as bytes arrive (docs/decisions/0047-who-pays.md). Start at
+//! memory is reserved only as bytes arrive (docs/decisions/0047-rate-limits-and-quotas.md). Start at
 //! `Backend::receive_body`.
 
 use std::pin::pin;

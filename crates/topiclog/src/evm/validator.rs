@@ -2,7 +2,7 @@
 //!
 //! No published validator is usable here. None of them distinguishes an invalid signature (API-271) from a
 //! node that allows too little gas (API-231), and each either reverts on some valid signature or accepts an
-//! invalid one. `docs/decisions/0007-identity-admission.md` lists the cases.
+//! invalid one. `docs/decisions/0007-identity-update-validation.md` lists the cases.
 //!
 //! The program is the creation code of a contract that is never deployed: an `eth_call` without a recipient
 //! runs it and returns its output. The arguments are appended to the code, so that the program finds them in

@@ -1,4 +1,4 @@
-//! Stores files that clients have encrypted (ATCH; docs/decisions/0064-files.md).
+//! Stores files that clients have encrypted (ATCH; docs/decisions/0064-file-attachments.md).
 //!
 //! A single object, `files`, keeps the index of all files. File contents are split into *pieces* of at most 1
 //! MiB, which are stored as the segments of an [archive](crate::archive): in the bucket if there is one, and

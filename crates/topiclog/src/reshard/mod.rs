@@ -1,5 +1,5 @@
 //! The stages and steps of a *reshard*, which multiplies the number of shards
-//! (docs/decisions/0083-reshard.md).
+//! (docs/decisions/0083-online-resharding.md).
 //!
 //! A topic's shard is its slot modulo the shard count, so each new shard (a *child*) takes all its rows from
 //! one old shard, its *parent*. A parent sends its rows while it continues to serve, and then sends whatever

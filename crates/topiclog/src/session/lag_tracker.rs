@@ -1,5 +1,5 @@
 //! Handles a stream whose caller has no memory quota left for its envelopes
-//! (docs/decisions/0047-who-pays.md).
+//! (docs/decisions/0047-rate-limits-and-quotas.md).
 //!
 //! A burst fills the queues of all streams on a topic before any client can read, so at that moment a stalled
 //! stream is indistinguishable from a healthy one. A stream that runs out of memory therefore *lags*: it

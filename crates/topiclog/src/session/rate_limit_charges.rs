@@ -1,5 +1,5 @@
 //! Charges a stream's caller for rent, updates and catch-up reads (RATE-030 to RATE-034), and for live
-//! delivery (docs/decisions/0047-who-pays.md). *Rent* is the rate-limit category `stream_rent`: a charge for
+//! delivery (docs/decisions/0047-rate-limits-and-quotas.md). *Rent* is the rate-limit category `stream_rent`: a charge for
 //! each minute that the stream is open.
 
 use std::task::Context;

@@ -5,7 +5,7 @@
 //! publish, and an in-memory count would be lost when the shard hibernates. The shard therefore divides a
 //! budget into *steps* and rounds each charge stochastically: a charge of a hundredth of a step is written as
 //! one whole step, one time in a hundred. The total is correct on average, and is stored entirely in the
-//! table (docs/decisions/0047-who-pays.md).
+//! table (docs/decisions/0047-rate-limits-and-quotas.md).
 
 use std::{
     cell::{Cell, RefCell},

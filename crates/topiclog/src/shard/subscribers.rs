@@ -4,7 +4,7 @@
 //! Registrations are kept only in memory. After hibernation or a restart, a shard still has its streams, but
 //! only a filter of each stream's topics. A publish then asks the matching streams to register again, and
 //! each session catches up to the heads in the response. Recovery asks all streams, because the shard may
-//! have stored envelopes without pushing them (docs/decisions/0012-streams-on-the-wire.md).
+//! have stored envelopes without pushing them (docs/decisions/0012-streams-and-websocket-calls.md).
 
 use std::{
     cell::RefCell,

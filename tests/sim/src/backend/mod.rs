@@ -1,5 +1,5 @@
 //! Simulation of the backend: a whole deployment, its clients, and everything that can go wrong between them,
-//! in one thread under virtual time (docs/decisions/0005-simulation.md).
+//! in one thread under virtual time (docs/decisions/0005-deterministic-simulation.md).
 //!
 //! - `world`, `object`, `object_run`, `alarm`, `sockets`, `storage`, `object_runtime`, `pipe`: the simulated
 //!   platform and its faults; `edge`: the Workers;

@@ -213,7 +213,7 @@ impl Object {
     }
 
     /// Crashes the object, which loses its memory and its non-durable writes. Its streams close, but may
-    /// survive if no request was running (docs/decisions/0001-worker-build.md).
+    /// survive if no request was running (docs/decisions/0001-worker-build-and-panic-recovery.md).
     pub(super) fn crash(self: &Rc<Self>, world: &Rc<World>) {
         let Some(run) = self.run.borrow_mut().take() else {
             return;

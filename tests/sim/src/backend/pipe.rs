@@ -49,7 +49,7 @@ impl Pipe {
         let fate = if world.should_inject(Fault::Stream) {
             match world.random.below(8) {
                 // A socket is reliable until it breaks. Only pushes are dropped, repeated or reordered,
-                // because a session must treat them as hints (docs/decisions/0012-streams-on-the-wire.md).
+                // because a session must treat them as hints (docs/decisions/0012-streams-and-websocket-calls.md).
                 0 => {
                     self.close();
                     return;

@@ -1,5 +1,5 @@
 //! Simulates conversations: several engines with their stores, one Router, and injected faults. Everything
-//! runs in one thread under virtual time (docs/decisions/0005-simulation.md).
+//! runs in one thread under virtual time (docs/decisions/0005-deterministic-simulation.md).
 //!
 //! - `world`: the event queue; `shell`, `timers`: run each engine; `network`: connects the engines to the
 //!   Router;

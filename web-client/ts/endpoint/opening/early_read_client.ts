@@ -1,6 +1,6 @@
 /**
  * The client behind the endpoint that an app receives through `onReadable`, while the store is still being verified
- * (decision 0086). It serves a few kinds of read through the store owner's `EarlyReadAccess`, and queues all other
+ * (decision 0085). It serves a few kinds of read through the store owner's `EarlyReadAccess`, and queues all other
  * calls and all events until opening has finished.
  */
 import { ConclaveError } from "../../rules/errors.js";

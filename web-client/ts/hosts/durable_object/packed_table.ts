@@ -4,7 +4,7 @@
  * pages, the last of which stays partly empty. Packed rows share their pages, and a write is still billed as one row.
  *
  * A pack contains adjacent rows whose keys have the same first component. Its own key is that of the row it was created
- * with. See `docs/decisions/0063-an-agent-in-an-object.md`.
+ * with. See `docs/decisions/0063-agents-in-durable-objects.md`.
  */
 import { isBytes } from "../../rules/util/type_guards.js";
 import type { RowChange, RowKey, RowLookup, TableRow } from "../host.js";

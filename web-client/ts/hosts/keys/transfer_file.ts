@@ -1,6 +1,6 @@
 /**
  * Reads and writes the file that carries a moved agent. It contains the agent's key and history, so it is encrypted
- * with a passphrase. See `docs/decisions/0025-keys.md` for the layout.
+ * with a passphrase. See `docs/decisions/0025-key-storage-and-transfer.md` for the layout.
  *
  * The file is a header followed by frames, each encrypted with its index as the nonce. The first frame is empty and
  * verifies the passphrase, the last is empty and proves that the file is complete, and each frame in between holds one

@@ -21,7 +21,7 @@
 //! | `integrity_scrub` | verifies, in the background, the rows that loading skips |
 //! | `stored_rate_limit_buckets` | persists the rate limits across restarts |
 //!
-//! The types exposed to the shell are in `io`, as are all limits and timeouts. Decision 0074 lists the
+//! The types exposed to the shell are in `io`, as are all limits and timeouts. Decision 0063 lists the
 //! rejected alternatives.
 
 mod cache;

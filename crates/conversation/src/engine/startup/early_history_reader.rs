@@ -1,5 +1,5 @@
 //! Reads posts from a store that is still being verified, so that a web page can show them immediately
-//! (decision 0086). Start at `EarlyHistoryReader`.
+//! (decision 0085). Start at `EarlyHistoryReader`.
 //!
 //! The reader verifies everything it returns, and can neither sign nor write. Its cost is independent of the
 //! number of stored posts.

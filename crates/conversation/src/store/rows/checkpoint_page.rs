@@ -1,5 +1,5 @@
 //! A checkpoint of 64 older, verified records, which a lazy engine loads instead of the records themselves
-//! (decision 0074). Start at `RecordPageRow`.
+//! (decision 0063). Start at `RecordPageRow`.
 //!
 //! The row is binary, because loading a long conversation reads hundreds of them. Numbers and fields are
 //! encoded as in a certified record's row. Each record's entry consists of:

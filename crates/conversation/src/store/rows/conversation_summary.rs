@@ -1,4 +1,4 @@
-//! Rows that tell a lazy engine about the conversations it has not loaded (decision 0074). Start at
+//! Rows that tell a lazy engine about the conversations it has not loaded (decision 0063). Start at
 //! `ConversationSummaryRow`.
 //!
 //! Each conversation, pending invitation or contact has a summary. Secondary indexes look up summaries by

@@ -1,5 +1,5 @@
 //! Writes a conversation's summary, and updates its index rows and the parties' usage totals in the same
-//! commit (decision 0074).
+//! commit (decision 0063).
 
 use super::{ReadSet, RowRead, RowWrite, Table, TransitionDecision, TransitionRejection, row_read};
 use crate::store::Row;

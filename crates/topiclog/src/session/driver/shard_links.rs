@@ -1,5 +1,5 @@
 //! Lets a client's publishes reuse the shard connections of its stream
-//! (docs/decisions/0012-streams-on-the-wire.md).
+//! (docs/decisions/0012-streams-and-websocket-calls.md).
 
 use std::{fmt, pin::pin, rc::Weak};
 

@@ -1,5 +1,5 @@
 //! Gives one lazy program that sleeps a crowd of peers, and far fewer cache slots than conversations
-//! (decision 0074). Start at `run`.
+//! (decision 0063). Start at `run`.
 //!
 //! - `host`: does what an `AgentObject` does around the lazy engine;
 //! - `reference_engine`: opens a whole engine on a copy of the store, for the checkers to compare.

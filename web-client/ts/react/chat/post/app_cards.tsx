@@ -1,5 +1,5 @@
 /**
- * Lets the app render a data part as an *app card*, with buttons that reply to its post (decision 0094). Start at
+ * Lets the app render a data part as an *app card*, with buttons that reply to its post (decision 0087). Start at
  * `DataPart`.
  *
  * A card depends on rows other than its own, namely the replies. It reads them from a React context, so a new reply

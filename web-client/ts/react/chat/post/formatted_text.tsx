@@ -1,5 +1,5 @@
 /**
- * Lets the app format a text part, for example as Markdown (decision 0094). Formatting can hide words that the author
+ * Lets the app format a text part, for example as Markdown (decision 0087). Formatting can hide words that the author
  * signed, so the plain text is always one click away. Start at `FormattedText`.
  */
 import { createContext, type ReactNode, useContext } from "react";

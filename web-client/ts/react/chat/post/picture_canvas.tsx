@@ -1,6 +1,6 @@
 /**
  * Draws pictures on a canvas that matches its size on screen. With too few pixels the picture stays small, and with too
- * many the browser skips some when downscaling, which can reveal a different picture (decision 0094). Every picture in
+ * many the browser skips some when downscaling, which can reveal a different picture (decision 0087). Every picture in
  * the chat is therefore a `PictureCanvas`, which is redrawn when its frame changes.
  */
 import { type ReactNode, useEffect, useRef, useState } from "react";

@@ -11,7 +11,7 @@ use crate::values::{DirectPacket, Plaintext};
 
 impl Conversation {
     /// Returns whether a message with this hint is known to be redundant, so that it can be dropped without
-    /// decrypting it (decision 0055).
+    /// decrypting it (decision 0032).
     ///
     /// Redundant messages are common, because every member sends a copy of each record and every author
     /// resends the head. Nothing is dropped during a recovery, because a message from any member restarts its
