@@ -86,7 +86,7 @@ export class ShownPostLogStore {
   }
 
   /**
-   * Persists the recollection immediately, after applying an optional change. A failure is logged, and the write is
+   * Persists the entries immediately, after applying an optional change. A failure is logged, and the write is
    * retried on the view's next read.
    */
   async trySave(change = (current: ShownPostLog) => current): Promise<void> {
@@ -95,7 +95,7 @@ export class ShownPostLogStore {
   }
 
   /**
-   * Merges the stored entries into the current recollection. Any difference from `expected` was written by another tab
+   * Merges the stored entries into the current log. Any difference from `expected` was written by another tab
    * or an earlier visit.
    */
   #mergeStored(entries: readonly ShownPostLogEntry[] | undefined, expected: ShownPostLog): void {

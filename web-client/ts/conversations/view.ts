@@ -362,11 +362,11 @@ export class LiveConversationView implements ConversationView {
       this.#loader.applyChange(change);
       refresh();
     });
-    const stopRecollection = shownLogChanges.watch((affected) => affected(this.address) && refresh());
+    const stopWatchingLog = shownLogChanges.watch((affected) => affected(this.address) && refresh());
     closed.addEventListener("abort", cancelTimer);
     return () => {
       stop();
-      stopRecollection();
+      stopWatchingLog();
       this.#leftSnapshot = "current";
       this.#loader.applyChange("unknown");
       closed.removeEventListener("abort", cancelTimer);
@@ -387,7 +387,7 @@ export class LiveConversationView implements ConversationView {
     this.#roster.poll().catch(() => undefined);
     // Without a subscriber, the view receives no events, so anything may have changed.
     if (!this.isWatched) this.#loader.applyChange("unknown");
-    // Prefetch the recollection (the record of posts shown earlier) into the cache, so that the first rows do not wait
+    // Prefetch the log of previously shown posts into the cache, so that the first rows do not wait
     // for two sequential reads.
     // Expected: any error from this read, which `recordShown` receives again below.
     source.loadShownLog(address).catch(() => undefined);

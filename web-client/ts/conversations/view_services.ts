@@ -18,8 +18,8 @@ export interface ViewServices {
   /** Notifies views of which conversations need to be read again. */
   readonly changes: ChangeNotifier;
   /**
-   * Notifies views when a conversation's recollection (its record of the uncertified posts shown) has been written.
-   * Separate from `changes` because recollections do not affect conversation lists.
+   * Notifies views when a conversation's log of shown uncertified posts has been written.
+   * Separate from `changes` because these logs do not affect conversation lists.
    */
   readonly shownLogChanges: ChangeNotifier;
   /** The endpoint's conversations, invitations and blocks. */

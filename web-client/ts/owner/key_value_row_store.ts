@@ -65,7 +65,8 @@ type FoundRows = readonly (readonly TableRow[])[];
 export const rowText = (row: TableRow | undefined): string =>
   new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
 
-const encodeUtf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
+export const encodeUtf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
+
 const rowJson = (row: TableRow | undefined): ValueJson => rowText(row) || null;
 const entrySizeBytes = (key: string, json: ValueJson): number => (json ? encodeUtf8(key + json).length : 0);
 const toRowLookup = (key: string): RowLookup => rowAt(TABLE, [SCOPE, key]);

@@ -3,7 +3,7 @@
  * today, and until posts are certified, a dishonest author can replace them, reorder them or insert another above them
  * without the user noticing. A "yes" would then be signed as a reply to posts that the user never read.
  *
- * Each view therefore keeps a *recollection*: a persistent record of the uncertified posts that it has shown (decision
+ * Each view therefore keeps a `ShownPostLog`: a persistent record of the uncertified posts that it has shown (decision
  * 0090). An honest author never triggers a warning, so every row is recorded, whether or not the user has read it. Does
  * no I/O. Start at `ShownPostLog.recordShown`.
  */
@@ -12,7 +12,7 @@ import { memoized } from "../../rules/util/memoized.js";
 import { rowKey } from "./post_rows.js";
 
 /**
- * The maximum length of a recollection's entries as JSON, which are stored as a single value. Enough for about 1,000
+ * The maximum length of a log's entries as JSON, which are stored as a single value. Enough for about 1,000
  * uncertified posts.
  */
 const JSON_LENGTH_MAX = 120_000;
@@ -194,7 +194,7 @@ export class ShownPostLog {
 
   /**
    * Compares the remembered posts with the next certified posts, which must start at position `start`, and returns the
-   * updated recollection.
+   * updated log.
    */
   reconcileWithCertified(certified: readonly PostIdentity[]): ShownPostLog {
     const { start } = this;
@@ -250,14 +250,14 @@ export class ShownPostLog {
     return new ShownPostLog(this.entries.filter((entry) => !isReported(entry)));
   }
 
-  /** Performs a three-way merge: applies the changes between `before` and `after` to this recollection. */
+  /** Performs a three-way merge: applies the changes between `before` and `after` to this log. */
   merge(before: ShownPostLog, after: ShownPostLog): ShownPostLog {
     const kept = [...this.#entries].filter(([id]) => after.#entries.has(id) || !before.#entries.has(id));
     const added = [...after.#entries].filter(([id]) => !before.#entries.has(id));
     return new ShownPostLog([...kept, ...added].map(([, entry]) => entry));
   }
 
-  /** Returns whether this recollection differs enough from `stored` to be worth writing to the store. */
+  /** Returns whether this log differs enough from `stored` to be worth writing to the store. */
   differsFrom(stored: ShownPostLog): boolean {
     return this.#comparisonKey() !== stored.#comparisonKey();
   }

@@ -3,7 +3,7 @@
  * call for listing subscriptions. There is one row for the target, and one per topic with the *round* (a generation
  * counter) in which it was subscribed to. The rows live in the agent's store, so they are moved and deleted with it.
  */
-import { rowText } from "../key_value_row_store.js";
+import { encodeUtf8, rowText } from "../key_value_row_store.js";
 import type { SubscriptionShortage } from "../../rules/object/push_subscription_priority.js";
 import type { RowChange, Database, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsAfter } from "../../hosts/row_lookups.js";
@@ -21,7 +21,6 @@ const PAGE_ROWS = 1_000;
 /** A string that sorts after every base64url string. */
 const AFTER_ALL = "~";
 
-const encodeUtf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const parseGenerations = (rows: readonly TableRow[]): TopicGenerations =>
   new Map(rows.map((row) => [String(row[0][1]), Number(rowText(row))]));
 
