@@ -1,6 +1,7 @@
 //! The method and headers of a call. They come from an HTTP request, and may be supplemented by a *head
-//! frame*, which carries headers in a body or WebSocket message (docs/decisions/0012-streams-and-websocket-calls.md).
-//! `RpcCall` reads only a [`CallMetadata`], so it treats both sources alike.
+//! frame*, which carries headers in a body or WebSocket message
+//! (docs/decisions/0012-streams-and-websocket-calls.md). `RpcCall` reads only a [`CallMetadata`], so it
+//! treats both sources alike.
 
 use std::{net::IpAddr, rc::Rc};
 

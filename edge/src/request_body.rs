@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_of_the_longest_allowed_length_fits_the_body_that_is_kept_in_either_encoding() {
+    fn the_body_size_limit_fits_a_maximum_size_message_even_when_base64_encoded() {
         for max_request_bytes in [0, 1, 2, 3, 4 << 20] {
             let framed = max_request_bytes + conclave_grpc_web::frame::HEADER_BYTES;
             assert!(body_bytes_max(max_request_bytes) >= framed.div_ceil(3) * 4);

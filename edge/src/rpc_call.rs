@@ -268,7 +268,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_dotted_service_and_a_method_make_a_call() {
+    fn is_rpc_path_requires_a_dotted_service_name_followed_by_a_method() {
         assert!(is_rpc_path("/xmtp.backend.v1.QueryService/Query"));
         for path in [
             "/",

@@ -1,4 +1,5 @@
-//! Serves a Subscribe WebSocket that also carries unary calls (docs/decisions/0012-streams-and-websocket-calls.md).
+//! Serves a Subscribe WebSocket that also carries unary calls
+//! (docs/decisions/0012-streams-and-websocket-calls.md).
 //!
 //! Start at [`accept`]. The client sends its credential and agent proof in its first message, a head frame,
 //! so a new agent can connect while it is still registering.

@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_that_is_not_whole_or_not_exact_is_rejected() {
+    fn to_row_rejects_numbers_that_are_not_safe_integers() {
         for number in [0.5, f64::NAN, f64::INFINITY, 9_007_199_254_740_992.0] {
             assert!(to_row(vec![SqlStorageValue::Float(number)]).is_err(), "{number}");
         }

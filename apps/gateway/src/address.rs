@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn the_client_is_the_rightmost_address_that_is_no_trusted_proxy() {
+    fn client_address_is_the_rightmost_address_that_is_not_a_trusted_proxy() {
         let proxies: TrustedProxies = "10.0.0.0/8, ::1".parse().expect("networks");
         for (peer, values, client) in [
             ("1.1.1.1", &["2.2.2.2"][..], "1.1.1.1"),
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_network_with_host_bits_is_rejected() {
+    fn trusted_proxies_rejects_malformed_networks_and_networks_with_host_bits() {
         for text in ["10.0.0.1/8", "10.0.0.0/33", "proxy", "10.0.0.0/8,"] {
             assert!(text.parse::<TrustedProxies>().is_err(), "{text}");
         }
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn ipv6_counts_by_its_first_64_bits_and_mapped_ipv4_as_ipv4() {
+    fn client_key_groups_ipv6_by_64_bit_prefix_and_treats_mapped_ipv4_as_ipv4() {
         let client = |text| ClientKey::from(ip(text));
         assert_eq!(client("2001:db8::1"), client("2001:db8::ffff:0:0:2"));
         assert_ne!(client("2001:db8::1"), client("2001:db8:0:1::1"));

@@ -283,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_deadline_is_the_callers_and_only_a_calls() {
+    fn client_deadline_uses_a_valid_grpc_timeout_header_only_for_grpc_calls() {
         let mut headers = HeaderMap::new();
         assert_eq!(client_deadline(RequestKind::Native, &headers), None);
         headers.insert("grpc-timeout", HeaderValue::from_static("1S"));
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_deadline_gives_the_backend_no_more_time_to_begin() {
+    fn response_deadline_is_capped_at_the_response_timeout() {
         let now = Instant::now();
         assert_eq!(response_deadline(now, None), now + RESPONSE_TIMEOUT);
         assert_eq!(

@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn limits_are_lowered_only_if_descriptors_are_short() {
+    fn connection_and_call_limits_are_lowered_only_if_the_descriptor_limit_is_too_low() {
         for (descriptors, limits) in [(256, (86, 42)), (1024, (470, 234)), (65_536, (10_000, 10_000))] {
             let mut settings = Settings::new("http://a:1".parse().expect("an address"));
             settings.lower_limits_to(descriptors);

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_native_call_becomes_a_grpc_web_call() {
+    fn native_grpc_request_headers_are_rewritten_to_grpc_web() {
         let parts = carried(
             RequestKind::Native,
             "http://api.example/a.B/C",
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_of_one_connection_stay_on_it() {
+    fn hop_by_hop_headers_are_removed_except_those_needed_for_an_upgrade() {
         let headers = [
             ("connection", "keep-alive, x-hop"),
             ("x-hop", "1"),
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_cannot_have_the_headers_of_its_proxy_removed() {
+    fn forwarding_headers_are_kept_even_if_listed_in_the_connection_header() {
         for name in ["x-forwarded-for", "x-real-ip", "forwarded", "via"] {
             let parts = carried(
                 RequestKind::Plain,
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_native_response_has_nothing_of_browsers() {
+    fn native_grpc_responses_omit_cors_headers_and_content_length() {
         let mut headers = HeaderMap::new();
         for (name, value) in [
             ("content-type", "application/grpc-web+proto"),

@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn request_ids_are_uuids_and_differ() {
+    fn request_ids_are_distinct_v4_uuids() {
         let one = new_request_id();
         let other = new_request_id();
         assert_ne!(one, other);
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_speaks_as_it_was_asked() {
+    fn error_response_uses_the_protocol_of_the_request() {
         let status = Status::unavailable("no backend");
         let fail = |kind| error_response(kind, &status, StatusCode::BAD_GATEWAY, CallLog::new("/"), None);
         let native = fail(RequestKind::Native);

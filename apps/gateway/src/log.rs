@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flood_of_failures_is_logged_in_part() {
+    fn line_limiter_allows_100_lines_per_second() {
         let mut throttle = LineLimiter {
             since: None,
             lines: 0,

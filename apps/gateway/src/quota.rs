@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn the_clients_of_one_ipv6_site_get_two_quotas_together() {
+    fn clients_in_one_ipv6_site_share_a_limit_of_twice_the_client_quota() {
         let pool = QuotaPool::new(100, 10);
         let take = |site, subnet| {
             pool.try_acquire(Some(
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn each_greedy_client_leaves_room_and_everything_is_returned() {
+    fn greedy_clients_cannot_exhaust_the_pool_and_dropped_permits_are_released() {
         let pool = QuotaPool::new(100, 30);
         let take_all = |client| iter::from_fn(|| pool.try_acquire(client)).collect::<Vec<_>>();
         let taken = [1, 2, 3, 4].map(|number| take_all(Some(client(number))));

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_other_than_calls_are_classified_too() {
+    fn classify_recognizes_plain_upgrade_preflight_and_connect_requests() {
         let h1 = Version::HTTP_11;
         assert_eq!(kind(Method::GET, h1, &[]), RequestKind::Plain);
         assert_eq!(

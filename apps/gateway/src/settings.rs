@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_backend_is_a_host_and_a_port_without_tls() {
+    fn upstream_address_accepts_only_an_http_url_with_a_host_and_port() {
         for good in [
             "http://127.0.0.1:8081",
             "http://[::1]:1/",

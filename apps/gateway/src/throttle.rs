@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_a_client_that_keeps_being_rejected_is_throttled_until_it_stops() {
+    async fn a_repeatedly_rate_limited_client_is_throttled_until_its_bucket_drains() {
         let throttle = Throttle::new(1);
         for _ in 0..=50 {
             assert!(delay(&throttle, 1, true).await.is_zero());
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn cancelling_calls_does_not_avoid_being_throttled() {
+    async fn cancelled_calls_count_towards_throttling() {
         let throttle = Throttle::new(1);
         for _ in 0..100 {
             drop(throttle.acquire(client(1), 0).await);
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_client_waits_only_for_its_own_calls_and_idle_clients_are_forgotten() {
+    async fn concurrency_is_limited_per_client_and_idle_clients_are_evicted() {
         let throttle = Throttle::new(1);
         let _running = throttle.acquire(client(0), 0).await;
         for number in 1..5_000 {
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_site_is_throttled_by_the_waste_of_many_networks_but_not_by_that_of_one() {
+    async fn cancelled_calls_throttle_a_whole_ipv6_site_only_if_they_come_from_many_subnets() {
         let network = |site, subnet| IpAddr::from([0x2001, 0xdb8, site, subnet, 0, 0, 0, 1_u16]).into();
         let throttle = Throttle::new(1);
         for subnet in 0..200 {

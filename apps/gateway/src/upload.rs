@@ -122,7 +122,7 @@ mod tests {
     use crate::quota::QuotaPool;
 
     #[tokio::test(start_paused = true)]
-    async fn single_bytes_do_not_keep_a_large_upload_alive_and_a_slow_link_does() {
+    async fn an_upload_times_out_at_one_byte_per_second_but_not_at_4_kib_per_second() {
         for (bytes_per_second, is_alive) in [(1, false), (4_096, true)] {
             let mut upload = UploadBuffer::start(QuotaPool::new(2 << 20, 2 << 20).empty_permit(None));
             assert!(upload.push(&vec![0; 1 << 20]));

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn only_whole_messages_pass_wherever_the_bytes_are_cut() {
+    fn message_buffer_yields_complete_messages_regardless_of_chunk_boundaries() {
         let first = frame(0x02, 300);
         let ping = frame(0x89, 5);
         let last = frame(0x80, MAX - 300);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_is_rejected_at_its_head() {
+    fn an_oversized_or_malformed_frame_is_rejected_from_its_header_alone() {
         let empty_parts = frame(0x00, 0).repeat(FRAMES_MAX);
         for (stream, violation) in [
             (head(0x82, MAX as u64 + 1), CloseReason::TooLong),
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn the_unfinished_messages_of_one_client_share_its_memory() {
+    fn incomplete_messages_from_one_client_share_its_memory_quota() {
         let memory = QuotaPool::new(4_000, 1_000);
         let message = frame(0x82, 600);
         let mut first = messages(&memory);

@@ -18,7 +18,7 @@ use tokio::{
 const MIB: usize = 1024 * 1024;
 
 #[tokio::test]
-async fn a_caller_that_does_not_read_stops_the_backend_and_no_other_caller() {
+async fn a_stalled_reader_applies_backpressure_to_the_backend_without_blocking_other_calls() {
     const OFFERED: usize = 64 * MIB;
     const HELD_AT_MOST: usize = 24 * MIB;
     let gateway = Gateway::start().await;
@@ -76,7 +76,7 @@ async fn a_caller_that_does_not_read_stops_the_backend_and_no_other_caller() {
 }
 
 #[tokio::test]
-async fn a_backend_that_does_not_read_stops_the_caller() {
+async fn a_stalled_backend_applies_backpressure_to_the_client() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
@@ -115,7 +115,7 @@ async fn a_backend_that_does_not_read_stops_the_caller() {
 
 // API-281
 #[tokio::test]
-async fn shutdown_finishes_unary_calls_and_ends_streams() {
+async fn shutdown_lets_unary_calls_finish_and_ends_streams_with_unavailable() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut asked = caller.call("/a.B/Asked", &[]).await;
@@ -158,7 +158,7 @@ async fn shutdown_finishes_unary_calls_and_ends_streams() {
 
 // API-281
 #[tokio::test]
-async fn what_is_not_answered_when_the_drain_is_over_is_unavailable() {
+async fn requests_still_pending_at_the_drain_timeout_fail_with_unavailable() {
     let gateway = Gateway::start_with(|settings| settings.drain_timeout = Duration::from_millis(50)).await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[]).await;
@@ -182,7 +182,7 @@ async fn what_is_not_answered_when_the_drain_is_over_is_unavailable() {
 }
 
 #[tokio::test]
-async fn one_call_too_many_is_unavailable_and_its_slot_is_given_back() {
+async fn calls_over_the_concurrency_limit_fail_with_unavailable_until_a_slot_is_free() {
     let gateway = Gateway::start_with(|settings| settings.max_calls = 1).await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut first = caller.call("/a.B/C", &[]).await;
@@ -207,11 +207,11 @@ async fn one_call_too_many_is_unavailable_and_its_slot_is_given_back() {
 /// The HTTP/2 connection preface.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// Longer than both the idle timeout and the drain timeout.
+/// A duration longer than both the idle timeout and the drain timeout.
 const LONG: Duration = Duration::from_secs(600);
 
 #[tokio::test(start_paused = true)]
-async fn a_connection_that_asks_nothing_is_closed_however_much_of_http_2_it_spoke() {
+async fn a_connection_that_goes_idle_during_or_after_the_http_2_preface_is_closed() {
     let gateway = Gateway::start().await;
     for partial in [&PREFACE[..4], PREFACE] {
         let mut stream = TcpStream::connect(gateway.address).await.expect("connected");
@@ -226,7 +226,7 @@ async fn a_connection_that_asks_nothing_is_closed_however_much_of_http_2_it_spok
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_connection_that_asks_nothing_holds_up_no_drain() {
+async fn a_connection_without_a_request_does_not_block_shutdown() {
     let gateway = Gateway::start_with(|settings| settings.drain_timeout = LONG).await;
     let mut stream = TcpStream::connect(gateway.address).await.expect("connected");
     stream.write_all(&PREFACE[..4]).await.expect("open");
@@ -240,7 +240,7 @@ async fn a_connection_that_asks_nothing_holds_up_no_drain() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_websocket_that_its_backend_closed_is_not_held_by_a_caller_that_does_not_close() {
+async fn a_websocket_closed_by_the_backend_is_dropped_even_if_the_client_stays_connected() {
     let gateway = Gateway::start().await;
     let (mut caller, mut backend) = websocket(&gateway).await;
     backend.shutdown().await.expect("open");
@@ -253,11 +253,11 @@ async fn a_websocket_that_its_backend_closed_is_not_held_by_a_caller_that_does_n
 }
 
 #[tokio::test]
-async fn a_caller_that_is_still_sending_gets_the_last_message_of_a_closed_websocket() {
+async fn a_client_that_is_still_sending_receives_the_last_message_of_a_closed_websocket() {
     let gateway = Gateway::start().await;
     let (mut caller, backend) = websocket(&gateway).await;
     drop(backend);
-    // This is more than the kernel can buffer, so the write completes only if the gateway keeps reading.
+    // 16 MiB is more than the kernel can buffer, so the write completes only if the gateway keeps reading.
     caller.write_all(&vec![0; 16 << 20]).await.expect("no reset");
     let mut response = Vec::new();
     caller.read_to_end(&mut response).await.expect("the end");

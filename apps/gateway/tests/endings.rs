@@ -11,7 +11,7 @@ use conclave_gateway::settings::BIDIRECTIONAL_PATH;
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 
 #[tokio::test]
-async fn a_caller_that_cancels_closes_its_connection_to_the_backend_at_once() {
+async fn cancelling_a_call_resets_its_backend_connection() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     // Cancel before the response starts.
@@ -35,7 +35,7 @@ async fn a_caller_that_cancels_closes_its_connection_to_the_backend_at_once() {
 }
 
 #[tokio::test]
-async fn a_caller_that_is_gone_closes_its_connections_to_the_backend_at_once() {
+async fn a_client_disconnect_resets_the_backend_connections_of_its_calls() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[]).await;
@@ -63,7 +63,7 @@ async fn a_caller_that_is_gone_closes_its_connections_to_the_backend_at_once() {
 
 // API-281
 #[tokio::test]
-async fn a_backend_that_goes_away_leaves_a_status() {
+async fn a_call_fails_with_unavailable_when_the_backend_disconnects() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     for partial in [
@@ -91,7 +91,7 @@ async fn a_backend_that_goes_away_leaves_a_status() {
 
 // API-281
 #[tokio::test]
-async fn without_a_backend_every_kind_of_caller_gets_an_error_in_its_own_protocol() {
+async fn an_unreachable_backend_is_reported_in_each_clients_own_protocol() {
     let (address, _drain) = Gateway::start().await.without_backend();
     let ended = Caller::connect(address)
         .await
@@ -138,7 +138,7 @@ async fn without_a_backend_every_kind_of_caller_gets_an_error_in_its_own_protoco
 
 // API-281
 #[tokio::test]
-async fn a_grpc_web_stream_whose_backend_goes_away_ends_with_a_status_in_either_encoding() {
+async fn binary_and_text_grpc_web_streams_end_with_unavailable_if_the_backend_disconnects() {
     let gateway = Gateway::start().await;
     for text in [false, true] {
         let kind = if text {
@@ -186,7 +186,7 @@ async fn a_grpc_web_stream_whose_backend_goes_away_ends_with_a_status_in_either_
 
 // API-281
 #[tokio::test]
-async fn a_deadline_ends_a_call_that_the_backend_does_not_end() {
+async fn a_call_fails_with_deadline_exceeded_if_the_backend_does_not_finish_in_time() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     for has_started in [false, true] {
@@ -204,7 +204,7 @@ async fn a_deadline_ends_a_call_that_the_backend_does_not_end() {
 }
 
 #[tokio::test]
-async fn a_call_that_ended_takes_the_rest_of_its_request_with_it() {
+async fn the_backend_connection_is_reset_if_the_response_ends_before_the_request() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
@@ -219,13 +219,13 @@ async fn a_call_that_ended_takes_the_rest_of_its_request_with_it() {
 
 // API-281
 #[tokio::test]
-async fn an_answer_that_comes_before_the_request_has_ended_arrives_though_its_backend_has_closed() {
+async fn an_early_response_reaches_the_client_even_if_the_backend_resets_the_connection() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
     let mut backend = gateway.accept_backend().await;
     backend.read_head().await;
-    // Send more than the backend reads, so that its close resets the connection.
+    // Send more than the backend reads, so that closing the backend's socket resets the connection.
     call.send(&message(&[7; 40_000]), false);
     backend.read_chunk().await;
     call.send(&message(&[7; 20_000]), false);
@@ -238,7 +238,7 @@ async fn an_answer_that_comes_before_the_request_has_ended_arrives_though_its_ba
 
 // API-281
 #[tokio::test]
-async fn a_caller_in_http_1_that_is_still_sending_is_read_to_its_end_and_gets_its_answer() {
+async fn an_http_1_client_can_finish_its_upload_and_still_receive_an_early_response() {
     const LENGTH: usize = 8 * 1024 * 1024;
     let gateway = Gateway::start().await;
     let head = format!(

@@ -1,4 +1,4 @@
-//! Tests that each client is held to its quota, and that incomplete requests never reach the backend.
+//! Tests that per-client quotas are enforced, and that incomplete requests never reach the backend.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ async fn connect_and_send(gateway: &Gateway, text: &str) -> TcpStream {
 }
 
 #[tokio::test]
-async fn a_client_cannot_forge_or_remove_its_address() {
+async fn a_client_cannot_forge_or_remove_the_cf_connecting_ip_header() {
     let gateway = Gateway::start().await;
     for extra in [
         "connection: cf-connecting-ip",
@@ -49,7 +49,7 @@ async fn a_client_cannot_forge_or_remove_its_address() {
 }
 
 #[tokio::test]
-async fn behind_a_trusted_proxy_calls_count_by_client_and_connections_do_not() {
+async fn behind_a_trusted_proxy_calls_are_limited_per_client_but_connections_are_not() {
     let gateway = Gateway::start_with(|settings| {
         settings.trusted_proxies = "127.0.0.0/8".parse().expect("a network");
         (
@@ -87,7 +87,7 @@ async fn behind_a_trusted_proxy_calls_count_by_client_and_connections_do_not() {
 }
 
 #[tokio::test]
-async fn a_websocket_counts_as_a_connection_of_its_address() {
+async fn a_websocket_counts_towards_the_per_address_connection_limit() {
     let gateway = Gateway::start_with(|settings| settings.max_connections_per_address = 1).await;
     let mut socket = connect_and_send(
         &gateway,
@@ -107,7 +107,7 @@ async fn a_websocket_counts_as_a_connection_of_its_address() {
 }
 
 #[tokio::test]
-async fn a_call_reaches_the_backend_only_when_it_is_complete() {
+async fn a_request_is_forwarded_only_after_its_body_is_complete() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let slow = message(b"slow");
@@ -123,7 +123,7 @@ async fn a_call_reaches_the_backend_only_when_it_is_complete() {
 }
 
 #[tokio::test]
-async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
+async fn a_connection_with_incomplete_headers_or_body_is_closed_within_20_seconds() {
     let gateway = Gateway::start().await;
     let mut streams = Vec::new();
     for (partial, response) in [
@@ -154,7 +154,7 @@ async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
 }
 
 #[tokio::test]
-async fn a_body_beyond_the_memory_quota_is_rejected_and_frees_its_memory() {
+async fn a_body_over_the_memory_quota_is_rejected_and_its_memory_is_released() {
     let gateway = Gateway::start_with(|settings| settings.max_upload_bytes = 100_000).await;
     let mut caller = Caller::connect(gateway.address).await;
     assert_eq!(
@@ -175,7 +175,7 @@ async fn a_body_beyond_the_memory_quota_is_rejected_and_frees_its_memory() {
 
 // API-282
 #[tokio::test]
-async fn an_oversized_body_is_rejected_without_the_backend() {
+async fn an_oversized_body_is_rejected_without_contacting_the_backend() {
     let (address, _drain) = Gateway::start_with(|settings| settings.max_message_bytes = 100)
         .await
         .without_backend();
@@ -188,7 +188,7 @@ async fn an_oversized_body_is_rejected_without_the_backend() {
 }
 
 #[tokio::test]
-async fn stalled_streams_leave_the_connection_window_to_other_calls() {
+async fn stalled_streams_do_not_exhaust_the_connection_flow_control_window() {
     // Allow each address only one call awaiting the backend. Its first stream takes that slot, so its other
     // streams are never read.
     let gateway = Gateway::start_with(|settings| {

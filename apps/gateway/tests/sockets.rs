@@ -47,7 +47,7 @@ fn close_frame(code: u16) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn the_backend_gets_a_close_in_place_of_a_message_that_is_too_long() {
+async fn an_oversized_websocket_message_is_replaced_with_a_close_frame() {
     let gateway = Gateway::start().await;
     let (mut caller, mut backend) = open(&gateway, b"\x82\x00").await;
     let sent = [MESSAGE, b"\x82\xff", &(31_u64 << 20).to_be_bytes(), b"mask"].concat();
@@ -60,7 +60,7 @@ async fn the_backend_gets_a_close_in_place_of_a_message_that_is_too_long() {
 }
 
 #[tokio::test]
-async fn an_unfinished_message_never_reaches_the_backend_and_expires() {
+async fn an_incomplete_websocket_message_times_out_without_reaching_the_backend() {
     let gateway = Gateway::start().await;
     let (mut caller, mut backend) = open(&gateway, b"\x82\x00").await;
     caller
@@ -73,7 +73,7 @@ async fn an_unfinished_message_never_reaches_the_backend_and_expires() {
 }
 
 #[tokio::test]
-async fn a_backend_that_has_sent_its_close_gets_no_more_messages() {
+async fn messages_are_not_forwarded_after_the_backend_has_sent_a_close_frame() {
     let gateway = Gateway::start().await;
     let (mut caller, mut backend) = open(&gateway, b"\x82\x01!\x88\x00").await;
     caller

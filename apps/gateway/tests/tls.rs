@@ -25,7 +25,7 @@ use tokio_rustls::{
 
 const NAME: &str = "conclave.example";
 
-/// A folder with a certificate chain and a key.
+/// A temporary folder that contains a certificate chain and its private key.
 struct Folder(PathBuf);
 
 impl Folder {
@@ -103,7 +103,7 @@ async fn connect(
 
 // API-285
 #[tokio::test]
-async fn both_versions_of_http_are_offered_and_served() {
+async fn the_gateway_serves_both_http_1_and_http_2_over_tls() {
     let folder = Folder::new("offered");
     let trusted = folder.write();
     let address = serve(folder.read().expect("a pair")).await;
@@ -137,7 +137,7 @@ async fn both_versions_of_http_are_offered_and_served() {
 }
 
 #[tokio::test]
-async fn a_renewed_certificate_is_used_from_the_next_connection_on_and_a_broken_one_is_not() {
+async fn reload_applies_a_new_certificate_and_keeps_the_current_one_on_error() {
     let folder = Folder::new("renewed");
     let first = folder.write();
     let certificate = folder.read().expect("a pair");
@@ -156,7 +156,7 @@ async fn a_renewed_certificate_is_used_from_the_next_connection_on_and_a_broken_
 }
 
 #[test]
-fn a_pair_that_cannot_be_used_says_which_file_is_at_fault() {
+fn reading_a_certificate_reports_a_missing_file_or_a_mismatched_key() {
     let folder = Folder::new("unusable");
     let missing = Certificate::read(Path::new("/no/such/chain.pem"), Path::new("/no/such/key.pem"));
     assert!(

@@ -18,7 +18,7 @@ const MIB: usize = 1024 * 1024;
 
 // API-285
 #[tokio::test]
-async fn a_unary_call_reaches_the_backend_as_grpc_web_and_comes_back_as_grpc() {
+async fn a_unary_call_is_translated_to_grpc_web_and_its_response_back_to_grpc() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller
@@ -51,7 +51,7 @@ async fn a_unary_call_reaches_the_backend_as_grpc_web_and_comes_back_as_grpc() {
 
 // API-281, API-285
 #[tokio::test]
-async fn an_error_arrives_with_its_message_and_its_details() {
+async fn a_backend_error_is_forwarded_with_its_status_message_and_details() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let status = Status::invalid_argument("envelope 0: ünfit\nfor use")
@@ -71,7 +71,7 @@ async fn an_error_arrives_with_its_message_and_its_details() {
 }
 
 #[tokio::test]
-async fn an_error_in_the_head_of_an_answer_is_one_head_to_the_caller_too() {
+async fn a_trailers_only_error_is_forwarded_as_a_trailers_only_response() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[]).await;
@@ -89,7 +89,7 @@ async fn an_error_in_the_head_of_an_answer_is_one_head_to_the_caller_too() {
 }
 
 #[tokio::test]
-async fn a_response_that_is_not_grpc_web_becomes_a_status() {
+async fn a_non_grpc_web_response_is_mapped_to_a_grpc_status() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     for (line, status) in [
@@ -113,7 +113,7 @@ async fn a_response_that_is_not_grpc_web_becomes_a_status() {
 }
 
 #[tokio::test]
-async fn frames_pass_unchanged_wherever_they_are_cut() {
+async fn frames_are_forwarded_unchanged_when_they_arrive_one_byte_at_a_time() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let asked = [message(b"one"), message(b""), message(&[7; 300])].concat();
@@ -147,7 +147,7 @@ async fn frames_pass_unchanged_wherever_they_are_cut() {
 
 // API-285
 #[tokio::test]
-async fn both_directions_of_a_call_stay_open_and_the_caller_ends_its_own_first() {
+async fn a_bidirectional_call_streams_both_ways_and_supports_client_half_close() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
@@ -174,7 +174,7 @@ async fn both_directions_of_a_call_stay_open_and_the_caller_ends_its_own_first()
 
 // API-282
 #[tokio::test]
-async fn a_message_at_the_ceiling_is_carried_both_ways() {
+async fn a_message_at_the_size_limit_is_forwarded_in_both_directions() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let large = message(&vec![5; 25 * MIB]);
@@ -191,7 +191,7 @@ async fn a_message_at_the_ceiling_is_carried_both_ways() {
 
 // API-281, API-282
 #[tokio::test]
-async fn a_message_beyond_the_ceiling_is_out_of_range_either_way() {
+async fn a_message_over_the_size_limit_fails_with_out_of_range_in_either_direction() {
     let gateway = Gateway::start_with(|settings| settings.max_message_bytes = MIB).await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call(BIDIRECTIONAL_PATH, &[]).await;
@@ -213,7 +213,7 @@ async fn a_message_beyond_the_ceiling_is_out_of_range_either_way() {
 }
 
 #[tokio::test]
-async fn a_request_that_is_no_sequence_of_messages_is_rejected() {
+async fn a_request_with_a_trailer_frame_or_unknown_frame_flags_is_rejected() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     for bad in [trailers("grpc-status:0\r\n"), frame(4, b"")] {
@@ -225,7 +225,7 @@ async fn a_request_that_is_no_sequence_of_messages_is_rejected() {
 
 // API-281
 #[tokio::test]
-async fn a_compressed_message_reaches_the_backend_which_says_that_it_is_unimplemented() {
+async fn a_compressed_message_is_forwarded_unchanged_for_the_backend_to_reject() {
     let gateway = Gateway::start().await;
     let mut caller = Caller::connect(gateway.address).await;
     let mut call = caller.call("/a.B/C", &[("grpc-encoding", "gzip")]).await;
@@ -238,7 +238,7 @@ async fn a_compressed_message_reaches_the_backend_which_says_that_it_is_unimplem
 }
 
 #[tokio::test]
-async fn native_grpc_that_cannot_be_carried_is_rejected_by_http() {
+async fn native_grpc_over_http_1_or_with_json_is_rejected_with_an_http_error() {
     let gateway = Gateway::start().await;
     let request = "POST /a.B/C HTTP/1.1\r\nhost: a\r\ncontent-type: application/grpc\r\nconnection: close\r\n\
                    content-length: 0\r\n\r\n";
@@ -254,7 +254,7 @@ async fn native_grpc_that_cannot_be_carried_is_rejected_by_http() {
 
 // API-285
 #[tokio::test]
-async fn grpc_web_and_the_site_pass_through_unchanged_on_the_same_port() {
+async fn grpc_web_calls_and_page_requests_are_proxied_on_the_same_port() {
     let gateway = Gateway::start().await;
     let body = String::from_utf8_lossy(&message(b"hello")).into_owned();
     let request = format!(
@@ -309,7 +309,7 @@ async fn grpc_web_and_the_site_pass_through_unchanged_on_the_same_port() {
 }
 
 #[tokio::test]
-async fn a_websocket_passes_unchanged_and_ends_with_either_end() {
+async fn a_websocket_is_proxied_unchanged_until_either_side_disconnects() {
     let gateway = Gateway::start().await;
     let upgrade = b"GET /a.B/C HTTP/1.1\r\nhost: a\r\nconnection: Upgrade\r\nupgrade: websocket\r\n\
                     sec-websocket-key: k\r\nsec-websocket-version: 13\r\n\r\n";
@@ -376,7 +376,7 @@ async fn a_websocket_passes_unchanged_and_ends_with_either_end() {
 }
 
 #[tokio::test]
-async fn a_body_before_a_websocket_is_not_announced_to_the_backend() {
+async fn content_length_is_removed_from_a_websocket_upgrade_request() {
     let gateway = Gateway::start().await;
     let asked = "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\ncontent-length: 5\r\n\r\nhello";
     let _rejected = tokio::spawn(send_raw(gateway.address, asked));
@@ -388,7 +388,7 @@ async fn a_body_before_a_websocket_is_not_announced_to_the_backend() {
 }
 
 #[tokio::test]
-async fn an_offer_of_another_protocol_than_a_websocket_is_not_taken_up() {
+async fn an_h2c_upgrade_request_is_forwarded_as_a_plain_request() {
     let gateway = Gateway::start().await;
     let asked = "POST /a HTTP/1.1\r\nhost: a\r\nconnection: upgrade, http2-settings\r\nupgrade: h2c\r\nhttp2-settings: x\r\n\
                  content-length: 5\r\n\r\nhello";

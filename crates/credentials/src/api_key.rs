@@ -160,7 +160,7 @@ mod tests {
 
     // AUTH-006
     #[test]
-    fn a_token_names_the_key_whose_value_it_is() {
+    fn find_name_returns_the_name_of_the_api_key_that_exactly_matches_the_token() {
         let mut keys = ApiKeys::default();
         assert_eq!(keys.find_name(VALUE), None);
         for number in 0..5 {
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn hashes_are_equal_only_if_every_byte_is() {
+    fn constant_time_eq_detects_a_difference_in_any_byte() {
         let one = hash(VALUE);
         assert!(constant_time_eq(&one, &one));
         for index in 0..32 {
@@ -197,7 +197,7 @@ mod tests {
 
     // AUTH-030
     #[test]
-    fn a_value_that_is_weak_or_cannot_travel_is_rejected() {
+    fn add_rejects_an_api_key_with_an_invalid_length_or_character_or_a_duplicate() {
         let mut keys = ApiKeys::default();
         keys.add("a", VALUE).expect("the shortest");
         keys.add("b", &"x".repeat(API_KEY_BYTES_MAX))
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_cannot_stand_in_a_log_is_rejected() {
+    fn add_rejects_an_api_key_name_with_an_invalid_length_or_character() {
         let mut keys = ApiKeys::default();
         for (number, name) in ["a", "0", "Ops.backup-1_x", &"n".repeat(64)]
             .into_iter()
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn there_are_at_most_so_many_keys() {
+    fn add_rejects_an_api_key_over_the_count_limit() {
         let mut keys = ApiKeys::default();
         for number in 0..API_KEY_COUNT_MAX {
             keys.add(&format!("k{number}"), &format!("{VALUE}{number}"))

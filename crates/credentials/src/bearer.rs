@@ -85,7 +85,7 @@ mod tests {
 
     // AUTH-005
     #[test]
-    fn the_scheme_is_bearer_in_any_case_and_one_space_stands_before_the_token() {
+    fn token_from_header_requires_a_case_insensitive_bearer_scheme_and_a_space() {
         for value in [
             "Bearer abc",
             "bearer abc",
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_is_read_from_the_subprotocols_and_never_sent_back() {
+    fn an_agent_proof_is_read_from_the_subprotocols_and_never_echoed_back() {
         let offered = "conclave.agent.a.b.c, grpc-web";
         assert_eq!(proof_from_subprotocols(offered), Some("a.b.c"));
         assert_eq!(choose_subprotocol(offered).as_deref(), Some("grpc-web"));
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subprotocol_carries_any_token() {
+    fn a_bearer_token_with_special_characters_round_trips_through_a_subprotocol() {
         let token = "a.b-c_d~!{\"}";
         let offered = format!("grpc-web, {SUBPROTOCOL_PREFIX}{}", URL_SAFE_NO_PAD.encode(token));
         let header = header_from_subprotocols(&offered).expect("a token is offered");
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_websocket_is_accepted_with_a_subprotocol_that_was_offered() {
+    fn choose_subprotocol_picks_a_valid_offered_name_and_prefers_one_without_a_token() {
         assert_eq!(
             choose_subprotocol("conclave.bearer.eA, grpc-web").as_deref(),
             Some("grpc-web")
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subprotocol_that_carries_no_token_is_rejected_as_a_header_without_one() {
+    fn a_bearer_subprotocol_with_an_undecodable_token_is_rejected_as_not_bearer() {
         for garbage in ["", "=", "a", "_w", "YWJj=", "a b"] {
             let header =
                 header_from_subprotocols(&format!("{SUBPROTOCOL_PREFIX}{garbage}")).expect("one is offered");

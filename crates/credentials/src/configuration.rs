@@ -342,7 +342,7 @@ mod tests {
 
     // AUTH-003, CONF-066
     #[test]
-    fn nothing_is_asked_for_unless_it_is_switched_on() {
+    fn authentication_is_disabled_unless_explicitly_enabled() {
         assert_eq!(read(&[("CONCLAVE_SHARDS", "1"), ("PATH", "/bin")]), Ok(None));
         let off = [
             (ENABLED, "false"),
@@ -354,7 +354,7 @@ mod tests {
 
     // CONF-005
     #[test]
-    fn other_variables_without_the_switch_are_rejected() {
+    fn auth_variables_are_rejected_if_the_enabled_flag_is_missing_or_invalid() {
         assert_eq!(failing_key(&[KEY]), ENABLED);
         assert_eq!(failing_key(&[(ENABLED, "yes"), KEY]), ENABLED);
         assert_eq!(failing_key(&[(ENABLED, ""), KEY]), ENABLED);
@@ -362,7 +362,7 @@ mod tests {
 
     // AUTH-029
     #[test]
-    fn there_is_a_way_in_and_one_source_of_keys() {
+    fn enabling_auth_requires_a_credential_source_and_at_most_one_signing_key_source() {
         assert_eq!(failing_key(&[ON]), ENABLED);
         assert_eq!(failing_key(&[ON, URL, INLINE]), KEYS);
         let only_keys = read(&[ON, KEY]).expect("usable").expect("on");
@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn every_variable_sets_its_value() {
+    fn each_auth_variable_is_applied_to_the_configuration() {
         let credentials = read(&[
             ON,
             KEY,
@@ -408,7 +408,7 @@ mod tests {
 
     // AUTH-032, AUTH-034, CONF-065
     #[test]
-    fn a_value_that_cannot_be_used_is_rejected_with_the_name_of_its_variable() {
+    fn an_invalid_value_is_rejected_with_the_name_of_its_variable() {
         let long = "x".repeat(LIST_ENTRY_BYTES_MAX + 1);
         let many = vec!["x"; LIST_ENTRIES_MAX + 1].join(",");
         for (key, value) in [
@@ -435,7 +435,7 @@ mod tests {
 
     // AUTH-015
     #[test]
-    fn a_key_set_comes_over_https_or_from_this_machine() {
+    fn a_jwks_url_must_be_well_formed_and_use_https_or_a_loopback_host() {
         for url in [
             "https://issuer.example/.well-known/jwks.json",
             "https://issuer.example:8443/x?y=z",

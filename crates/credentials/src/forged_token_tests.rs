@@ -106,7 +106,7 @@ fn authenticate_claims(claims: &str) -> Result<Caller, Rejection> {
 
 // AUTH-006, AUTH-007
 #[test]
-fn a_good_token_and_an_api_key_are_admitted() {
+fn a_valid_token_and_a_valid_api_key_are_accepted() {
     assert!(matches!(
         authenticate_token(&default_key_token(GOOD_HEADER, GOOD_CLAIMS)),
         Ok(Caller::Token(_))
@@ -148,7 +148,7 @@ fn authenticate_identity(claim: &str, more: &str) -> Result<Option<String>, Reje
 }
 
 #[test]
-fn an_address_names_a_caller_only_if_the_token_says_that_it_is_verified() {
+fn an_email_or_phone_claim_identifies_a_caller_only_if_marked_as_verified() {
     for (claim, more) in [
         ("email", r#""email":"a","email_verified":false"#),
         ("email", r#""email":"a","email_verified":"false""#),
@@ -177,7 +177,7 @@ fn an_address_names_a_caller_only_if_the_token_says_that_it_is_verified() {
 }
 
 #[test]
-fn an_identity_may_be_a_whole_number_that_is_read_exactly() {
+fn a_numeric_identity_claim_is_used_only_if_it_is_an_exact_integer() {
     assert_eq!(
         authenticate_identity("id", r#""id":42"#),
         Ok(Some("42".to_owned()))
@@ -188,7 +188,7 @@ fn an_identity_may_be_a_whole_number_that_is_read_exactly() {
 }
 
 #[test]
-fn scopes_may_be_called_scp() {
+fn the_scp_claim_is_a_fallback_for_the_scope_claim() {
     assert!(authenticate_claims(&GOOD_CLAIMS.replace("scope", "scp")).is_ok());
     let both = GOOD_CLAIMS.replace(r#""scope""#, r#""scope":"read","scp""#);
     assert_eq!(authenticate_claims(&both), Err(Rejection::Scope));
@@ -196,7 +196,7 @@ fn scopes_may_be_called_scp() {
 
 // AUTH-005, AUTH-014
 #[test]
-fn a_header_without_a_token_is_rejected_before_anything_else() {
+fn a_missing_or_non_bearer_authorization_header_is_rejected() {
     let credentials = test_credentials();
     assert_eq!(authenticate(&credentials, None), Err(Rejection::Missing));
     for header in ["", "Bearer", "Bearer ", "Basic eA==", API_KEY] {
@@ -210,7 +210,7 @@ fn a_header_without_a_token_is_rejected_before_anything_else() {
 
 // AUTH-005, AUTH-008
 #[test]
-fn what_is_no_token_is_malformed() {
+fn a_token_that_is_not_a_well_formed_jwt_is_rejected_as_malformed() {
     let good = default_key_token(GOOD_HEADER, GOOD_CLAIMS);
     let (signed, signature) = good.rsplit_once('.').expect("three segments");
     let (header, claims) = signed.split_once('.').expect("two segments");
@@ -253,7 +253,7 @@ fn what_is_no_token_is_malformed() {
 
 // AUTH-008
 #[test]
-fn a_header_that_is_not_an_object_with_a_text_alg_is_malformed() {
+fn a_jwt_header_that_is_not_an_object_with_a_string_alg_is_malformed() {
     for header in [
         "",
         "null",
@@ -288,7 +288,7 @@ fn a_header_that_is_not_an_object_with_a_text_alg_is_malformed() {
 
 // AUTH-008
 #[test]
-fn no_other_algorithm_is_accepted_in_any_spelling() {
+fn unsupported_algorithms_and_misspelled_algorithm_names_are_rejected() {
     for algorithm in [
         "none",
         "None",
@@ -331,7 +331,7 @@ fn no_other_algorithm_is_accepted_in_any_spelling() {
 }
 
 #[test]
-fn a_kid_that_is_long_or_no_text_and_any_critical_extension_are_malformed() {
+fn an_invalid_kid_a_crit_header_or_unparsable_claims_make_a_token_malformed() {
     let long = "k".repeat(257);
     for more in [
         format!(r#""kid":"{long}""#),
@@ -367,7 +367,7 @@ fn a_kid_that_is_long_or_no_text_and_any_critical_extension_are_malformed() {
 
 // AUTH-009, AUTH-010
 #[test]
-fn only_the_key_a_header_selects_can_verify_it() {
+fn a_token_is_untrusted_unless_signed_by_the_key_that_its_header_selects() {
     let long = "k".repeat(256);
     for (header, secret) in [
         // The id of one key with the algorithm of another, signed with either key.
@@ -426,7 +426,7 @@ fn only_the_key_a_header_selects_can_verify_it() {
 
 // AUTH-010
 #[test]
-fn nothing_a_token_says_is_looked_at_before_its_signature() {
+fn the_signature_is_checked_before_the_claims() {
     let claims = [r#"{"exp":1}"#, "{}", r#"{"exp":"x","aud":7}"#];
     for claims in claims {
         let case = signed_token("forged", GOOD_HEADER, claims);
@@ -436,7 +436,7 @@ fn nothing_a_token_says_is_looked_at_before_its_signature() {
 
 // AUTH-011
 #[test]
-fn a_token_lives_from_nbf_to_exp_with_a_leeway_to_the_second() {
+fn a_token_is_valid_from_nbf_to_exp_with_the_configured_leeway() {
     let more = r#""aud":"backend","iss":"issuer","scope":"chat""#;
     let outcome = |times: &str| authenticate_claims(&format!("{{{times},{more}}}"));
     let leeway = 60;
@@ -489,7 +489,7 @@ fn a_token_lives_from_nbf_to_exp_with_a_leeway_to_the_second() {
 
 // AUTH-012, AUTH-013
 #[test]
-fn audience_issuer_and_scopes_are_those_that_are_asked_for() {
+fn audience_issuer_and_scopes_must_match_the_configured_requirements() {
     let outcome = |claims: &str| authenticate_claims(&format!(r#"{{"exp":1800000300,{claims}}}"#));
     for claims in [
         r#""aud":["x","backend"],"iss":"issuer","scope":["read","chat"]"#,
@@ -537,7 +537,7 @@ fn audience_issuer_and_scopes_are_those_that_are_asked_for() {
 
 // AUTH-031
 #[test]
-fn a_claim_of_the_wrong_type_is_malformed_after_the_claims_that_can_be_read() {
+fn a_claim_of_the_wrong_type_is_malformed_unless_another_check_fails_first() {
     let good = r#""exp":1800000300,"aud":"backend","iss":"issuer","scope":"chat""#;
     for (name, values) in [
         ("exp", &["null", "\"1800000300\"", "-1", "true", "[]", "{}"][..]),
@@ -577,7 +577,7 @@ fn a_claim_of_the_wrong_type_is_malformed_after_the_claims_that_can_be_read() {
 
 // AUTH-027
 #[test]
-fn nothing_of_a_token_shows() {
+fn debug_output_does_not_reveal_token_contents_or_api_keys() {
     let credentials = test_credentials();
     let header = format!("Bearer {}", default_key_token(GOOD_HEADER, GOOD_CLAIMS));
     let check = Authenticator::new(&credentials)
@@ -599,12 +599,12 @@ fn nothing_of_a_token_shows() {
 
 proptest! {
     #[test]
-    fn no_header_is_admitted_by_accident(header in any::<String>()) {
+    fn an_arbitrary_authorization_header_is_rejected(header in any::<String>()) {
         prop_assert!(authenticate(&test_credentials(), Some(&header)).is_err());
     }
 
     #[test]
-    fn a_good_token_with_one_letter_changed_is_rejected(at in 0_usize..200, letter in "[A-Za-z0-9._-]") {
+    fn a_valid_token_with_one_character_changed_is_rejected(at in 0_usize..200, letter in "[A-Za-z0-9._-]") {
         let good = default_key_token(GOOD_HEADER, GOOD_CLAIMS);
         let at = at % good.len();
         prop_assume!(good[at..=at] != letter);

@@ -175,7 +175,7 @@ mod tests {
 
     // AUTH-017
     #[test]
-    fn keys_of_every_kind_are_read_from_pem() {
+    fn parse_reads_ed25519_p256_and_rsa_keys_from_pem() {
         let text = format!(
             "[{},{},{}]",
             entry("a", "EdDSA", ED25519),
@@ -194,7 +194,7 @@ mod tests {
 
     // AUTH-017
     #[test]
-    fn a_key_that_does_not_fit_is_named() {
+    fn parse_reports_which_inline_key_is_invalid_and_why() {
         for (entries, error) in [
             (String::new(), InlineKeyError::Shape),
             ("7".to_owned(), InlineKeyError::Shape),
@@ -246,7 +246,7 @@ mod tests {
 
     // AUTH-017
     #[test]
-    fn an_rsa_key_that_could_verify_nothing_or_everything_is_rejected() {
+    fn an_rsa_key_with_an_invalid_exponent_or_modulus_is_rejected() {
         let modulus = [&[0], &[0xa5; 256][..]].concat();
         let fits = |modulus: &[u8], behind: &[&[u8]]| {
             is_key_of_kind(
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_behind_or_missing_from_a_key_are_noticed() {
+    fn a_truncated_extended_or_compressed_p256_key_is_rejected() {
         let der = STANDARD.decode(P256).expect("base64");
         assert!(is_key_of_kind(&der, KeyKind::P256));
         assert!(!is_key_of_kind(&[&der[..], &[0]].concat(), KeyKind::P256));
@@ -288,7 +288,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_are_looked_at_to_an_end(der in proptest::collection::vec(any::<u8>(), 0..100)) {
+        fn is_key_of_kind_does_not_panic_on_arbitrary_bytes(der in proptest::collection::vec(any::<u8>(), 0..100)) {
             for algorithm in Algorithm::ALL {
                 let _ = is_key_of_kind(&der, algorithm.key_kind());
             }

@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_of_value_is_read() {
+    fn the_parser_reads_every_json_value_type() {
         let read = parse_object(
             br#"{"a":null,"b":true,"c":-1.5,"d":"\u00e9","e":[1,{"f":2}],"g":18446744073709551615}"#,
         )
@@ -133,14 +133,14 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_member_spoils_the_whole_at_any_depth() {
+    fn parse_object_rejects_duplicate_keys_at_any_depth() {
         assert!(parse_object(br#"{"a":1,"a":1}"#).is_none());
         assert!(parse_object(br#"{"a":1,"\u0061":2}"#).is_none());
         assert!(parse_object(br#"{"x":[{"a":1,"a":1}]}"#).is_none());
     }
 
     #[test]
-    fn what_is_no_object_is_rejected() {
+    fn parse_object_rejects_non_objects_and_malformed_json() {
         let deep = format!("{{\"a\":{}{}}}", "[".repeat(200), "]".repeat(200));
         for bytes in [
             &b""[..],

@@ -277,7 +277,7 @@ mod tests {
 
     // AUTH-016
     #[test]
-    fn every_accepted_algorithm_is_usable_with_its_key_type() {
+    fn parse_accepts_every_supported_algorithm_with_its_key_type() {
         let entries = [
             rsa(r#","alg":"RS256","kid":"a","use":"sig""#),
             rsa(r#","alg":"RS384","kid":"b""#),
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_without_alg_gets_the_one_algorithm_of_its_type() {
+    fn a_key_without_alg_gets_the_default_algorithm_for_its_type() {
         let entries = [
             rsa(r#","kid":"entra","use":"sig","x5t":"a","x5c":["b"]"#),
             ec("P-256", 32, ""),
@@ -340,7 +340,7 @@ mod tests {
 
     // AUTH-016
     #[test]
-    fn what_is_not_usable_is_skipped_and_leaves_the_rest() {
+    fn parse_skips_unusable_keys_and_keeps_the_rest() {
         let long_kid = format!(r#","alg":"EdDSA","kid":"{}""#, "k".repeat(257));
         let unusable = [
             "null".to_owned(),
@@ -405,7 +405,7 @@ mod tests {
 
     // AUTH-033
     #[test]
-    fn junk_is_no_key_set() {
+    fn parse_rejects_a_malformed_empty_or_oversized_key_set() {
         for junk in [
             "",
             "[]",
@@ -430,7 +430,7 @@ mod tests {
 
     // AUTH-033
     #[test]
-    fn the_first_64_usable_keys_are_taken() {
+    fn parse_keeps_only_the_first_64_usable_keys() {
         let entries: Vec<_> = (0..70)
             .map(|n| ed25519(&format!(r#","alg":"EdDSA","kid":"{n}""#)))
             .collect();
@@ -445,7 +445,7 @@ mod tests {
 
     // AUTH-009
     #[test]
-    fn exactly_one_key_is_selected_or_none() {
+    fn select_succeeds_only_if_exactly_one_key_matches() {
         let set = parse(&[
             ed25519(r#","alg":"EdDSA","kid":"one""#),
             rsa(r#","alg":"RS256","kid":"two""#),
@@ -490,7 +490,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_are_read_to_an_end(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn parse_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             let _ = read(&bytes);
         }
     }

@@ -1,4 +1,4 @@
-//! Tests when the key set is fetched.
+//! Tests when `KeySetCache` fetches and refreshes the key set.
 
 use super::*;
 use crate::{
@@ -37,7 +37,7 @@ fn source_with(kid: &str) -> KeySetCache {
 
 // AUTH-034
 #[test]
-fn times_that_contradict_each_other_are_rejected() {
+fn refresh_timing_rejects_a_zero_interval_or_a_stale_limit_that_is_too_short() {
     assert!(RefreshTiming::new(300, 340).is_ok());
     assert!(RefreshTiming::new(301, 342).is_ok());
     for (refresh, stale, at_least) in [
@@ -57,7 +57,7 @@ fn times_that_contradict_each_other_are_rejected() {
 }
 
 #[test]
-fn one_request_fetches_and_the_others_wait_for_it() {
+fn concurrent_requests_wait_for_a_single_key_set_fetch() {
     let mut source = KeySetCache::new(RefreshTiming::default());
     let lease = expect_fetch(source.next_step(START));
     assert_eq!(source.next_step(START), FetchStep::Wait);
@@ -70,7 +70,7 @@ fn one_request_fetches_and_the_others_wait_for_it() {
 
 // AUTH-017
 #[test]
-fn a_source_that_cannot_be_fetched_is_unavailable_after_three_attempts_a_second_apart() {
+fn the_key_set_is_unavailable_after_three_failed_fetches_a_second_apart() {
     let mut source = KeySetCache::new(RefreshTiming::default());
     let mut now = START;
     for attempt in 1..=FIRST_ATTEMPTS {
@@ -92,7 +92,7 @@ fn a_source_that_cannot_be_fetched_is_unavailable_after_three_attempts_a_second_
 
 // AUTH-018
 #[test]
-fn a_refresh_is_due_after_its_time_and_a_random_tenth_and_replaces_the_whole_set() {
+fn a_refresh_is_due_after_the_interval_plus_jitter_and_replaces_the_key_set() {
     for (random, due) in [(0, 300_000), (u32::MAX, 329_999), (1 << 31, 315_000)] {
         let mut source = KeySetCache::new(RefreshTiming::default());
         let lease = expect_fetch(source.next_step(START));
@@ -145,7 +145,7 @@ fn a_failed_refresh_keeps_the_old_set_until_it_is_stale() {
 }
 
 #[test]
-fn a_process_that_slept_fetches_before_it_uses_its_keys_again() {
+fn after_a_long_sleep_the_cache_refetches_before_using_its_keys() {
     let mut source = source_with("a");
     let lease = expect_fetch(source.next_step(START + 340_000));
     assert_eq!(source.next_step(START + 340_000), FetchStep::Wait);
@@ -170,7 +170,7 @@ fn a_process_that_slept_fetches_before_it_uses_its_keys_again() {
 }
 
 #[test]
-fn an_unknown_key_is_fetched_at_once_and_known_keys_do_not_wait() {
+fn an_unknown_key_id_triggers_an_immediate_fetch_without_blocking_known_keys() {
     let mut source = source_with("a");
     let arrival = source.request_arrival_marker();
     let lease = expect_fetch(source.next_step_for_key("b", arrival, START));
@@ -181,7 +181,7 @@ fn an_unknown_key_is_fetched_at_once_and_known_keys_do_not_wait() {
 }
 
 #[test]
-fn only_a_fetch_that_began_after_the_request_proves_that_a_key_is_missing() {
+fn only_a_fetch_started_after_the_request_arrived_proves_that_a_key_is_missing() {
     let mut source = source_with("a");
     let early = source.request_arrival_marker();
     let lease = expect_fetch(source.next_step_for_key("b", early, START));
@@ -197,7 +197,7 @@ fn only_a_fetch_that_began_after_the_request_proves_that_a_key_is_missing() {
 }
 
 #[test]
-fn a_flood_of_invented_key_ids_causes_one_fetch_a_second() {
+fn a_flood_of_unknown_key_ids_causes_only_one_fetch_per_second() {
     let mut source = source_with("a");
     let mut fetches = 0;
     for now in START..START + 10_000 {
@@ -212,7 +212,7 @@ fn a_flood_of_invented_key_ids_causes_one_fetch_a_second() {
 }
 
 #[test]
-fn an_unknown_key_is_unavailable_from_a_failed_fetch_until_the_retry() {
+fn after_a_failed_fetch_an_unknown_key_id_returns_unavailable_until_a_retry_is_due() {
     let mut source = source_with("a");
     let arrival = source.request_arrival_marker();
     let lease = expect_fetch(source.next_step_for_key("b", arrival, START));
@@ -231,7 +231,7 @@ fn an_unknown_key_is_unavailable_from_a_failed_fetch_until_the_retry() {
 }
 
 #[test]
-fn a_fetch_that_is_never_settled_is_made_by_another() {
+fn a_fetch_whose_lease_expires_is_retried_and_its_late_result_is_ignored() {
     let mut source = KeySetCache::new(RefreshTiming::default());
     let lost = expect_fetch(source.next_step(START));
     assert_eq!(source.next_step(START + LEASE_MS - 1), FetchStep::Wait);
@@ -258,7 +258,7 @@ fn a_fetch_that_is_never_settled_is_made_by_another() {
 }
 
 #[test]
-fn a_process_that_slept_after_a_failed_attempt_fetches_before_it_uses_its_keys_again() {
+fn after_a_failed_fetch_and_a_long_sleep_the_cache_refetches_before_using_its_keys() {
     let mut source = source_with("a");
     let due = START + 300_000;
     let lease = expect_fetch(source.next_step(due));
@@ -281,7 +281,7 @@ fn a_process_that_slept_after_a_failed_attempt_fetches_before_it_uses_its_keys_a
 }
 
 #[test]
-fn a_process_that_slept_through_its_own_fetch_fetches_before_it_uses_its_keys_again() {
+fn after_sleeping_through_a_fetch_the_cache_refetches_before_using_its_keys() {
     let mut source = source_with("a");
     let lost = expect_fetch(source.next_step(START + 300_000));
     let woken = START + 1_000_000;
@@ -296,7 +296,7 @@ fn a_process_that_slept_through_its_own_fetch_fetches_before_it_uses_its_keys_ag
 
 // AUTH-018
 #[test]
-fn an_unknown_key_does_not_put_off_the_attempts_that_are_due() {
+fn a_failed_fetch_for_an_unknown_key_id_delays_the_refresh_only_by_the_retry_interval() {
     let mut source = source_with("a");
     let lease = expect_fetch(source.next_step_for_key("b", source.request_arrival_marker(), START + 295_000));
     source.finish_fetch(lease, None, START + 295_000, 0);
@@ -309,7 +309,7 @@ fn an_unknown_key_does_not_put_off_the_attempts_that_are_due() {
 
 // AUTH-018
 #[test]
-fn the_longest_time_between_refreshes_has_a_delay_too() {
+fn jitter_also_applies_to_a_very_long_refresh_interval() {
     let refresh_seconds = 3_900_000_000;
     let mut source = KeySetCache::new(RefreshTiming::new(refresh_seconds, u32::MAX).expect("times"));
     let lease = expect_fetch(source.next_step(START));

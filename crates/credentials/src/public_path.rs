@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn health_and_configuration_alone_are_public() {
+    fn only_the_health_and_configuration_paths_are_public() {
         for path in [
             "/grpc.health.v1.Health/Check",
             "/grpc.health.v1.Health/Watch",

@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_rejection_has_the_fixed_words_of_its_row() {
+    fn every_rejection_has_the_expected_reason_and_message() {
         for (rejection, reason, message) in [
             (Rejection::Missing, "missing", "missing bearer token"),
             (

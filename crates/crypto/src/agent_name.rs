@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_length_is_reported_in_characters() {
+    fn the_name_length_error_counts_characters_rather_than_bytes() {
         for text in ["a", "\u{e9}"] {
             let error = text.parse::<AgentName>().unwrap_err();
             assert_eq!(error.to_string(), "a name must be 3 to 32 characters, not 1");
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_has_exactly_one_spelling() {
+    fn valid_agent_names_round_trip_and_invalid_ones_are_rejected() {
         for text in ["abc", "a-b", "0-0-0", "alice-agent", "a1b2c3", &"a".repeat(32)] {
             assert_eq!(
                 text.parse::<AgentName>().map(|name| name.to_string()),

@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_is_accepted_for_ten_minutes_and_one_more_at_each_end() {
+    fn a_proof_is_valid_for_ten_minutes_with_one_minute_of_leeway_at_each_end() {
         let proof = proof(1, 2, AUDIENCE);
         let results = [939, 940, 1_660, 1_661].map(|now| check(&proof, now));
         assert_eq!(
@@ -181,14 +181,14 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_needs_the_right_deployment_registry_and_key() {
+    fn a_proof_with_the_wrong_audience_registry_or_signing_key_is_rejected() {
         assert_eq!(check(&proof(1, 2, "other"), 1_000), Err(ProofError::Audience));
         assert_eq!(check(&proof(3, 2, AUDIENCE), 1_000), Err(ProofError::Card));
         assert_eq!(check(&proof(1, 3, AUDIENCE), 1_000), Err(ProofError::Signature));
     }
 
     #[test]
-    fn a_proof_with_one_character_changed_or_its_end_cut_off_is_rejected() {
+    fn a_corrupted_or_truncated_proof_is_rejected() {
         let proof = proof(1, 2, AUDIENCE);
         for at in 0..proof.len() {
             let other = if proof[at..].starts_with('A') { "B" } else { "A" };

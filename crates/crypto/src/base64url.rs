@@ -81,7 +81,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn every_foreign_spelling_is_rejected() {
+    fn decode_rejects_padding_invalid_characters_and_non_canonical_encodings() {
         for text in [
             "+A", "/A", "AA==", "AA=", "A", "AAAAA", "A A", "AA\n", "\u{e4}A", "QQ==", "AB", "AAB",
         ] {
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_character_may_carry_no_unused_bits() {
+    fn decode_requires_the_unused_bits_of_the_last_character_to_be_zero() {
         const ALPHABET: &str = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
         fn legal<const N: usize>() -> String {
             let head = "A".repeat(encoded_length(N) - 1);
@@ -110,14 +110,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn bytes_survive_the_round_trip(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn arbitrary_bytes_round_trip_through_base64url(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             let text = encode(&bytes);
             prop_assert_eq!(text.len(), encoded_length(bytes.len()));
             prop_assert_eq!(decode(&text), Ok(bytes));
         }
 
         #[test]
-        fn whatever_decodes_encodes_to_the_same_text(text in "[A-Za-z0-9_=+/ -]{0,24}") {
+        fn any_text_that_decodes_reencodes_to_the_same_text(text in "[A-Za-z0-9_=+/ -]{0,24}") {
             if let Ok(bytes) = decode(&text) {
                 prop_assert_eq!(encode(&bytes), text);
             }

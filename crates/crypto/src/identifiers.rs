@@ -162,7 +162,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_prefix_is_its_own_type() {
+    fn an_identifier_type_rejects_the_prefix_of_another_type() {
         assert!("agt_AQEBAQEBAQEBAQEBAQEBAQ".parse::<AgentId>().is_ok());
         assert_eq!(
             "agt_AQEBAQEBAQEBAQEBAQEBAQ".parse::<MessageId>(),
@@ -171,14 +171,14 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_cut_by_length_and_not_at_an_underscore() {
+    fn an_identifier_with_underscores_in_its_payload_round_trips() {
         let id = AgentId::from_bytes([0xff; 16]);
         assert_eq!(id.to_string(), "agt______________________w");
         assert_eq!(id.to_string().parse(), Ok(id));
     }
 
     #[test]
-    fn a_payload_of_another_length_or_spelling_is_rejected() {
+    fn an_identifier_with_a_wrong_length_or_non_canonical_encoding_is_rejected() {
         for text in [
             "",
             "agt_",
@@ -196,7 +196,7 @@ mod tests {
 
     // CONV-A09
     #[test]
-    fn order_follows_decoded_bytes_and_not_text() {
+    fn identifiers_sort_by_their_bytes_rather_than_their_text() {
         // In base64url, `low` starts with "A" and `high` with "-", which sorts before every letter, so the
         // text order is the reverse of the byte order.
         let low = AgentId::from_bytes([0x00; 16]);
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn the_zero_agent_id_is_legal() {
+    fn the_all_zero_agent_id_is_valid() {
         assert_eq!(
             "agt_AAAAAAAAAAAAAAAAAAAAAA".parse(),
             Ok(AgentId::from_bytes([0; 16]))
@@ -215,7 +215,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn identifiers_survive_text_and_json(bytes: [u8; 32], short: [u8; 16]) {
+        fn identifiers_round_trip_through_text_and_json(bytes: [u8; 32], short: [u8; 16]) {
             let digest = AgentCardDigest::from_bytes(bytes);
             prop_assert_eq!(digest.to_string().parse(), Ok(digest));
             let agent = AgentId::from_bytes(short);

@@ -46,13 +46,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_prefix_is_the_hash_of_its_domain() {
+    fn the_topic_prefix_matches_the_hash_of_its_domain_separator() {
         let hash = Sha256::digest(b"conclave/v1/invitation-topic\0");
         assert_eq!(PREFIX[1..], hash[..16]);
     }
 
     #[test]
-    fn only_an_invitation_topic_has_an_owner() {
+    fn owner_returns_the_agent_id_only_for_an_invitation_topic() {
         let agent = AgentId::from_bytes([7; 16]);
         assert_eq!(owner(&for_agent(agent)), Some(agent));
         assert_eq!(owner(&for_agent(agent)[..32]), None);

@@ -58,7 +58,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn known_instants_have_their_seconds() {
+    fn known_timestamps_convert_to_the_expected_unix_seconds() {
         for (text, seconds) in [
             ("1970-01-01T00:00:00Z", 0),
             ("2000-02-29T23:59:59Z", 951_868_799),
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_instant_or_spelled_otherwise_is_rejected() {
+    fn invalid_dates_and_non_canonical_timestamps_are_rejected() {
         for text in [
             "2026-02-30T00:00:00Z",
             "2026-02-29T00:00:00Z",
@@ -103,7 +103,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_second_survives_its_text(seconds in 0..=UNIX_SECONDS_MAX as u64) {
+        fn timestamps_round_trip_through_text(seconds in 0..=UNIX_SECONDS_MAX as u64) {
             let instant = IssuedAt::from_unix_seconds(seconds).unwrap();
             prop_assert_eq!(instant.to_string().parse(), Ok(instant));
         }

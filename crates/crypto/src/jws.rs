@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_is_the_canonical_text_of_its_three_members_and_no_other() {
+    fn a_jws_header_must_be_canonical_json_with_exactly_alg_kid_and_typ() {
         let key = AgentKey::from_seed([1; 32]);
         let id = key.public_key().thumbprint_uri();
         let header = canonical_json::encode(&json!({ "alg": ALGORITHM, "kid": id, "typ": TYP }));
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn the_texts_of_a_jws_are_those_of_its_canonical_text_and_no_other() {
+    fn the_fixed_layout_jws_parser_agrees_with_the_generic_json_decoder() {
         let bytes = EncodedJws::sign(&AgentKey::from_seed([1; 32]), TYP, b"{}").to_canonical_bytes();
         let raw = RawJws::from_canonical_bytes(&bytes).expect("the fixed layout");
         let (jws, payload) = EncodedJws::parse("it", TYP, &raw).expect("a JWS");

@@ -100,19 +100,19 @@ mod tests {
     }
 
     #[test]
-    fn a_key_gets_one_table_and_only_when_it_is_busy() {
+    fn a_table_is_built_once_per_key_and_only_after_frequent_use() {
         assert_eq!(tables_built(KEYS_MAX, USES_BEFORE_TABLE), 0);
         assert_eq!(tables_built(KEYS_MAX, 2 * USES_BEFORE_TABLE), KEYS_MAX);
     }
 
     #[test]
-    fn more_keys_than_fit_build_no_table_and_do_not_grow_the_cache() {
+    fn cycling_through_too_many_keys_builds_no_tables_and_keeps_the_cache_bounded() {
         assert_eq!(tables_built(KEYS_MAX + 1, 2 * USES_BEFORE_TABLE), 0);
         assert_eq!(KEYS.with_borrow(Vec::len), KEYS_MAX);
     }
 
     #[test]
-    fn a_busy_key_agrees_as_the_ladder_does_even_with_a_part_of_small_order_or_another_sign() {
+    fn table_based_key_agreement_matches_x25519_for_mixed_order_and_negated_keys() {
         for torsion in EIGHT_TORSION {
             let point = EdwardsPoint::mul_base_clamped([9; 32]) + torsion;
             for point in [point, -point] {

@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_determines_the_bytes_however_they_are_read() {
+    fn seeded_randomness_returns_the_same_bytes_regardless_of_read_sizes() {
         let whole: [u8; 100] = random_array(&mut SeededRandomness::new(7));
         let mut source = SeededRandomness::new(7);
         let mut pieces = Vec::new();

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_or_shortened_rotation_adds_no_key() {
+    fn a_corrupted_or_truncated_rotation_adds_no_key() {
         let mut keys = RegistryKeys::from(key(0));
         let valid = rotation(0, 1);
         for index in 0..ROTATION_BYTES {

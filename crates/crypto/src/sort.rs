@@ -41,7 +41,7 @@ fn compute_swaps(length: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> V
 mod tests {
     proptest::proptest! {
         #[test]
-        fn the_order_is_that_of_the_standard_stable_sort(mut items: Vec<(u8, u8)>) {
+        fn by_key_matches_the_standard_stable_sort(mut items: Vec<(u8, u8)>) {
             let mut expected = items.clone();
             expected.sort_by_key(|item| item.0 % 8);
             super::by_key(&mut items, |item| item.0 % 8);

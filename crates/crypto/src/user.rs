@@ -102,7 +102,7 @@ mod tests {
     use crate::{AgentKey, WIRE_VERSION, agent_card::AgentCardClaims};
 
     #[test]
-    fn a_user_id_is_any_text_of_1_to_256_bytes() {
+    fn a_user_id_accepts_any_text_of_1_to_256_bytes() {
         for text in ["a", " Dana@example.org ", "auth0|5f7c", "\0", &"é".repeat(128)] {
             assert_eq!(text.parse::<UserId>().unwrap().as_str(), text);
         }
@@ -112,7 +112,7 @@ mod tests {
 
     // The expected values come from Python's `hashlib` and `base64`.
     #[test]
-    fn the_principal_and_the_name_have_their_known_values() {
+    fn principal_ids_and_device_names_match_the_test_vectors() {
         let dana: UserId = "dana@example.org".parse().unwrap();
         assert_eq!(dana.principal_id().to_string(), "prn_noeWwEfwqCxgsLPcNcukpw");
         for (bytes, name) in [
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_principal_counts_only_under_the_name_that_is_made_from_the_own_agent_id() {
+    fn a_card_belongs_to_a_user_only_if_the_agent_name_is_derived_from_the_agent_id() {
         let agent_id = AgentId::from_bytes([1; 16]);
         let principal_id = PrincipalId::from_bytes([2; 16]);
         let key = AgentKey::from_seed([3; 32]);

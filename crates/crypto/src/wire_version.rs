@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_version_has_exactly_one_spelling() {
+    fn canonical_wire_versions_round_trip_and_other_forms_are_rejected() {
         for text in [
             "2026.1021.3",
             "2026.1006.1",
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn every_live_version_stays_readable() {
+    fn every_live_wire_version_is_also_accepted_for_stored_history() {
         assert!(WireVersions::for_live_messages().contains(WIRE_VERSION));
         assert!(
             WireVersions::for_live_messages()

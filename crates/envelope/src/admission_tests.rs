@@ -89,7 +89,7 @@ fn assert_malformed(envelope: &ClientEnvelope) {
 
 // API-212, API-230
 #[test]
-fn a_group_message_is_stored_on_its_group_and_commits_and_proposals_for_ever() {
+fn a_group_message_goes_to_its_group_topic_and_commits_and_proposals_never_expire() {
     for (content_type, is_commit_or_proposal, retention) in [
         (1, false, Retention::GroupMessage),
         (2, true, Retention::Exempt),
@@ -105,7 +105,7 @@ fn a_group_message_is_stored_on_its_group_and_commits_and_proposals_for_ever() {
 
 // API-230
 #[test]
-fn a_group_message_cut_anywhere_is_malformed() {
+fn a_truncated_group_message_is_rejected_as_malformed() {
     let data = private_message(&GROUP_ID, 1, b"ciphertext");
     for length in 0..data.len() {
         assert_malformed(&group_message(data.slice(..length)));
@@ -114,7 +114,7 @@ fn a_group_message_cut_anywhere_is_malformed() {
 
 // API-230
 #[test]
-fn bytes_after_the_mls_message_are_accepted_and_stored() {
+fn trailing_bytes_after_the_mls_message_are_accepted_and_stored() {
     let data = Bytes::from([&private_message(&GROUP_ID, 1, b"x")[..], b"trailing"].concat());
     let admitted = admit(&group_message(data.clone())).expect("admitted");
     let stored = ClientEnvelope::decode(admitted.stored_bytes().clone()).expect("decodes");
@@ -123,7 +123,7 @@ fn bytes_after_the_mls_message_are_accepted_and_stored() {
 
 // API-230
 #[test]
-fn a_group_id_of_another_length_is_malformed() {
+fn a_group_id_of_invalid_length_is_rejected_as_malformed() {
     for length in [0, 15, 17, 31, 33] {
         assert_malformed(&group_message(private_message(&vec![1; length], 1, b"x")));
     }
@@ -131,7 +131,7 @@ fn a_group_id_of_another_length_is_malformed() {
 
 // API-212, API-230
 #[test]
-fn a_welcome_is_stored_on_its_installation_whichever_version_it_has() {
+fn both_welcome_versions_are_admitted_to_the_installation_topic() {
     let key = Bytes::from(vec![7; 32]);
     let v1 = welcome_message::V1 {
         installation_key: key.clone(),
@@ -160,7 +160,7 @@ fn a_welcome_is_stored_on_its_installation_whichever_version_it_has() {
 
 // API-230
 #[test]
-fn a_welcome_without_a_version_or_a_whole_key_is_malformed() {
+fn a_welcome_with_no_version_or_an_invalid_key_length_is_rejected_as_malformed() {
     assert_malformed(&welcome(None));
     for length in [0, 31, 33] {
         let installation_key = Bytes::from(vec![7; length]);
@@ -179,7 +179,7 @@ fn a_welcome_without_a_version_or_a_whole_key_is_malformed() {
 
 // API-212, API-230
 #[test]
-fn a_commit_log_entry_is_stored_on_its_group_for_ever_with_the_bytes_received() {
+fn a_commit_log_entry_is_admitted_unchanged_to_its_group_topic_and_never_expires() {
     let plaintext = PlaintextCommitLogEntry {
         group_id: Bytes::copy_from_slice(&GROUP_ID),
         commit_result: 77,
@@ -208,7 +208,7 @@ fn a_commit_log_entry_is_stored_on_its_group_for_ever_with_the_bytes_received() 
 
 // API-230
 #[test]
-fn a_commit_log_entry_that_does_not_decode_or_has_no_group_is_malformed() {
+fn a_commit_log_entry_that_is_undecodable_or_lacks_a_valid_group_id_is_rejected() {
     assert_malformed(&commit_log_entry(vec![]));
     assert_malformed(&commit_log_entry(vec![0x0a, 16, 1]));
     let short = PlaintextCommitLogEntry {
@@ -220,7 +220,7 @@ fn a_commit_log_entry_that_does_not_decode_or_has_no_group_is_malformed() {
 
 // API-230
 #[test]
-fn an_envelope_without_a_payload_is_malformed() {
+fn an_envelope_without_a_payload_is_rejected_as_malformed() {
     assert_malformed(&ClientEnvelope { payload: None });
     // An unknown kind of payload decodes as no payload.
     let unknown = ClientEnvelope::decode(&[0x3a, 1, 0xaa][..]).expect("decodes");
@@ -229,7 +229,7 @@ fn an_envelope_without_a_payload_is_malformed() {
 
 // API-212, API-230
 #[test]
-fn a_key_package_is_stored_on_its_installation_and_left_to_be_judged() {
+fn a_key_package_is_admitted_to_its_installation_topic_with_validation_pending() {
     let serialized = Bytes::from(TestKeyPackage::valid().sign_and_encode());
     let envelope = key_package(serialized.clone());
     let admitted = admit(&envelope).expect("admitted");
@@ -252,7 +252,7 @@ fn a_key_package_is_stored_on_its_installation_and_left_to_be_judged() {
 
 // API-222, API-230
 #[test]
-fn a_key_package_that_parses_is_admitted_whatever_else_is_wrong_with_it() {
+fn admission_accepts_a_key_package_that_parses_but_is_expired_and_wrongly_signed() {
     let invalid = TestKeyPackage {
         wrong_package_signature: true,
         source: encode_lifetime(0, 1),
@@ -263,7 +263,7 @@ fn a_key_package_that_parses_is_admitted_whatever_else_is_wrong_with_it() {
 
 // API-230
 #[test]
-fn a_key_package_that_does_not_parse_or_has_no_topic_is_malformed() {
+fn a_key_package_that_does_not_parse_or_has_an_oversized_key_is_rejected_as_malformed() {
     let sound = TestKeyPackage::valid().sign_and_encode();
     assert_malformed(&key_package(Bytes::new()));
     assert_malformed(&key_package([&sound[..], &[0]].concat().into()));
@@ -277,7 +277,7 @@ fn a_key_package_that_does_not_parse_or_has_no_topic_is_malformed() {
 
 // API-212, API-230
 #[test]
-fn an_identity_update_is_stored_on_its_inbox_for_ever_and_left_to_be_judged() {
+fn an_identity_update_is_admitted_to_its_inbox_topic_with_validation_pending() {
     for inbox_id in ["0a".repeat(32), "0A".repeat(32)] {
         let envelope = identity_update(&inbox_id);
         let admitted = admit(&envelope).expect("admitted");
@@ -309,7 +309,7 @@ fn an_identity_update_is_stored_on_its_inbox_for_ever_and_left_to_be_judged() {
 
 // API-230
 #[test]
-fn nothing_is_left_to_check_of_the_other_kinds() {
+fn unsigned_group_messages_welcomes_and_commit_log_entries_need_no_further_validation() {
     let plaintext = PlaintextCommitLogEntry {
         group_id: Bytes::copy_from_slice(&GROUP_ID),
         ..PlaintextCommitLogEntry::default()
@@ -329,7 +329,7 @@ fn nothing_is_left_to_check_of_the_other_kinds() {
 
 // API-211
 #[test]
-fn inputs_that_decode_to_the_same_value_hash_alike() {
+fn equivalent_protobuf_encodings_of_an_envelope_have_the_same_hash() {
     let envelope = group_message(private_message(&GROUP_ID, 1, b"x"));
     let canonical = envelope.encode_to_vec();
     // The same envelope with its fields reordered, with an unknown field, and split in two.
@@ -354,7 +354,7 @@ fn inputs_that_decode_to_the_same_value_hash_alike() {
 
 // API-211
 #[test]
-fn the_fields_of_the_newest_edition_are_unknown_fields_in_an_envelope_of_the_contract() {
+fn fields_from_the_newest_api_edition_are_dropped_from_an_older_format_envelope() {
     let canonical = group_message(private_message(&GROUP_ID, 1, b"x")).encode_to_vec();
     let signature = [&[0x0a, 66, 0x22, 64][..], &[7; 64]].concat();
     let sealed = sealed_entry(32, 12, 16, 64).encode_to_vec();
@@ -406,7 +406,7 @@ fn sealed_entry(id: usize, nonce: usize, ciphertext: usize, signature: usize) ->
 }
 
 #[test]
-fn a_signed_envelope_is_stored_with_its_signature_and_left_to_be_verified() {
+fn a_signed_envelope_is_admitted_unchanged_with_signature_verification_pending() {
     for (envelope, kind, retention) in [
         (signed_message(1, 64), 0, Retention::GroupMessage),
         (signed_message(3, 64), 0, Retention::Exempt),
@@ -425,7 +425,7 @@ fn a_signed_envelope_is_stored_with_its_signature_and_left_to_be_verified() {
 }
 
 #[test]
-fn a_signed_envelope_with_a_field_of_the_wrong_length_is_malformed() {
+fn a_signed_envelope_with_a_field_of_the_wrong_length_is_rejected_as_malformed() {
     for length in [0, 63, 65] {
         assert_malformed(&signed_message(1, length));
         assert_malformed(&sealed_entry(32, 12, 16, length));
@@ -443,7 +443,7 @@ fn a_signed_envelope_with_a_field_of_the_wrong_length_is_malformed() {
 }
 
 #[test]
-fn an_entry_in_plain_text_cannot_name_a_signed_topic() {
+fn a_plaintext_commit_log_entry_is_rejected_on_a_signed_topic() {
     let plaintext = PlaintextCommitLogEntry {
         group_id: vec![0x11; 32].into(),
         ..PlaintextCommitLogEntry::default()
@@ -457,7 +457,7 @@ fn an_entry_in_plain_text_cannot_name_a_signed_topic() {
 proptest! {
     // API-211
     #[test]
-    fn every_payload_field_is_returned_as_received(
+    fn admission_preserves_every_field_of_a_group_message(
         ciphertext in proptest::collection::vec(0u8.., 0..40),
         trailing in proptest::collection::vec(0u8.., 0..40),
         sender_hmac in proptest::collection::vec(0u8.., 0..40),
@@ -475,7 +475,7 @@ proptest! {
 
     // API-211
     #[test]
-    fn unknown_numbers_of_an_enum_survive(wrapper_algorithm in any::<i32>()) {
+    fn admission_preserves_unknown_enum_values(wrapper_algorithm in any::<i32>()) {
         let envelope = welcome(Some(Version::V1(welcome_message::V1 {
             installation_key: vec![7; 32].into(),
             wrapper_algorithm,
@@ -486,7 +486,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_admitted_or_rejected(bytes in proptest::collection::vec(0u8.., 0..120)) {
+    fn admission_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(0u8.., 0..120)) {
         if let Ok(envelope) = ClientEnvelope::decode(&bytes[..]) {
             let _ = admit(&envelope);
         }

@@ -6,7 +6,7 @@ use prost::Message as _;
 use super::*;
 
 #[test]
-fn the_defaults_are_valid_and_published_as_they_are() {
+fn the_default_limits_are_valid_and_convert_to_the_wire_format_unchanged() {
     let limits = Limits::default();
     assert_eq!(limits.validate(), Ok(()));
     let wire = limits.to_wire();
@@ -17,7 +17,7 @@ fn the_defaults_are_valid_and_published_as_they_are() {
 }
 
 #[test]
-fn no_limit_is_zero() {
+fn validate_rejects_zero_for_every_limit() {
     for key in Limits::KEYS {
         let mut limits = Limits::default();
         assert_eq!(limits.set(key, 0), Some(Ok(())));
@@ -26,7 +26,7 @@ fn no_limit_is_zero() {
 }
 
 #[test]
-fn a_key_is_set_by_its_published_name() {
+fn set_updates_a_limit_by_name_and_rejects_unknown_names_and_oversized_values() {
     let mut limits = Limits::default();
     assert_eq!(limits.set("max_query_topics", 7), Some(Ok(())));
     assert_eq!(limits.max_query_topics, 7);
@@ -38,7 +38,7 @@ fn a_key_is_set_by_its_published_name() {
 
 // API-282
 #[test]
-fn byte_budgets_stay_under_the_transport_ceiling() {
+fn request_and_response_size_limits_must_not_exceed_the_transport_ceiling() {
     for key in ["max_request_bytes", "max_response_bytes"] {
         let mut limits = Limits::default();
         assert_eq!(limits.set(key, TRANSPORT_CEILING_BYTES), Some(Ok(())));
@@ -49,7 +49,7 @@ fn byte_budgets_stay_under_the_transport_ceiling() {
 }
 
 #[test]
-fn an_envelope_fits_its_request_its_response_and_a_stream_frame() {
+fn max_envelope_bytes_must_fit_in_a_request_a_response_and_a_stream_frame() {
     let check = |limits: Limits| limits.validate().map_err(|error| error.key);
     let base = Limits {
         max_envelope_bytes: 127,
@@ -109,7 +109,7 @@ fn an_envelope_fits_its_request_its_response_and_a_stream_frame() {
 }
 
 #[test]
-fn counts_that_bound_each_other_agree() {
+fn validate_rejects_count_limits_that_contradict_each_other() {
     let limits = Limits {
         default_query_limit: 1001,
         ..Limits::default()
@@ -130,7 +130,7 @@ fn counts_that_bound_each_other_agree() {
 
 // API-212
 #[test]
-fn an_expiry_is_the_time_of_storing_and_the_retention_of_the_class() {
+fn expiry_is_the_storage_time_plus_the_retention_period_of_the_class() {
     let retention = RetentionSeconds {
         group_message: 1,
         conversation: None,
@@ -149,7 +149,7 @@ fn an_expiry_is_the_time_of_storing_and_the_retention_of_the_class() {
 }
 
 #[test]
-fn an_expiry_beyond_the_clock_is_an_error() {
+fn an_expiry_time_that_overflows_i64_is_an_error() {
     let retention = RetentionSeconds {
         group_message: MAX_RETENTION_SECONDS,
         ..RetentionSeconds::default()
@@ -172,7 +172,7 @@ fn an_expiry_beyond_the_clock_is_an_error() {
 }
 
 #[test]
-fn a_retention_has_a_range() {
+fn a_retention_period_must_be_between_one_second_and_the_maximum() {
     for (seconds, valid) in [
         (0, false),
         (1, true),
@@ -216,7 +216,7 @@ fn longest_frames(count: u32) -> [u64; 2] {
 
 // CONF-096
 #[test]
-fn a_response_has_room_for_a_full_applied_and_a_full_static_started() {
+fn max_response_bytes_must_fit_the_largest_applied_and_static_started_frames() {
     assert_eq!(longest_frames(100_000)[0], 4_900_016);
     assert_eq!(longest_frames(10_000)[1], 490_010);
     for count in [6, 334, 335, 10_000, 100_000] {

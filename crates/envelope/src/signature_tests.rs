@@ -69,14 +69,14 @@ fn flip(field: &mut Bytes) {
 }
 
 #[test]
-fn the_published_vectors_verify() {
+fn the_signatures_in_the_published_test_vectors_verify() {
     let (topic, message) = message();
     assert_eq!(verify_message(topic, &message), Ok(()));
     assert_eq!(verify_entry(&entry()), Ok(()));
 }
 
 #[test]
-fn a_signature_covers_every_field_and_the_kind_of_the_topic() {
+fn a_signature_covers_every_field_and_the_topic_kind() {
     let changes: [fn(&mut GroupMessage); 5] = [
         |message| flip(&mut message.data),
         |message| flip(&mut message.sender_hmac),
@@ -124,7 +124,7 @@ fn a_signature_with_the_group_order_added_to_s_is_rejected() {
 }
 
 #[test]
-fn a_key_of_small_order_is_rejected_although_anybody_can_sign_for_it() {
+fn verify_rejects_a_small_order_key_that_a_lenient_verifier_accepts() {
     let mut neutral = [0; 32];
     neutral[0] = 1;
     let message = GroupMessage {

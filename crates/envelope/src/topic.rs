@@ -251,7 +251,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_kind_has_its_byte_and_length() {
+    fn each_topic_kind_round_trips_with_the_expected_prefix_byte_and_length() {
         let expected = [
             (TopicKind::GroupMessage, 0x00, 17),
             (TopicKind::Welcome, 0x01, 33),
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_named_topic_has_a_known_kind_and_the_length_of_that_kind() {
+    fn parse_rejects_an_empty_topic_an_unknown_kind_and_a_wrong_identifier_length() {
         assert_eq!(Topic::parse(&[]), Err(TopicError::Empty));
         assert_eq!(
             Topic::from_wire(None, WireFormatEditions::Both),
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_topic_differs_from_a_signed_one_that_continues_it_with_zeros() {
+    fn a_short_topic_is_not_equal_to_the_same_topic_padded_with_zeros() {
         let short = Topic::from_identifier(TopicKind::GroupMessage, &[7; 16]).expect("well formed");
         let long = Topic::parse(&[short.as_bytes(), &[0; 16]].concat()).expect("well formed");
         assert_ne!(short, long);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn an_inbox_id_is_read_in_either_case() {
+    fn from_inbox_id_accepts_exactly_64_hex_digits_in_either_case() {
         let lower = Topic::from_inbox_id(&"0f".repeat(32)).expect("hexadecimal");
         assert_eq!(Topic::from_inbox_id(&"0F".repeat(32)), Ok(lower));
         assert_eq!(lower.identifier(), [0x0f; 32]);
@@ -334,13 +334,13 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn topics_order_by_their_bytes(a in topic_bytes(), b in topic_bytes()) {
+        fn topics_are_ordered_by_their_bytes(a in topic_bytes(), b in topic_bytes()) {
             let (Ok(left), Ok(right)) = (Topic::parse(&a), Topic::parse(&b)) else { panic!("well formed") };
             proptest::prop_assert_eq!(left.cmp(&right), a.cmp(&b));
         }
 
         #[test]
-        fn any_bytes_are_a_topic_or_rejected(bytes in proptest::collection::vec(0u8..7, 0..40)) {
+        fn parse_either_rejects_arbitrary_bytes_or_preserves_them(bytes in proptest::collection::vec(0u8..7, 0..40)) {
             if let Ok(topic) = Topic::parse(&bytes) {
                 proptest::prop_assert_eq!(topic.as_bytes(), &bytes[..]);
             }

@@ -9,7 +9,8 @@ use prost_types::{
     field_descriptor_proto::{Label, Type},
 };
 
-/// The fields added by the newest edition of the contract, as pairs of message name and field line.
+/// The fields added by the newest edition of the Backend API contract. Each pair is a message name and a
+/// field description in the format of [`CONTRACT`].
 const NEWEST_EDITION: [(&str, &str); 6] = [
     ("GroupMessage", "4 bytes signature"),
     (
@@ -160,7 +161,7 @@ VerifySmartContractWalletSignaturesResponse.Response
 
 const PACKAGE: &str = "xmtp.backend.v1";
 
-/// Messages and enums by name, each with its field lines in the form of [`CONTRACT`].
+/// A map from each message or enum name to its field descriptions, in the format of [`CONTRACT`].
 type Shapes = BTreeMap<String, Vec<String>>;
 
 fn contract_shapes() -> Shapes {
@@ -271,7 +272,7 @@ fn field_type_name(field: &FieldDescriptorProto) -> String {
 
 // API-210
 #[test]
-fn every_message_of_the_contract_has_its_fields_with_their_numbers_types_and_presence() {
+fn protobuf_field_numbers_types_and_presence_match_the_api_contract() {
     let mut contract = contract_shapes();
     let served = served_shapes();
     for (name, field) in NEWEST_EDITION {

@@ -81,18 +81,18 @@ mod tests {
     }
 
     #[test]
-    fn padding_ends_a_part_and_not_the_body() {
+    fn decoding_continues_after_padding_in_the_middle_of_a_body() {
         assert_eq!(decode_in_pieces(b"QQ==QkM=REVG", 5), (b"ABCDEF".to_vec(), true));
     }
 
     #[test]
-    fn an_unfinished_quantum_is_noticed() {
+    fn the_decoder_detects_an_incomplete_final_base64_group() {
         assert_eq!(decode_in_pieces(b"QUJDRA", 2), (b"ABC".to_vec(), false));
     }
 
     proptest::proptest! {
         #[test]
-        fn any_cut_gives_the_same(text in "[A-Za-z0-9+/=]{0,60}", garble in 0u8.., at in 0usize..60, piece in 1usize..9) {
+        fn decoding_does_not_depend_on_chunk_boundaries(text in "[A-Za-z0-9+/=]{0,60}", garble in 0u8.., at in 0usize..60, piece in 1usize..9) {
             let mut text = text.into_bytes();
             if let Some(byte) = text.get_mut(at) {
                 *byte = garble;
@@ -101,7 +101,7 @@ mod tests {
         }
 
         #[test]
-        fn parts_written_one_by_one_read_as_their_sum(parts in proptest::collection::vec(proptest::collection::vec(0u8.., 0..20), 0..6), piece in 1usize..9) {
+        fn separately_encoded_parts_decode_to_their_concatenation(parts in proptest::collection::vec(proptest::collection::vec(0u8.., 0..20), 0..6), piece in 1usize..9) {
             let text: String = parts.iter().map(|part| encode(part)).collect();
             proptest::prop_assert_eq!(decode_in_pieces(text.as_bytes(), piece), (parts.concat(), true));
         }

@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_number_from_0_to_16_is_a_code_and_no_other() {
+    fn status_codes_0_to_16_round_trip_and_17_is_rejected() {
         for number in 0..17u32 {
             let code = Code::from_number(number).expect("a code");
             assert_eq!(u32::from(code.number()), number);
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_that_is_no_code_is_unknown() {
+    fn from_header_maps_an_invalid_status_to_unknown() {
         for value in ["", "x", "17", "-1", "+0", "0x0", "0, 0", "99999999999999999999"] {
             assert_eq!(Code::from_header(value), Code::Unknown, "{value}");
         }

@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_and_parameters_do_not_count() {
+    fn content_type_matching_ignores_case_and_parameters() {
         for header in [
             "application/grpc-web",
             "application/grpc-web+proto",
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn other_types_are_not_grpc_web() {
+    fn from_content_type_returns_none_for_unsupported_types() {
         for header in [
             "",
             "text/plain",
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_names_the_type_its_peer_reads_back() {
+    fn each_encoding_round_trips_through_its_content_type() {
         for encoding in [Encoding::Binary, Encoding::Text] {
             assert_eq!(
                 Encoding::from_content_type(encoding.content_type()),

@@ -79,7 +79,7 @@ mod tests {
 
     // API-285
     #[test]
-    fn the_status_headers_are_exposed() {
+    fn cors_exposes_the_grpc_status_request_id_and_router_instance_headers() {
         for name in [
             "grpc-status",
             "grpc-message",
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_preflight_mirrors_the_headers_it_asks_for() {
+    fn a_preflight_response_echoes_the_requested_headers() {
         assert_eq!(
             allowed(Some("x-grpc-web,content-type, X-Own")),
             "x-grpc-web,content-type, X-Own"
@@ -105,7 +105,7 @@ mod tests {
 
     // OPS-012
     #[test]
-    fn a_preflight_that_asks_for_nothing_in_particular_is_allowed_what_we_read() {
+    fn the_default_allowed_headers_include_authorization_tracing_and_router_instance() {
         let allowed: Vec<&str> = DEFAULT_ALLOWED_HEADERS.split(',').map(str::trim).collect();
         for name in [
             EXPECTED_ROUTER_INSTANCE_HEADER,
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_list_of_names_is_not_mirrored() {
+    fn a_preflight_with_a_missing_or_invalid_header_list_gets_the_default_list() {
         for requested in [
             None,
             Some(""),

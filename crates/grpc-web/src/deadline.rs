@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_unit_is_read() {
+    fn parse_accepts_every_timeout_unit() {
         for (header, timeout) in [
             ("1H", Duration::from_secs(3600)),
             ("2M", Duration::from_secs(120)),
@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn any_other_form_is_rejected() {
+    fn parse_rejects_malformed_timeouts() {
         for header in [
             "",
             "S",
@@ -75,7 +75,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn any_text_is_read_or_rejected(header in ".*") {
+        fn parse_does_not_panic_on_arbitrary_text(header in ".*") {
             let _ = parse(&header);
         }
     }

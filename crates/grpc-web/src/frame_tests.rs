@@ -33,7 +33,7 @@ fn build_frames(messages: &[Vec<u8>], status: &Status) -> BytesMut {
 
 // API-281
 #[test]
-fn a_compressed_message_is_unimplemented() {
+fn a_compressed_frame_is_rejected_as_unimplemented() {
     for flags in [0x01, 0x81] {
         let error = decode_single(vec![flags, 0, 0, 0, 0], 10).expect_err("compressed");
         assert_eq!(error, FrameError::Compressed);
@@ -43,7 +43,7 @@ fn a_compressed_message_is_unimplemented() {
 
 // API-281, API-282
 #[test]
-fn a_message_over_the_bound_is_out_of_range_by_its_header_alone() {
+fn an_oversized_message_fails_with_out_of_range_as_soon_as_its_header_arrives() {
     let mut decoder = FrameDecoder::new(Encoding::Binary, 10);
     decoder.push(&[0, 0, 0, 0, 11]);
     let error = decoder.next_frame().expect_err("too long");
@@ -56,7 +56,7 @@ fn a_message_over_the_bound_is_out_of_range_by_its_header_alone() {
 
 // API-282
 #[test]
-fn a_message_of_exactly_the_bound_is_carried() {
+fn a_message_exactly_at_the_size_limit_is_accepted() {
     let bytes = [&[0, 0, 0, 0, 10][..], &[7; 10]].concat();
     assert_eq!(
         decode_single(bytes.clone(), 10),
@@ -65,7 +65,7 @@ fn a_message_of_exactly_the_bound_is_carried() {
 }
 
 #[test]
-fn the_bound_of_messages_is_not_that_of_trailers() {
+fn trailers_have_a_separate_size_limit_from_messages() {
     let body = build_frames(&[], &Status::internal("longer than two bytes"));
     let (frames, end) = decode(&body, 3, Encoding::Binary, 2);
     assert_eq!((frames.len(), end), (1, Ok(())));
@@ -77,7 +77,7 @@ fn the_bound_of_messages_is_not_that_of_trailers() {
 }
 
 #[test]
-fn flags_without_a_meaning_are_rejected() {
+fn unknown_frame_flags_are_rejected() {
     for flags in [0x02, 0x40, 0x82, 0xff] {
         assert_eq!(
             decode_single(vec![flags, 0, 0, 0, 0], 10),
@@ -87,7 +87,7 @@ fn flags_without_a_meaning_are_rejected() {
 }
 
 #[test]
-fn a_cut_is_noticed_at_every_byte_but_where_frames_end() {
+fn truncation_is_detected_everywhere_except_at_a_frame_boundary() {
     let body = build_frames(&[vec![1, 2, 3]], &Status::ok());
     for length in 0..body.len() {
         let (_, end) = decode(&body[..length], 1, Encoding::Binary, 100);
@@ -105,7 +105,7 @@ fn a_cut_is_noticed_at_every_byte_but_where_frames_end() {
 }
 
 #[test]
-fn nothing_may_follow_the_trailers() {
+fn data_after_the_trailers_is_rejected() {
     let mut body = build_frames(&[], &Status::ok());
     body.put_u8(0);
     assert_eq!(
@@ -115,7 +115,7 @@ fn nothing_may_follow_the_trailers() {
 }
 
 #[test]
-fn a_single_frame_is_one_and_no_more() {
+fn decode_single_requires_exactly_one_frame() {
     assert_eq!(decode_single(vec![], 10), Err(FrameError::Truncated));
     assert_eq!(
         decode_single(vec![0, 0, 0, 0, 0, 0], 10),
@@ -129,7 +129,7 @@ fn a_single_frame_is_one_and_no_more() {
 
 proptest! {
     #[test]
-    fn any_bytes_give_the_same_however_they_are_cut(
+    fn decoding_arbitrary_bytes_does_not_depend_on_chunk_boundaries(
         body in proptest::collection::vec(prop_oneof![3 => 0u8..6, 1 => Just(0x80u8), 1 => 0u8..], 0..80),
         piece in 1usize..9,
         is_text in any::<bool>(),
@@ -139,7 +139,7 @@ proptest! {
     }
 
     #[test]
-    fn damaged_text_gives_the_same_however_it_is_cut(
+    fn decoding_corrupt_base64_does_not_depend_on_chunk_boundaries(
         messages in proptest::collection::vec(proptest::collection::vec(0u8.., 0..12), 0..5),
         at in 0usize..200,
         damage in 0u8..,
@@ -153,7 +153,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_written_is_read_in_both_encodings(
+    fn frames_round_trip_in_both_binary_and_text_encodings(
         messages in proptest::collection::vec(proptest::collection::vec(0u8.., 0..40), 0..6),
         piece in 1usize..30,
     ) {

@@ -1,4 +1,5 @@
-//! The *head frame*: a call's headers, sent before its message (docs/decisions/0012-streams-and-websocket-calls.md).
+//! The *head frame*: a call's headers, sent before its message
+//! (docs/decisions/0012-streams-and-websocket-calls.md).
 //!
 //! A web page sends a head frame where HTTP headers would trigger a CORS preflight, and on a WebSocket, whose
 //! messages have no headers. The frame has the flag `0x40` and contains `name:value` lines, like a trailer
@@ -127,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_cannot_set_the_headers_that_browsers_and_proxies_vouch_for() {
+    fn a_head_frame_cannot_set_headers_reserved_for_browsers_and_proxies() {
         let head = frame(
             "Origin:a\ncf-connecting-ip:b\nhost:c\ncf-ray:d\ncontent-length:0\nAuthorization: Bearer e",
         );
@@ -137,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn an_incomplete_foreign_or_oversized_frame_is_rejected() {
+    fn parse_head_frame_rejects_a_truncated_frame_an_oversized_frame_and_other_frame_types() {
         let head = frame("id:1");
         for end in 0..head.len() {
             assert_eq!(
@@ -158,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_content_type_of_a_form_announces_no_frame() {
+    fn the_head_frame_content_type_requires_text_plain_with_format_grpc_web() {
         assert!(is_head_frame_content_type(
             "Text/Plain;charset=utf-8; format=grpc-web"
         ));

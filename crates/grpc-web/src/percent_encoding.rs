@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn line_ends_and_percent_signs_are_escaped() {
+    fn encode_escapes_line_breaks_percent_signs_and_non_ascii_characters() {
         assert_eq!(
             encode("50 %\r\ngrpc-status:0 é", 100),
             "50 %25%0D%0Agrpc-status:0 %C3%A9"
@@ -52,27 +52,27 @@ mod tests {
     }
 
     #[test]
-    fn spaces_at_the_ends_are_escaped_and_others_are_not() {
+    fn encode_escapes_only_leading_and_trailing_spaces() {
         assert_eq!(encode(" a b ", 100), "%20a b%20");
         assert_eq!(encode(" ", 100), "%20");
     }
 
     #[test]
-    fn a_message_is_cut_between_characters() {
+    fn encode_truncates_at_a_character_boundary() {
         assert_eq!(encode("aéb", 7), "a%C3%A9");
         assert_eq!(encode("aéb", 6), "a");
         assert_eq!(encode("aéb", 0), "");
     }
 
     #[test]
-    fn escapes_that_are_none_stay() {
+    fn decode_keeps_invalid_escapes_and_replaces_invalid_utf8() {
         assert_eq!(decode("100% of %zz and %4"), "100% of %zz and %4");
         assert_eq!(decode("%c3%A9%ff"), "é\u{fffd}");
     }
 
     proptest::proptest! {
         #[test]
-        fn any_message_survives(message in ".*") {
+        fn any_message_encodes_to_printable_ascii_and_round_trips(message in ".*") {
             let encoded = encode(&message, usize::MAX);
             proptest::prop_assert!(encoded.bytes().all(|byte| matches!(byte, b' '..=b'~')));
             proptest::prop_assert_eq!(encoded.trim(), &encoded);
@@ -80,7 +80,7 @@ mod tests {
         }
 
         #[test]
-        fn a_cut_message_is_a_prefix_within_its_bound(message in ".*", max_bytes in 0usize..60) {
+        fn a_truncated_message_fits_the_limit_and_is_a_prefix_of_the_original(message in ".*", max_bytes in 0usize..60) {
             let encoded = encode(&message, max_bytes);
             proptest::prop_assert!(encoded.len() <= max_bytes);
             proptest::prop_assert!(message.starts_with(&decode(&encoded)));

@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn compressed_messages_pass_and_unknown_flags_do_not() {
+    fn the_relay_forwards_compressed_messages_and_rejects_unknown_flags() {
         assert_eq!(
             relay(&[1, 0, 0, 0, 1, 7], 2),
             (vec![1, 0, 0, 0, 1, 7], None, Ok(true))
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_or_trailers_too_long_are_rejected_by_their_header() {
+    fn the_relay_rejects_oversized_messages_and_trailers_from_the_frame_header() {
         let at_bound = [&[0, 0, 0, 0, 40][..], &[7; 40]].concat();
         assert_eq!(relay(&at_bound, 7), (at_bound.clone(), None, Ok(true)));
         let (passed, _, end) = relay(&[&[0, 0, 0, 0, 41][..], &[7; 41]].concat(), 50);
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_may_follow_the_trailers() {
+    fn the_relay_rejects_data_after_the_trailers() {
         let (_, mut whole) = body(&[], &Status::ok());
         whole.push(0);
         assert_eq!(relay(&whole, 100).2, Err(FrameError::AfterTrailers));
@@ -217,7 +217,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn messages_pass_unchanged_and_the_trailers_are_taken_out(
+        fn the_relay_forwards_messages_unchanged_and_extracts_the_trailers(
             messages in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..MAX), 0..6),
             text in ".{0,20}",
             piece in 1usize..60,
@@ -231,7 +231,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_judged_as_the_decoder_does_however_they_are_cut(
+        fn the_relay_agrees_with_the_frame_decoder_regardless_of_chunk_boundaries(
             body in proptest::collection::vec(prop_oneof![3 => 0u8..6, 1 => Just(0x80u8), 1 => any::<u8>()], 0..80),
             piece in 1usize..9,
         ) {

@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_head_gives_the_code_in_the_table_shared_with_the_client() {
+    fn from_response_head_matches_the_table_shared_with_the_typescript_client() {
         let table = include_str!("../../../tests/support/status_by_head.txt");
         for row in table.lines().filter(|row| !row.starts_with('#')) {
             let cells: Vec<&str> = row.split_whitespace().collect();
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_in_the_headers_keeps_its_message_and_details() {
+    fn an_error_status_in_the_response_headers_keeps_its_message_and_details() {
         let status = Status::unimplemented("50 %").with_detail("t", &b"d"[..]);
         let headers = Trailers::from_status(&status);
         assert_eq!(

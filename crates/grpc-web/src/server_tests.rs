@@ -22,7 +22,7 @@ fn read(body: &[u8], encoding: Encoding, max: usize, piece: usize) -> Result<Byt
 }
 
 #[test]
-fn a_binary_body_in_one_piece_is_not_copied() {
+fn a_binary_body_received_in_one_chunk_is_not_copied() {
     let body = Bytes::from(vec![0, 0, 0, 0, 2, 7, 7]);
     let payload = body[frame::HEADER_BYTES..].as_ptr();
     let mut request = UnaryRequest::new(Encoding::Binary, 2);
@@ -31,7 +31,7 @@ fn a_binary_body_in_one_piece_is_not_copied() {
 }
 
 #[test]
-fn method_and_content_type_are_decided_before_anything_else() {
+fn an_invalid_method_or_content_type_gets_an_http_error_before_other_headers_are_checked() {
     let bad_timeout = RequestHead {
         grpc_timeout: Some("soon"),
         grpc_encoding: Some("gzip"),
@@ -53,7 +53,7 @@ fn method_and_content_type_are_decided_before_anything_else() {
 }
 
 #[test]
-fn a_call_is_answered_in_its_own_encoding() {
+fn a_response_uses_the_same_encoding_as_its_request() {
     let binary = head("POST", Some("application/grpc-web+proto"))
         .check()
         .expect("a call");
@@ -84,7 +84,7 @@ fn a_call_is_answered_in_its_own_encoding() {
 
 // API-281
 #[test]
-fn a_compression_encoding_is_unimplemented_whichever_header_names_it() {
+fn compression_in_grpc_encoding_or_content_encoding_is_rejected_as_unimplemented() {
     for (encoding, accepted) in [
         ("gzip", false),
         ("deflate", false),
@@ -116,7 +116,7 @@ fn a_compression_encoding_is_unimplemented_whichever_header_names_it() {
 }
 
 #[test]
-fn a_timeout_that_cannot_be_read_is_rejected() {
+fn a_malformed_grpc_timeout_header_is_rejected() {
     let head = RequestHead {
         grpc_timeout: Some("1s"),
         ..head("POST", Some("application/grpc-web"))
@@ -126,7 +126,7 @@ fn a_timeout_that_cannot_be_read_is_rejected() {
 
 // API-281, API-282
 #[test]
-fn the_wire_length_is_bounded_and_the_bound_itself_is_carried() {
+fn a_request_at_the_size_limit_is_accepted_and_a_larger_one_is_rejected() {
     let body = |length: u8| [&[0, 0, 0, 0, length][..], &vec![1; usize::from(length)]].concat();
     assert_eq!(
         read(&body(8), Encoding::Binary, 8, 3).map(|message| message.len()),
@@ -140,7 +140,7 @@ fn the_wire_length_is_bounded_and_the_bound_itself_is_carried() {
 
 // API-282
 #[test]
-fn the_transport_ceiling_is_carried_in_both_directions_and_both_encodings() {
+fn a_25_mib_message_can_be_sent_as_a_request_and_as_a_response() {
     const CEILING_BYTES: usize = 26_214_400;
     let message = "x".repeat(CEILING_BYTES - 5);
     assert_eq!(
@@ -162,7 +162,7 @@ fn the_transport_ceiling_is_carried_in_both_directions_and_both_encodings() {
 }
 
 #[test]
-fn a_unary_request_is_one_message() {
+fn a_unary_request_must_contain_exactly_one_complete_message() {
     let one = [0, 0, 0, 0, 1, 7];
     assert_eq!(read(&one, Encoding::Binary, 8, 2).as_deref(), Ok(&[7][..]));
     assert_eq!(
@@ -193,7 +193,7 @@ fn a_unary_request_is_one_message() {
 
 /// A client cannot make the server buffer two messages.
 #[test]
-fn a_second_message_is_rejected_by_its_header() {
+fn a_second_message_is_rejected_as_soon_as_its_frame_header_arrives() {
     let one = [0, 0, 0, 0, 1, 7];
     for second in [
         &[0, 0, 0, 0, 0][..],
@@ -223,7 +223,7 @@ fn a_second_message_is_rejected_by_its_header() {
 }
 
 #[test]
-fn padded_text_in_several_parts_is_one_message() {
+fn a_text_request_may_consist_of_separately_padded_base64_parts() {
     let start = crate::base64_text::encode(&[0, 0, 0, 0]);
     let end = crate::base64_text::encode(&[2, 8, 9]);
     for piece in 1..12 {
@@ -237,7 +237,7 @@ fn padded_text_in_several_parts_is_one_message() {
 
 // API-281, API-283
 #[test]
-fn a_response_over_its_bound_fails_whole() {
+fn an_oversized_response_is_replaced_by_an_out_of_range_status() {
     let message = b"twelve bytes";
     let fits = unary_response(Encoding::Binary, &Ok(message), message.len());
     assert_eq!(fits[0], 0, "a message frame comes first");
@@ -252,7 +252,7 @@ fn a_response_over_its_bound_fails_whole() {
 }
 
 #[test]
-fn a_message_and_its_trailer_leave_in_one_chunk() {
+fn a_unary_response_contains_the_message_and_the_trailers_in_one_chunk() {
     let body = unary_response(Encoding::Binary, &Ok(b"\x0a\x01x"), 100);
     assert_eq!(&body[..], b"\0\0\0\0\x03\x0a\x01x\x80\0\0\0\x0fgrpc-status:0\r\n");
     let error = unary_response(Encoding::Binary, &Err::<&[u8], _>(Status::not_found("")), 100);
@@ -260,7 +260,7 @@ fn a_message_and_its_trailer_leave_in_one_chunk() {
 }
 
 #[test]
-fn ready_frames_are_joined() {
+fn frame_joiner_batches_frames_until_the_chunk_is_full() {
     let mut joiner = FrameJoiner::new(Encoding::Binary, 1000);
     let message = [b'm'; 1000];
     let mut pushed = 0;
@@ -284,7 +284,7 @@ fn ready_frames_are_joined() {
 
 proptest! {
     #[test]
-    fn any_request_body_has_one_verdict_however_it_is_cut(
+    fn reading_a_request_body_does_not_depend_on_chunk_boundaries(
         body in proptest::collection::vec(prop_oneof![4 => 0u8..4, 1 => 0u8..], 0..40),
         piece in 1usize..9,
         is_text in any::<bool>(),
@@ -296,7 +296,7 @@ proptest! {
 
 // API-285
 #[test]
-fn a_status_goes_into_the_headers_unless_a_proxy_could_reject_its_length() {
+fn trailers_only_puts_the_status_in_the_headers_unless_it_is_too_long() {
     let short = Status::invalid_argument("no").with_detail("t", &b"d"[..]);
     assert_eq!(
         trailers_only(&short).and_then(|headers| headers.status()),

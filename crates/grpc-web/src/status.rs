@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn details_keep_their_order_and_repeat_code_and_message() {
+    fn status_details_repeat_the_code_and_message_and_can_be_looked_up_by_type() {
         let status = Status::invalid_argument("no")
             .with_detail("t/a", &b"one"[..])
             .with_detail("t/b", &b"two"[..]);
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn details_that_do_not_decode_read_as_none() {
+    fn decode_details_returns_an_empty_list_for_malformed_details() {
         let status = Status {
             details: Bytes::from_static(&[0xff]),
             ..Status::internal("x")

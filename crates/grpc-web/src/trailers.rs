@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_status_is_written_without_a_space_after_the_colon() {
+    fn encode_writes_status_trailers_without_a_space_after_the_colon() {
         assert_eq!(Trailers::from_status(&Status::ok()).encode(), "grpc-status:0\r\n");
         let status = Status::invalid_argument("1: é").with_detail("t", &b"x"[..]);
         let text = Trailers::from_status(&status).encode();
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn trailers_of_other_servers_are_read() {
+    fn decode_tolerates_mixed_case_extra_whitespace_and_lines_without_a_colon() {
         let trailers = Trailers::decode(b"Grpc-Status: 5\r\ngrpc-message:  a%20b \nX-Y:z:w\nno colon\r\n");
         assert_eq!(trailers.status(), Some(Status::not_found("a b")));
         assert_eq!(trailers.get("x-y"), Some("z:w"));
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn padded_details_are_read_too() {
+    fn status_details_with_base64_padding_are_accepted() {
         let status = Status::internal("m").with_detail("t", &b"xy"[..]);
         let mut trailers = Trailers::from_status(&status);
         let text = trailers.get(GRPC_STATUS_DETAILS).expect("details").to_owned();
@@ -178,14 +178,14 @@ mod tests {
     }
 
     #[test]
-    fn a_value_cannot_end_its_line() {
+    fn push_strips_line_breaks_to_prevent_trailer_injection() {
         let mut trailers = Trailers::default();
         trailers.push("a\r\nb:", "x\r\ngrpc-status:0");
         assert_eq!(trailers.encode(), "ab:xgrpc-status:0\r\n");
     }
 
     #[test]
-    fn a_name_that_is_none_becomes_no_other_name() {
+    fn decode_skips_invalid_trailer_names_instead_of_sanitizing_them() {
         let trailers = Trailers::decode(
             b"grpc- status:0\r\ngrpc-\x01status:0\r\n:0\r\n\xffgrpc-status:0\r\ngrpc-status:5\r\n",
         );
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_of_any_length_is_written_so_that_it_can_be_read() {
+    fn an_oversized_status_is_truncated_to_fit_the_trailer_size_limit() {
         for (message, details) in [("é".repeat(100_000), MAX_DETAILS_BYTES), ("x".repeat(100_000), 1)] {
             let status = Status {
                 details: vec![7; details].into(),
@@ -214,14 +214,14 @@ mod tests {
     }
 
     #[test]
-    fn trailers_without_a_status_have_none() {
+    fn status_returns_none_without_a_grpc_status_trailer() {
         assert_eq!(Trailers::decode(b"a:b\r\n").status(), None);
         assert_eq!(Trailers::decode(b"grpc-message:m\r\n").status(), None);
     }
 
     proptest::proptest! {
         #[test]
-        fn any_status_survives(number in 0u32..17, message in ".*", detail in proptest::collection::vec(0u8.., 0..40)) {
+        fn any_status_round_trips_through_trailers(number in 0u32..17, message in ".*", detail in proptest::collection::vec(0u8.., 0..40)) {
             let mut status = Status::new(Code::from_number(number).expect("a code"), message);
             if !detail.is_empty() {
                 status = status.with_detail("type.googleapis.com/x", detail);
@@ -231,7 +231,7 @@ mod tests {
         }
 
         #[test]
-        fn any_payload_is_read(payload in proptest::collection::vec(0u8.., 0..200)) {
+        fn decode_does_not_panic_on_arbitrary_bytes(payload in proptest::collection::vec(0u8.., 0..200)) {
             let _ = Trailers::decode(&payload).status();
         }
     }

@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn calls_that_are_too_long_too_many_or_too_late_are_rejected() {
+    fn start_call_enforces_the_size_concurrency_and_total_call_limits() {
         assert_eq!(CallBudget::new(0).start_call(0), Err(CallRejection::Exhausted));
         let mut budget = CallBudget::new(1_000);
         assert_eq!(budget.start_call(CALL_BYTES_MAX + 1), Err(CallRejection::TooLong));
@@ -100,7 +100,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn a_client_that_stops_when_told_is_never_rejected(calls in 1u32..20, steps in proptest::collection::vec(0u8..40, 400)) {
+        fn calls_are_never_rejected_if_the_client_stops_once_told_that_the_budget_is_exhausted(calls in 1u32..20, steps in proptest::collection::vec(0u8..40, 400)) {
             let mut budget = CallBudget::new(calls);
             let mut responses = VecDeque::new();
             let mut pending = 0;

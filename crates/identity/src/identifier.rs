@@ -137,7 +137,7 @@ mod tests {
 
     // API-230
     #[test]
-    fn an_address_has_one_text() {
+    fn ethereum_address_parse_accepts_only_the_canonical_lowercase_form() {
         let address = EthereumAddress::parse(ADDRESS).expect("an address");
         assert_eq!(address.to_string(), ADDRESS);
         for other in [
@@ -159,7 +159,7 @@ mod tests {
 
     // API-230
     #[test]
-    fn the_kind_of_a_text_says_how_it_is_read() {
+    fn from_text_parses_an_identifier_according_to_its_kind() {
         let ethereum = EthereumAddress::parse(ADDRESS).map(MemberIdentifier::Ethereum);
         for kind in [0, 1] {
             assert_eq!(MemberIdentifier::from_text(kind, ADDRESS), ethereum, "{kind}");

@@ -10,7 +10,7 @@ fn handle(text: &str) -> InboxHandle {
 
 // API-299, IDENT-078
 #[test]
-fn a_handle_is_a_name_and_perhaps_four_digits() {
+fn a_handle_is_a_lowercase_name_with_an_optional_four_digit_suffix() {
     let longest = "a".repeat(27);
     for (text, name) in [
         ("a", "a"),
@@ -52,7 +52,7 @@ fn a_handle_is_a_name_and_perhaps_four_digits() {
 
 // API-299
 #[test]
-fn a_typed_handle_may_have_ascii_capitals_and_no_others() {
+fn parse_any_case_accepts_ascii_uppercase_but_not_other_uppercase_letters() {
     assert_eq!(
         InboxHandle::parse_any_case("ALice#0042"),
         Some(handle("alice#0042"))
@@ -64,7 +64,7 @@ fn a_typed_handle_may_have_ascii_capitals_and_no_others() {
 
 // API-296
 #[test]
-fn a_handle_of_another_inbox_is_taken() {
+fn a_handle_owned_by_another_inbox_is_rejected_as_taken() {
     let policy = HandlePolicy::default();
     let check = |owner| policy.check(&handle("alice"), owner, None, 0);
     assert_eq!(check(HandleOwner::OtherInbox), Err(HandleRejection::Taken));
@@ -76,7 +76,7 @@ fn a_handle_of_another_inbox_is_taken() {
 
 // API-297
 #[test]
-fn short_and_reserved_name_parts_are_not_allowed() {
+fn the_handle_policy_rejects_short_and_reserved_names() {
     let policy = HandlePolicy::new(5, ["Operator"]);
     let check = |text: &str, owner| policy.check(&handle(text), owner, None, 0);
     for owner in [HandleOwner::Nobody, HandleOwner::SameInbox] {
@@ -103,7 +103,7 @@ fn short_and_reserved_name_parts_are_not_allowed() {
 
 // API-298
 #[test]
-fn seven_days_lie_between_claims() {
+fn handle_claims_must_be_at_least_seven_days_apart() {
     let policy = HandlePolicy::default();
     let now = 2_000_000_000_000_000_000;
     let check = |claimed| policy.check(&handle("alice"), HandleOwner::SameInbox, claimed, now);
@@ -121,7 +121,7 @@ fn seven_days_lie_between_claims() {
 
 // API-296, API-297, API-298
 #[test]
-fn a_claim_that_breaks_several_checks_is_rejected_for_the_first() {
+fn a_claim_that_fails_several_checks_reports_the_first_failure() {
     let policy = HandlePolicy::default();
     let check = |text, owner, claimed| policy.check(&handle(text), owner, claimed, 1);
     for (text, claimed, rejection) in [
@@ -137,12 +137,12 @@ fn a_claim_that_breaks_several_checks_is_rejected_for_the_first() {
 proptest! {
     // IDENT-078
     #[test]
-    fn every_text_of_the_published_grammar_is_a_handle(text in "[a-z][a-z0-9_-]{0,26}(#[0-9]{4})?") {
+    fn parse_accepts_every_string_that_matches_the_handle_grammar(text in "[a-z][a-z0-9_-]{0,26}(#[0-9]{4})?") {
         prop_assert!(InboxHandle::parse(&text).is_some());
     }
 
     #[test]
-    fn any_text_is_a_handle_or_not(text in "[a-zA-Z0-9#._é-]{0,45}") {
+    fn any_parsed_handle_keeps_its_text_and_round_trips_through_uppercase(text in "[a-zA-Z0-9#._é-]{0,45}") {
         if let Some(read) = InboxHandle::parse(&text) {
             prop_assert_eq!(read.as_str(), &text[..]);
             prop_assert_eq!(InboxHandle::parse_any_case(&text.to_ascii_uppercase()), Some(read));

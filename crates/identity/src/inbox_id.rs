@@ -17,7 +17,7 @@ mod tests {
 
     // API-230
     #[test]
-    fn inbox_ids_are_those_of_the_published_derivation() {
+    fn derive_matches_the_published_inbox_id_test_vectors() {
         let a1 = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
         let passkey = "0360fed4ba255a9d31c961eb74c6356d68c049b8923b61fa6ce669622e60f29fb6";
         for (kind, text, nonce, expected) in [

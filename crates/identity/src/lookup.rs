@@ -93,7 +93,7 @@ mod tests {
 
     // API-270
     #[test]
-    fn an_address_is_found_whatever_its_letter_case() {
+    fn ethereum_address_lookup_is_case_insensitive() {
         let lower = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
         let expected = Ok(key(LookupKind::Ethereum, lower.as_bytes()));
         for text in [
@@ -121,7 +121,7 @@ mod tests {
 
     // API-270
     #[test]
-    fn a_passkey_is_found_by_its_bytes() {
+    fn the_lookup_key_of_a_passkey_is_its_hex_decoded_bytes() {
         for length in [33, 65] {
             let bytes = vec![0xab; length];
             let expected = Ok(key(LookupKind::Passkey, &bytes));
@@ -143,7 +143,7 @@ mod tests {
 
     // API-299
     #[test]
-    fn a_handle_is_found_whatever_its_ascii_letter_case() {
+    fn handle_lookup_ignores_ascii_case_and_rejects_malformed_handles() {
         let handle = InboxHandle::parse("alice#0042").expect("a handle");
         for text in ["alice#0042", "ALICE#0042", "Alice#0042"] {
             assert_eq!(LookupKey::parse(text, 3), Ok(LookupKey::Handle(handle.clone())));
@@ -155,7 +155,7 @@ mod tests {
 
     // API-270
     #[test]
-    fn an_unknown_kind_has_no_association() {
+    fn a_lookup_with_an_unknown_identifier_kind_matches_nothing() {
         for kind in [4, -1, i32::MAX] {
             assert_eq!(LookupKey::parse("alice", kind), Ok(LookupKey::Nothing));
         }

@@ -16,7 +16,7 @@ mod tests {
 
     // API-230
     #[test]
-    fn times_read_as_validators_read_them() {
+    fn to_text_formats_signed_nanoseconds_as_utc_with_whole_seconds() {
         for (ns, expected) in [
             (0, "1970-01-01T00:00:00Z"),
             (12, "1970-01-01T00:00:00Z"),

@@ -79,7 +79,7 @@ mod tests {
 
     // API-233
     #[test]
-    fn the_second_update_of_an_inbox_fails_and_a_duplicate_does_not() {
+    fn two_updates_for_the_same_inbox_conflict_unless_they_are_duplicates() {
         let list = |parts: &[(u8, u8)]| {
             let updates: Vec<_> = (0..)
                 .zip(parts)
@@ -97,7 +97,7 @@ mod tests {
 
     // API-296
     #[test]
-    fn a_handle_claimed_at_a_lower_index_for_another_inbox_is_taken() {
+    fn a_handle_claim_conflicts_with_an_earlier_claim_by_another_inbox_in_the_request() {
         let updates = [
             update(0, 1, 1, Some("alice")),
             update(1, 2, 2, None),

@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refund_gives_room_back_but_never_more_than_the_rate() {
+    fn a_refund_restores_tokens_up_to_the_bucket_capacity() {
         let table = &mut BucketTable::new(1);
         let refund =
             |table: &mut BucketTable<u32>, cost| table.refund(&[(0, "10/60".parse().unwrap(), cost)], 0);
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn the_published_vectors_hold() {
+    fn retry_delays_match_the_published_test_vectors() {
         let table = &mut BucketTable::new(1);
         for (now_ms, cost, delay_ms) in [
             (0, 10, 0),
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_new_keys_is_admitted_and_does_not_free_a_heavy_spender() {
+    fn a_flood_of_new_keys_is_admitted_without_evicting_an_exhausted_bucket() {
         let table = &mut BucketTable::new(4);
         spend(table, 0, "10/60", 10, 0);
         for key in 1..100 {
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_set_back_does_not_lengthen_a_wait() {
+    fn setting_the_clock_back_does_not_extend_the_retry_delay() {
         let table = &mut BucketTable::new(1);
         spend(table, 0, "10/60", 10, 3_600_000);
         assert_eq!(spend(table, 0, "10/60", 1, 0), 6_000);
@@ -239,7 +239,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_spend_is_admitted_after_its_delay_and_not_a_millisecond_earlier(
+        fn a_denied_spend_is_admitted_exactly_when_its_retry_delay_has_elapsed(
             counts in (1..50u64, 1..500u64),
             costs in prop::collection::vec(1..70u64, 1..30),
         ) {

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_details_have_the_published_encoding() {
+    fn rate_limit_status_details_match_the_published_encoding() {
         let status = rate_limited("publish", 6_001);
         assert_eq!(
             status.detail(ERROR_INFO).unwrap(),

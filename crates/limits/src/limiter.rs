@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn one_agent_cannot_use_up_its_address_and_many_agents_cannot_exceed_it() {
+    fn agents_sharing_an_address_are_limited_both_individually_and_in_total() {
         let mut limiter = Limiter::new(RateSettings::default(), LimitScale::default());
         let spend = |agent| {
             limiter
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn the_scale_raises_a_limit_or_turns_it_off() {
+    fn limit_scale_multiplies_or_disables_the_limits() {
         for (is_enabled, factor, admitted) in [(true, 1, 1), (true, 3, 3), (false, 1, 10)] {
             let mut limiter = Limiter::new(RateSettings::default(), LimitScale { is_enabled, factor });
             let spends =
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn the_networks_of_one_ipv6_site_get_twice_the_rates_of_one() {
+    fn subnets_of_an_ipv6_site_share_twice_the_rate_limit_of_a_single_subnet() {
         for kind in ["ip:", "api_key:app@"] {
             let networks = || (0..10).map(|subnet| format!("{kind}2001:db8:1:{subnet}::1"));
             assert_eq!(admitted("", networks()), 2);
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn the_addresses_of_an_api_key_share_a_count_only_if_an_override_names_the_key() {
+    fn an_api_key_shares_one_limit_across_addresses_only_if_it_has_an_override() {
         let users = || (0..10).map(|host| format!("api_key:app@192.0.2.{host}"));
         assert_eq!(admitted("", users()), 10);
         assert_eq!(admitted("api_key:app upload=360/60", users()), 3);

@@ -54,7 +54,7 @@ mod tests {
     use crate::{Caller, CallerId};
 
     #[test]
-    fn a_user_is_one_account_with_every_token_and_address() {
+    fn a_logged_in_user_is_charged_to_the_same_account_regardless_of_token_and_address() {
         let long = "é".repeat(128);
         for (user, text) in [
             ("dana@example.org", "user:dana@example.org"),
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_is_served_only_with_the_login_of_its_user() {
+    fn check_owns_device_accepts_only_the_login_of_the_user_who_owns_the_device() {
         let dana: UserId = "dana".parse().unwrap();
         for (login, expected) in [
             (LoginStatus::User(dana.clone()), None),

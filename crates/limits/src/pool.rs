@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn one_caller_gets_a_third_however_it_splits_its_leases() {
+    fn a_caller_is_limited_to_a_third_of_the_pool_across_all_its_leases() {
         let pool = LeasePool::new(3_000);
         let leases: Vec<_> = std::iter::from_fn(|| acquire(&pool, "greedy", 10)).collect();
         assert_eq!(pool.used_units(), 1_000);
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_pool_serves_small_callers_until_its_reserve_is_used() {
+    fn a_full_pool_grants_small_leases_until_its_reserve_is_exhausted() {
         let pool = LeasePool::new(3_840);
         let _large = ["a", "b", "c"].map(|name| acquire(&pool, name, 1_280).expect("a quota"));
         assert!(acquire(&pool, "a", 1).is_none() && acquire(&pool, "d", 31).is_none());
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn any_number_of_guests_leaves_a_whole_quota_and_the_reserve_to_the_others() {
+    fn guest_leases_always_leave_a_full_quota_and_the_reserve_for_other_callers() {
         let pool = LeasePool::new(3_840);
         let fill = || {
             let guests = (0..200).map(|n| {
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn growing_must_leave_the_spare_units_and_shrinking_always_works() {
+    fn try_resize_requires_spare_units_to_grow_but_not_to_shrink() {
         let mut lease = acquire(&LeasePool::new(300), "a", 50).expect("room");
         assert!(!lease.try_resize(60, 41) && lease.try_resize(60, 40));
         assert!(lease.try_resize(10, u64::MAX));
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_ends_unless_it_is_renewed() {
+    fn a_lease_expires_unless_it_is_renewed() {
         let pool = LeasePool::new(300);
         let abandoned = acquire(&pool, "a", 50);
         let mut renewed = acquire(&pool, "a", 7).expect("room");

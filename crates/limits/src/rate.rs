@@ -161,14 +161,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_is_written_as_it_is_read() {
+    fn a_rate_list_round_trips_through_text() {
         for text in ["unlimited", "1/2592000", "1000000000/1,6000/60,200000/3600"] {
             assert_eq!(text.parse::<Rates>().unwrap().to_string(), text);
         }
     }
 
     #[test]
-    fn an_invalid_list_is_rejected_with_its_fault() {
+    fn an_invalid_rate_list_is_rejected_with_a_specific_error() {
         for (text, error) in [
             ("", RatesError::Form(String::new())),
             ("1/1, 5", RatesError::Form("5".to_owned())),

@@ -99,7 +99,7 @@ impl RateLimitCategory {
     }
 
     /// Returns this category's default rates for a caller of the given `kind`. The rates for publishes and
-    /// identity updates are explained in docs/decisions/0047-rate-limits-and-quotas.md and 0051-xmtp-wire-editions.md.
+    /// identity updates are explained in decisions 0047 and 0051.
     pub(crate) fn default_rates(self, kind: CallerKind) -> Rates {
         let minute = |count| Rates::from_slice(&[Rate::new(count, 60)]);
         let minute_and_hour =
@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_documentation_shows_every_default() {
+    fn the_limits_documentation_lists_every_default_rate() {
         for category in RateLimitCategory::ALL {
             let [account, agent] =
                 [CallerKind::Ip, CallerKind::Agent].map(|kind| category.default_rates(kind));

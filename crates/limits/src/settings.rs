@@ -168,7 +168,7 @@ mod tests {
 
     // RATE-025
     #[test]
-    fn the_most_specific_setting_applies() {
+    fn the_most_specific_rate_setting_takes_precedence() {
         let mut settings = RateSettings::default();
         settings.set("UPLOAD", "1/1").unwrap();
         settings.set("UPLOAD_JWT", "2/1").unwrap();
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_setting_is_rejected_with_its_fault() {
+    fn an_invalid_setting_is_rejected_with_a_descriptive_error() {
         for (text, fault) in [
             ("publish=1/1", "a caller must be"),
             ("api_key:a", "<rates> after this caller"),

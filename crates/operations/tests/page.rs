@@ -1,4 +1,4 @@
-//! Checks `docs/configuration.md` against the code: every variable, both ends of every range, every default.
+//! Checks that the variable names, ranges and defaults in `docs/configuration.md` match the code.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use conclave_operations::configuration::{ConfigurationError, Settings, VariableV
 
 const PAGE: &str = include_str!("../../../docs/configuration.md");
 
-/// Sample values for the `<…>` part of a name.
+/// Sample values for the `<…>` placeholders in variable names.
 const PLACEHOLDERS: [(&str, &str); 2] = [("<number>", "1"), ("<name>", "ops")];
 
 /// A row from one of the variable tables in `docs/configuration.md`.
@@ -94,13 +94,13 @@ impl Row {
         let texts = others
             .chain(own)
             .map(|(name, value)| (name, VariableValue::Text(value)));
-        // Use time 0, so that the longest retention does not overflow the expiry.
+        // Use 0 as the current time, so that the maximum retention period does not overflow the expiry time.
         Settings::from_variables(texts, 0)
     }
 }
 
 #[test]
-fn every_variable_stands_on_the_page_and_no_other() {
+fn the_docs_list_exactly_the_supported_variables() {
     let documented: BTreeSet<String> = rows().iter().map(|row| row.name.to_owned()).collect();
     let read: BTreeSet<String> = variables::all_names().into_iter().collect();
     assert_eq!(documented, read);
@@ -108,7 +108,7 @@ fn every_variable_stands_on_the_page_and_no_other() {
 }
 
 #[test]
-fn both_ends_of_every_range_are_accepted_and_what_lies_beyond_is_rejected_by_name() {
+fn documented_range_limits_are_accepted_and_values_outside_them_are_rejected() {
     let check_rejected = |row: &Row, value: u64, beside: &[(&str, &str)]| {
         let error = row.read(Some(&value.to_string()), beside).expect_err(row.name);
         let ConfigurationError::Variable { name, .. } = &error else {
@@ -134,7 +134,7 @@ fn both_ends_of_every_range_are_accepted_and_what_lies_beyond_is_rejected_by_nam
 }
 
 #[test]
-fn every_default_is_the_one_that_holds() {
+fn documented_defaults_match_the_actual_defaults() {
     let mut defaults = 0;
     for row in rows() {
         let Some(default) = code(row.default) else {

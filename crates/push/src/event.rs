@@ -214,7 +214,7 @@ mod tests {
 
     // PUSH-230
     #[test]
-    fn only_the_key_of_the_envelopes_epoch_suppresses() {
+    fn a_push_to_the_sender_is_suppressed_only_by_the_key_for_the_envelope_epoch() {
         let verdicts = [4, 5, 6, 7]
             .map(|epoch| SubscriberFilter::new(&sent_in(epoch, vec![1])).decide(&with_key_of_epoch_6()));
         assert_eq!(
@@ -230,7 +230,7 @@ mod tests {
 
     // PUSH-230
     #[test]
-    fn subscribers_beyond_the_budget_for_hashing_are_woken() {
+    fn pushes_are_no_longer_suppressed_once_the_hashing_budget_is_exhausted() {
         let event = sent_in(6, vec![1; HASHED_BYTES_MAX / 2]);
         let mut filter = SubscriberFilter::new(&event);
         let verdicts = [(); 3].map(|()| filter.decide(&with_key_of_epoch_6()));

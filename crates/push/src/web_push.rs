@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn the_encryption_is_that_of_the_example_in_rfc_8291() {
+    fn encryption_matches_the_rfc_8291_example() {
         let p256dh =
             "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4";
         let browser = WebPush {

@@ -103,7 +103,7 @@ mod tests {
 
     // PUSH-235
     #[test]
-    fn the_signature_is_that_of_the_published_vector() {
+    fn the_webhook_signature_matches_the_published_test_vector() {
         let webhook = Webhook {
             url: String::new(),
             signing_key: vec![7; 32].into(),

@@ -217,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_a_token68_of_8_to_512_characters() {
+    fn an_admission_token_must_be_8_to_512_characters_in_token68_syntax() {
         for token in ["abcdefgh", "A-._~+/9", "abcdefg=", "abcdef==", &"x".repeat(512)] {
             assert!(AdmissionToken::parse(token).is_ok(), "{token}");
         }
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_token_itself_admits() {
+    fn an_admission_token_requires_an_exact_match() {
         let admission = AdmissionToken::parse("let-me-in").unwrap();
         assert!(admission.matches(Some("let-me-in")));
         for presented in [
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_is_the_value_of_the_policys_claim_if_that_is_a_user_id() {
+    fn the_user_policy_requires_a_valid_user_id_in_the_configured_claim() {
         let policy: NamePolicy = "user:https://app.example/id".parse().unwrap();
         let claims = |value: &str| {
             [("sub", "other"), ("https://app.example/id", value)]
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_not_shown() {
+    fn debug_output_omits_seeds_and_the_admission_token() {
         let configuration = RegistryConfiguration {
             signing_seed: Some([7; 32]),
             admission_token: AdmissionToken::parse("let-me-in").ok(),

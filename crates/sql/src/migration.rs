@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_migration_is_applied_once_to_an_old_and_to_a_new_database() {
+    fn a_migration_is_applied_exactly_once_to_both_existing_and_new_databases() {
         for database in [FIRST, NEXT].map(create_database) {
             assert_eq!(NEXT.migrate(&database), Ok(()));
             assert_eq!(version_and_value(&database), (Some(6), 2));
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_version_outside_the_schema_is_rejected_and_not_changed() {
+    fn migrate_rejects_an_unsupported_schema_version_without_changing_the_database() {
         for (baseline, rejection) in [
             (
                 4,
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_migration_leaves_nothing_behind() {
+    fn a_failed_migration_is_rolled_back() {
         let database = create_database(FIRST);
         let failing = Schema {
             migrations: &[&["UPDATE a SET x = 9", "nonsense"]],

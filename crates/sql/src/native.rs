@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_transaction_leaves_nothing_behind() {
+    fn a_failed_transaction_is_rolled_back() {
         let database = numbers();
         let outcome: Result<(), SqlError> = database.transaction(|| {
             database.execute("INSERT INTO number VALUES (?)", &[1.into()])?;
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn an_inner_failure_undoes_only_the_inner_transaction() {
+    fn a_failed_nested_transaction_does_not_roll_back_the_outer_one() {
         let database = numbers();
         let outcome: Result<(), SqlError> = database.transaction(|| {
             database.execute("INSERT INTO number VALUES (?)", &[1.into()])?;
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn integers_that_a_float_cannot_carry_are_rejected() {
+    fn integers_outside_the_safe_float_range_are_rejected() {
         assert!(Value::integer(crate::INTEGER_MAX).is_ok());
         assert_eq!(
             Value::integer(1_i64 << 53),

@@ -138,7 +138,7 @@ mod tests {
 
     // API-231
     #[test]
-    fn without_chains_there_is_no_verdict_and_nothing_is_called_invalid() {
+    fn verification_reports_unavailable_when_no_chains_are_configured() {
         let wallet_query = ChainSignatureQuery {
             account: AccountId::parse("eip155:1:0x1111111111111111111111111111111111111111")
                 .expect("an account"),

@@ -219,7 +219,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_survives_the_way_between_objects() {
+    fn a_call_result_round_trips_through_encode_and_decode() {
         let failure = Status::aborted("moved").with_detail("t/x", &b"detail"[..]);
         for result in [Ok(b"response".to_vec()), Err(failure)] {
             let decoded = decode(encode(result.clone(), Some("rti_x")));
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_response_encoded_in_place_is_the_same_answer() {
+    fn in_place_encoding_produces_the_same_bytes_as_plain_encoding() {
         let status = Answer {
             outcome: None,
             router_instance: "as good as any message".repeat(20),
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_response_is_found_in_its_answer_without_decoding_it() {
+    fn response_range_locates_the_response_without_decoding_the_whole_message() {
         for response in [Vec::new(), b"response".to_vec(), vec![7; 70_000]] {
             for instance in [None, Some("rti_x")] {
                 let encoded = encode(Ok(response.clone()), instance);
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_method_and_an_answer_of_an_unknown_kind_are_unavailable() {
+    fn an_unknown_method_or_unknown_result_kind_decodes_as_unavailable() {
         let no_method = encode(Err(Status::unimplemented("no such method")), None);
         for bytes in [no_method, vec![], vec![15 << 3, 1]] {
             let code = decode(bytes).result.map_err(|status| status.code);
@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_answer_are_an_internal_failure() {
+    fn malformed_bytes_decode_as_an_internal_error() {
         for bytes in [vec![0xff], vec![0x0a]] {
             assert_eq!(
                 decode(bytes).result.map_err(|status| status.code),

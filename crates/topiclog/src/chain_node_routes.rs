@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_nodes_url_is_http_with_a_host_and_nothing_that_would_not_be_sent() {
+    fn a_node_url_must_be_a_valid_http_url_without_credentials_or_a_fragment() {
         for url in [
             "https://node.example",
             "http://127.0.0.1:8545",
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_nodes_url_shows_in_no_debug_output() {
+    fn debug_output_omits_node_urls() {
         let mut routes = ChainNodeRoutes::default();
         routes
             .set(1, "https://secret.node.example/secret")
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_names_a_chain_by_its_canonical_number() {
+    fn parse_chain_id_accepts_only_a_canonical_decimal_number() {
         assert_eq!(ChainNodeRoutes::parse_chain_id("CHAIN_1_RPC_URL"), Some(1));
         assert_eq!(
             ChainNodeRoutes::parse_chain_id("CHAIN_18446744073709551615_RPC_URL"),
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn chains_are_published_by_name_in_order_and_no_more_than_the_bound() {
+    fn chains_are_listed_in_order_and_limited_in_number() {
         let mut routes = ChainNodeRoutes::default();
         for chain in (0..CHAINS_MAX as u64).rev() {
             routes.set(chain, "https://node.example").expect("a chain");

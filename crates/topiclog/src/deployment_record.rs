@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn each_restore_has_a_router_instance_of_its_own_and_always_the_same() {
+    fn each_restore_label_yields_a_distinct_deterministic_router_instance() {
         let created = instance_after("");
         assert_eq!(created, "rti_AAAAAAAAAAAAAAAAAAAAAA");
         let instances = [created, instance_after("1"), instance_after("2")];

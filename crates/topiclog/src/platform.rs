@@ -301,7 +301,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_object_is_found_again_by_its_name() {
+    fn object_names_round_trip_through_display_and_parse() {
         for object in [
             ObjectName::Sequencer,
             ObjectName::Dispatcher,
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_of_no_object_is_rejected() {
+    fn an_invalid_object_name_is_rejected() {
         for name in ["", "shard-", "shard--1", "shard-x", "archive-1", "Sequencer"] {
             assert_eq!(ObjectName::parse(name), None, "{name}");
         }

@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_exempt_key_charges_the_site_of_its_address_unless_that_is_exempt_too() {
+    fn an_exempt_api_key_shifts_charges_to_the_callers_network_unless_the_network_is_exempt() {
         let caller = Caller::with_account(CallerId::api_key("app"), "ip:2001:db8:1:2::3".parse().ok());
         for (exempt, expected) in [
             (&[][..], Some("api_key:app@2001:db8:1::/48")),

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_conversation_frame_has_an_epoch() {
+    fn the_retention_epoch_is_zero_for_anything_but_a_conversation_frame() {
         assert_eq!(
             RetentionEpoch::from_frame(&frame(7, APPLICATION, b"")),
             RetentionEpoch(7)
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_highest_epoch_is_spared_and_zero_never() {
+    fn only_the_highest_epoch_is_retained_and_epoch_zero_never_is() {
         assert!(RetentionEpoch(2).is_retained(RetentionEpoch(2)));
         assert!(!RetentionEpoch(1).is_retained(RetentionEpoch(2)));
         assert!(!RetentionEpoch(0).is_retained(RetentionEpoch(0)));

@@ -66,13 +66,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_slot_is_the_head_of_the_hash_modulo_1024() {
+    fn the_slot_is_the_first_8_bytes_of_the_topic_hash_modulo_1024() {
         // The SHA-256 of empty input begins with e3b0c44298fc1c14.
         assert_eq!(u64::from(hash_slot(b"")), 0xe3b0_c442_98fc_1c14 % 1024);
     }
 
     #[test]
-    fn every_shard_count_spreads_topics_over_all_of_its_shards_and_no_other() {
+    fn topics_are_routed_to_all_existing_shards_and_no_others() {
         for count in [1, 2, 4, 16, SHARD_COUNT_MAX] {
             let routing = ShardRouting::initial(count);
             let mut seen: Vec<u32> = (0..20_000u32)
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn the_slot_table_keeps_the_form_that_deployments_have_stored() {
+    fn the_stored_format_of_the_slot_table_is_stable() {
         assert_eq!(
             ShardRouting::initial(4).to_bytes(),
             [0, 0, 0, 1, 0, 2, 0, 3].repeat(256)

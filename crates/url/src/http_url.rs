@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_is_kept_as_it_was_written() {
+    fn parse_preserves_the_url_without_normalizing_it() {
         let url = HttpUrl::parse("https://App.example:443/a/../ü?b=1@2#c").unwrap();
         assert_eq!(url.expose_full_url(), "https://App.example:443/a/../ü?b=1@2#c");
         assert_eq!(url.after_origin(), "/a/../ü?b=1@2#c");
@@ -99,7 +99,7 @@ mod tests {
 
     // PUSH-253
     #[test]
-    fn the_length_limit_counts_characters() {
+    fn the_length_limit_counts_characters_rather_than_bytes() {
         let start = "https://app.example/";
         let longest = format!("{start}{}", "ü".repeat(URL_CHARS_MAX - start.len()));
         assert!(HttpUrl::parse(&longest).is_ok());
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_url_that_would_not_be_sent_as_written_is_rejected_with_its_reason() {
+    fn parse_verbatim_rejects_a_url_that_would_not_be_sent_as_written() {
         for (text, expected) in [
             ("", UrlError::Length),
             ("ftp://app.example", UrlError::Scheme),

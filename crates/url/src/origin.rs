@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_url_needs_a_lower_case_scheme_and_no_credentials() {
+    fn from_url_requires_a_lowercase_scheme_and_rejects_credentials() {
         for (url, expected) in [
             ("app.example", UrlError::Scheme),
             ("null", UrlError::Scheme),
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_may_follow_a_bare_origin() {
+    fn parsing_an_origin_rejects_a_trailing_path_query_or_fragment() {
         assert!("https://app.example:8443".parse::<Origin>().is_ok());
         for text in [
             "https://app.example/",
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_loopback_or_public_or_neither() {
+    fn hosts_are_classified_as_loopback_public_or_neither() {
         for (host, is_loopback, is_public) in [
             ("localhost", true, false),
             ("LOCALHOST:8787", true, false),

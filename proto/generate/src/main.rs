@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn the_committed_code_is_that_of_the_proto_files() -> anyhow::Result<()> {
+    fn the_committed_generated_code_is_up_to_date_with_the_proto_files() -> anyhow::Result<()> {
         let current = tempfile::tempdir()?;
         generate(current.path())?;
         let is_current = files(current.path())? == files(Path::new(GENERATED))?;

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_shortest_padding_of_zeros_is_accepted() {
+    fn decrypt_accepts_only_minimal_zero_padding() {
         let open = |start: &[u8], length: usize| {
             let mut buffer = start.to_vec();
             buffer.resize(length, 0);

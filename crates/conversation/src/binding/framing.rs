@@ -181,7 +181,7 @@ mod tests {
     /// The expected values come from an independent implementation, with no conversation id in the HKDF
     /// `info`.
     #[test]
-    fn topic_nonce_and_frame_match_the_vectors() {
+    fn topic_nonce_and_frame_match_the_test_vectors() {
         for [secret, topic, nonce, digest] in [
             [
                 "e8b71864835caa93338fc12417d881b08b4c30ffef31e3038cdcdfddb83024af",
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_cannot_use_the_nonce_of_another_content_or_epoch() {
+    fn open_rejects_a_nonce_derived_from_other_content_or_another_epoch() {
         let keys = keys(&"07".repeat(32));
         let nonce = keys.derive_nonce(RetentionEpoch::NONE, b"yes");
         for (epoch, content) in [

@@ -82,27 +82,27 @@ mod tests {
     }
 
     #[test]
-    fn a_packed_message_is_its_three_layers_and_the_ciphertext() {
+    fn pack_outputs_the_three_json_layers_followed_by_the_raw_ciphertext() {
         let expected =
             b"\x80\0\x0e{\"payload\":\"\"}\0\x11{\"a\":1,\"body\":\"\"}\0\x11{\"ciphertext\":\"\"}\xff\"";
         assert_eq!(pack(&message(b"\xff\"")).unwrap(), expected);
     }
 
     #[test]
-    fn a_packed_form_that_would_grow_beyond_the_longest_message_is_rejected() {
+    fn unpack_rejects_input_that_would_expand_beyond_the_message_size_limit() {
         let packed = pack(&message(&vec![0; SIGNED_MESSAGE_BYTES_MAX / 2])).unwrap();
         assert_eq!(unpack(&packed), None);
     }
 
     proptest! {
         #[test]
-        fn a_message_is_rebuilt_exactly(ciphertext: Vec<u8>) {
+        fn pack_and_unpack_round_trip(ciphertext: Vec<u8>) {
             let message = message(&ciphertext);
             prop_assert_eq!(unpack(&pack(&message).unwrap()), Some(message));
         }
 
         #[test]
-        fn a_text_has_only_one_packed_form(index in 1..56_usize, byte: u8, length in 50..60_usize) {
+        fn unpack_accepts_only_the_canonical_packed_form(index in 1..56_usize, byte: u8, length in 50..60_usize) {
             let mut packed = pack(&message(b"abc")).unwrap();
             packed[index] = byte;
             packed.truncate(length);

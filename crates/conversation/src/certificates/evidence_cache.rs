@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_memory_forgets_the_oldest_first() {
+    fn a_full_cache_evicts_the_oldest_entry() {
         let mut memory = EvidenceCache::new(2);
         for byte in [1, 2, 2, 3] {
             insert(&mut memory, byte);
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_memory_of_zero_remembers_nothing() {
+    fn a_cache_with_zero_capacity_stores_nothing() {
         let mut memory = EvidenceCache::new(0);
         insert(&mut memory, 1);
         assert!(memory.is_empty());

@@ -80,7 +80,7 @@ mod tests {
 
     // CONV-C02
     #[test]
-    fn thresholds_follow_the_table_for_every_size() {
+    fn quorum_thresholds_match_the_expected_values_for_2_to_32_members() {
         let quorums = [
             2, 3, 3, 4, 5, 5, 6, 7, 7, 8, 9, 9, 10, 11, 11, 12, 13, 13, 14, 15, 15, 16, 17, 17, 18, 19, 19,
             20, 21, 21, 22,

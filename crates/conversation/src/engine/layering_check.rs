@@ -135,7 +135,7 @@ fn list_files(engine: &Path, folder: &str, paths: &mut Vec<String>) {
 }
 
 #[test]
-fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_quota_or_topic_key() {
+fn engine_source_files_have_no_layering_violations() {
     let engine = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/engine");
     let mut paths = Vec::new();
     list_files(&engine, "", &mut paths);
@@ -146,7 +146,7 @@ fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_quota_or_to
 }
 
 #[test]
-fn each_way_around_the_layers_is_found() {
+fn the_layering_check_detects_each_kind_of_violation() {
     for (path, text) in [
         ("protocol/proposal_lock.rs", "use crate::engine::topics::Watched;"),
         (

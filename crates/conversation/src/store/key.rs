@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_come_before_texts_and_prefixes_before_longer_keys() {
+    fn keys_sort_numbers_before_strings_and_prefixes_before_longer_keys() {
         let keys = [
             Key::new([2_u64]),
             Key::new([10_u64]),
@@ -175,14 +175,14 @@ mod tests {
     }
 
     #[test]
-    fn texts_compare_by_utf16_code_unit() {
+    fn string_keys_compare_by_utf16_code_unit() {
         // U+1F600 is encoded with a surrogate (D83D) and so comes before U+FF01, although its code point is
         // greater.
         assert!(Key::new(["\u{1F600}"]) < Key::new(["\u{FF01}"]));
     }
 
     #[test]
-    fn a_prefix_is_found_by_parts_and_not_by_characters() {
+    fn starts_with_compares_whole_key_parts_rather_than_characters() {
         assert!(Key::new(["ab", "c"]).starts_with(&Key::new(["ab"])));
         assert!(!Key::new(["ab", "c"]).starts_with(&Key::new(["a"])));
     }

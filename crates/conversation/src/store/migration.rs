@@ -231,7 +231,7 @@ mod tests {
 
     // CONV-G14
     #[test]
-    fn each_due_migration_rewrites_each_row_once_with_a_crash_after_every_page() {
+    fn each_pending_migration_rewrites_each_row_once_despite_a_crash_after_every_page() {
         for (from, expected) in [(7, "xx"), (8, "x"), (9, "x")] {
             let mut rows = store(from);
             finish(release(&[APPEND, ADD_NOTICES, APPEND]), &mut rows).unwrap();
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_release_finishes_what_an_earlier_one_began() {
+    fn a_later_release_completes_a_migration_started_by_an_earlier_release() {
         let mut rows = store(7);
         assert_eq!(migrate_one_row(release(&[APPEND]), &mut rows), Ok(true));
         assert_eq!(texts(&rows), [&b"x"[..], b"", b""]);
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_migration_that_only_adds_a_table_reads_nothing() {
+    fn a_migration_that_only_adds_a_table_reads_no_rows() {
         let layouts = release(&[ADD_NOTICES]);
         assert_eq!(MigrationRun::new(layouts, schema_of(&store(7))).next_page(), None);
         let has_notices = |layout| layouts.tables(layout).any(|table| table == Table::Notices);
@@ -262,7 +262,7 @@ mod tests {
 
     // CONV-G14
     #[test]
-    fn a_failed_migration_names_its_layout_and_its_row() {
+    fn a_migration_error_reports_the_layout_version_and_the_row_key() {
         let failed = finish(release(&[APPEND, APPEND, APPEND]), &mut store(7)).unwrap_err();
         assert_eq!((failed.from, failed.source.key.as_str()), (9, "a/0"));
     }

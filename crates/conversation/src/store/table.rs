@@ -102,7 +102,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_table_has_its_own_name() {
+    fn table_names_are_unique() {
         let names: BTreeSet<_> = Table::ALL.iter().map(|table| table.name()).collect();
         assert_eq!(names.len(), Table::ALL.len());
     }

@@ -245,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nested_content_is_kept_as_its_text_and_only_once() {
+    fn nested_content_is_stored_as_json_text_that_clones_share() {
         let nested = format!("{}0{}", r#"{"":"#.repeat(20), "}".repeat(20));
         let text = format!(r#"[{{"type":"data","value":[{}]}}]"#, vec![nested; 300].join(","));
         let content = Content::decode(text.as_bytes()).unwrap();
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_from_the_host_is_an_object_with_exactly_its_two_members() {
+    fn content_part_parsing_requires_an_object_with_exactly_the_two_expected_fields() {
         let read = |json: &str| canonical_json::parse_lenient::<ContentPart>(json.as_bytes()).ok();
         assert_eq!(
             read(r#"{"type":"data","value":null}"#),
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn content_with_too_many_elements_is_rejected_before_it_is_encoded_and_the_densest_that_fits_is_not() {
+    fn content_parsing_accepts_the_densest_valid_content_and_rejects_too_many_elements() {
         let nested = format!("{}[]{}", r#"{"":"#.repeat(20), "}".repeat(20));
         let content = |count| {
             format!(

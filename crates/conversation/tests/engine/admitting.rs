@@ -1,5 +1,5 @@
 //! Tests a host application that admits each conversation individually, as an app's `accept` function does.
-//! Member 0 is the agent that it controls.
+//! Member 0 is the host application's agent.
 
 use conclave_conversation::engine::limits::{INVITATIONS_PER_CONTACT_MAX, INVITATIONS_PER_INITIATOR_MAX};
 use conclave_conversation::engine::{AcceptPolicy, ConsentChoice, ContactStatus};
@@ -37,7 +37,7 @@ fn is_invitation_pending(world: &World, membership: &Membership) -> bool {
 }
 
 #[test]
-fn each_member_of_an_admitted_group_has_a_quota_of_its_own() {
+fn members_of_an_admitted_group_get_a_contact_quota_instead_of_a_stranger_quota() {
     let mut world = with_manual_admission(World::new(3));
     world.set_policy(0, |policy| {
         policy.initiator_bytes = 1;
@@ -54,7 +54,7 @@ fn each_member_of_an_admitted_group_has_a_quota_of_its_own() {
 }
 
 #[test]
-fn a_member_that_has_become_known_must_ask_for_a_group_and_for_the_direct_conversation() {
+fn a_known_member_still_needs_admission_for_a_new_group_or_direct_conversation() {
     for world in [World::new(4), with_lazy_engine(World::new(4))] {
         let mut world = with_manual_admission(world);
         let group = admitted_group(&mut world);
@@ -77,7 +77,7 @@ fn a_member_that_has_become_known_must_ask_for_a_group_and_for_the_direct_conver
 }
 
 #[test]
-fn a_direct_conversation_that_the_owner_has_chosen_or_begun_does_not_wait() {
+fn a_direct_conversation_needs_no_admission_after_mark_known_or_if_started_locally() {
     let mut world = with_manual_admission(World::new(3));
     let group = admitted_group(&mut world);
     assert!(world.post(0, &group, "hello"));
@@ -87,7 +87,7 @@ fn a_direct_conversation_that_the_owner_has_chosen_or_begun_does_not_wait() {
 }
 
 #[test]
-fn a_direct_post_costs_a_member_neither_its_standing_nor_a_new_quota() {
+fn a_pending_direct_invitation_does_not_affect_a_members_known_status_or_quota_renewal() {
     for is_known_first in [true, false] {
         let mut world = with_manual_admission(World::new(3));
         world.set_policy(0, |policy| policy.contact_bytes = 13_000);
@@ -111,7 +111,7 @@ fn a_direct_post_costs_a_member_neither_its_standing_nor_a_new_quota() {
 }
 
 #[test]
-fn an_agent_whose_direct_post_waits_can_still_invite_to_a_group() {
+fn an_agent_with_a_pending_direct_invitation_can_still_send_a_group_invitation() {
     let mut world = with_manual_admission(World::new(4));
     let group = admitted_group(&mut world);
     assert!(world.post(0, &group, "hello"));
@@ -122,7 +122,7 @@ fn an_agent_whose_direct_post_waits_can_still_invite_to_a_group() {
 }
 
 #[test]
-fn lifting_a_block_admits_no_direct_conversation() {
+fn unblocking_an_agent_does_not_admit_its_direct_conversation() {
     let mut world = with_manual_admission(World::new(2));
     let card = world.members[1].agent.card.clone();
     let direct = world.everyone();
@@ -140,7 +140,7 @@ fn lifting_a_block_admits_no_direct_conversation() {
 }
 
 #[test]
-fn a_known_agents_waiting_invitations_are_not_among_the_strangers() {
+fn pending_invitations_from_a_known_agent_are_exempt_from_the_limit_for_strangers() {
     for world in [World::new(1), with_lazy_engine(World::new(1))] {
         let mut world = with_manual_admission(world);
         world.choose(0, ConsentChoice::MarkKnown(Agent::new(50).card));
@@ -160,7 +160,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn admitted_invitations_in_which_nothing_is_signed_are_limited() {
+    fn the_number_of_admitted_invitations_with_no_signed_post_is_limited_per_contact() {
         let mut world = with_manual_admission(World::new(1));
         for other in 0..=INVITATIONS_PER_CONTACT_MAX {
             let group = invite(&mut world, &[50, 100 + other % 17, 150 + other / 17]);

@@ -45,7 +45,7 @@ fn repeat_request(world: &mut World, conversations: &[&Membership]) -> u64 {
 }
 
 #[test]
-fn a_known_agent_that_repeats_a_request_has_one_budget_for_all_conversations_and_spends_nobody_elses() {
+fn repeated_catch_up_requests_are_limited_by_one_budget_per_agent_across_conversations() {
     let mut world = World::new(3);
     let pair = world.membership(&[0, 1]);
     let everyone = world.everyone();
@@ -68,7 +68,7 @@ fn a_known_agent_that_repeats_a_request_has_one_budget_for_all_conversations_and
 }
 
 #[test]
-fn a_request_beyond_the_budget_is_answered_later_without_a_retry_and_no_replay_replaces_it() {
+fn an_over_budget_catch_up_request_is_answered_later_and_is_not_displaced_by_a_replay() {
     let mut world = World::new(2);
     let pair = world.everyone();
     assert!(world.post(1, &pair, &long_text()) && world.post(0, &pair, "a reply"));
@@ -86,7 +86,7 @@ fn a_request_beyond_the_budget_is_answered_later_without_a_retry_and_no_replay_r
 }
 
 #[test]
-fn a_program_that_sleeps_keeps_an_agents_bucket_until_it_has_drained() {
+fn a_sleeping_agent_persists_a_response_budget_across_restarts_until_it_has_drained() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| policy.sleeps = true);
     let pair = world.everyone();
@@ -107,7 +107,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn many_known_names_that_repeat_a_request_have_one_total_and_leave_another_agent_its_reserve() {
+    fn catch_up_responses_to_many_agents_share_a_total_limit_with_a_reserve_per_agent() {
         const NAMES: usize = 12;
         const SECONDS: u64 = 64;
         let mut world = World::new(NAMES + 2);
@@ -138,7 +138,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_member_catches_up_at_once_on_more_than_its_budget_but_cannot_ask_for_all_again_after_a_restart() {
+    fn a_first_catch_up_may_exceed_the_budget_but_repeating_it_after_a_restart_is_limited() {
         let mut world = World::new(4);
         let everyone = world.everyone();
         for member in 1..4 {

@@ -9,7 +9,7 @@ use super::world::World;
 
 // CONV-I02, CONV-I03
 #[test]
-fn pages_carry_records_and_reanchors_in_order_with_the_hint_that_more_follows() {
+fn catch_up_pages_return_records_and_reanchors_in_order_and_set_has_more() {
     let (mut world, everyone) = world_with_lagging_member(4, 2);
     world.crash(3);
     world.restart_router(1);
@@ -44,7 +44,7 @@ fn pages_carry_records_and_reanchors_in_order_with_the_hint_that_more_follows() 
 
 // CONV-I01
 #[test]
-fn an_empty_position_is_answered_with_the_genesis() {
+fn a_catch_up_request_without_a_known_record_returns_the_genesis() {
     let (mut world, everyone) = world_with_lagging_member(4, 2);
     let asked = request(&world, &everyone, 3, false);
     inject(&mut world, &everyone, 3, asked);
@@ -62,7 +62,7 @@ fn an_empty_position_is_answered_with_the_genesis() {
 
 // CONV-I15, CONV-F14
 #[test]
-fn questions_of_nobody_and_about_nothing_known_do_no_harm() {
+fn catch_up_answers_incomplete_for_an_unknown_record_and_ignores_invalid_requests() {
     let (mut world, everyone) = world_with_lagging_member(3, 2);
     let asked = request(&world, &everyone, 0, true);
     let mut elsewhere = asked.clone();
@@ -91,7 +91,7 @@ fn questions_of_nobody_and_about_nothing_known_do_no_harm() {
 }
 
 #[test]
-fn a_member_that_asks_without_end_has_a_bounded_number_of_answers_on_their_way() {
+fn pending_catch_up_responses_are_limited_per_member() {
     let (mut world, everyone) = world_with_lagging_member(3, 1);
     world.members[0].online = false;
     let mut asked = request(&world, &everyone, 1, true);
@@ -111,7 +111,7 @@ fn a_member_that_asks_without_end_has_a_bounded_number_of_answers_on_their_way()
 
 // CONV-I06
 #[test]
-fn two_members_that_recover_answer_each_other() {
+fn two_recovering_members_answer_each_others_catch_up_requests() {
     let mut world = World::new(2);
     let pair = world.everyone();
     world.send(0, &pair, "hello");

@@ -39,7 +39,7 @@ fn locks(world: &World, member: usize) -> Vec<ProposalLockRow> {
 
 // CONV-D01, CONV-D05
 #[test]
-fn of_two_proposals_at_one_head_every_member_signs_the_first_and_the_loser_proposes_its_post_again() {
+fn members_sign_the_first_of_two_concurrent_proposals_and_the_second_is_proposed_again() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     let sent = [
@@ -80,7 +80,7 @@ fn of_two_proposals_at_one_head_every_member_signs_the_first_and_the_loser_propo
 
 // CONV-D02, CONV-D09
 #[test]
-fn equal_posts_of_one_author_are_two_posts_and_the_second_waits_for_the_first() {
+fn identical_posts_from_one_author_are_certified_separately_and_in_order() {
     let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let first = world.send(0, &everyone, "same");
@@ -101,7 +101,7 @@ fn equal_posts_of_one_author_are_two_posts_and_the_second_waits_for_the_first() 
 
 // CONV-D03
 #[test]
-fn nobody_signs_before_the_router_returns_the_proposal_the_author_included() {
+fn an_author_does_not_sign_its_proposal_until_the_router_delivers_it_back() {
     let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let before = world.count_messages(&everyone, "signature");
@@ -117,7 +117,7 @@ fn nobody_signs_before_the_router_returns_the_proposal_the_author_included() {
 
 // CONV-D04
 #[test]
-fn a_lock_outlives_a_restart() {
+fn a_proposal_lock_persists_across_a_restart() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.send(0, &everyone, "first");
@@ -149,7 +149,8 @@ fn a_lock_outlives_a_restart() {
     world.check_invariants(&everyone);
 }
 
-/// Encodes a proposal of a POST by `author` at member `of`'s head, without using an engine.
+/// Encodes a POST proposal by `author` that extends the head of the member with index `of`, without using an
+/// engine.
 fn post_at_head(
     world: &World,
     of: usize,
@@ -202,7 +203,7 @@ fn deliver_plaintext(world: &mut World, sender: usize, plaintext: &[u8]) -> Opti
 
 // CONV-D06
 #[test]
-fn a_proposal_from_another_sender_than_its_author_is_ignored() {
+fn a_proposal_whose_sender_is_not_its_author_is_ignored() {
     let mut world = world_with_genesis(3);
     let plaintext = post_at_head(&world, 0, 1, |_| {});
     assert_eq!(
@@ -214,7 +215,7 @@ fn a_proposal_from_another_sender_than_its_author_is_ignored() {
 
 // CONV-D07
 #[test]
-fn a_proposal_elsewhere_than_at_the_head_is_ignored() {
+fn a_proposal_with_a_stale_head_wrong_anchor_or_unknown_conversation_is_ignored() {
     let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let stale = post_at_head(&world, 0, 1, |_| {});
@@ -257,7 +258,7 @@ fn a_proposal_elsewhere_than_at_the_head_is_ignored() {
 
 // CONV-D08
 #[test]
-fn a_post_that_exists_is_not_made_again_with_another_content() {
+fn a_proposal_that_reuses_the_id_of_a_certified_post_is_ignored() {
     let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     world.send(1, &everyone, "said once");
@@ -286,7 +287,7 @@ fn a_post_that_exists_is_not_made_again_with_another_content() {
 
 // CONV-D10, CONV-D11
 #[test]
-fn a_bound_post_is_made_whatever_becomes_of_its_caller() {
+fn a_stored_post_is_certified_even_if_its_author_restarts_before_publishing_it() {
     let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let request = world.send(0, &everyone, "survives");
@@ -309,7 +310,7 @@ fn a_bound_post_is_made_whatever_becomes_of_its_caller() {
 
 // CONV-D12
 #[test]
-fn a_proposal_that_too_few_sign_stalls_its_head_and_nothing_replaces_it() {
+fn a_proposal_without_a_quorum_blocks_later_posts_until_enough_members_return() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.crash(2);
@@ -339,7 +340,7 @@ fn a_proposal_that_too_few_sign_stalls_its_head_and_nothing_replaces_it() {
 
 // CONV-D13, CONV-D14, CONV-D17, CONV-E12
 #[test]
-fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_twice() {
+fn a_stalled_proposal_is_resent_with_backoff_up_to_the_limit_and_is_not_signed_twice() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.crash(2);
@@ -406,7 +407,7 @@ fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_t
 
 // CONV-D15
 #[test]
-fn resends_stop_when_the_certificate_completes_or_another_candidate_commits() {
+fn resends_stop_once_the_proposal_or_a_competing_one_is_certified() {
     let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     let resend = TimerId::Resend(*everyone.conversation_id());
@@ -446,7 +447,7 @@ fn resends_stop_when_the_certificate_completes_or_another_candidate_commits() {
 }
 
 #[test]
-fn a_send_beyond_the_bound_is_rejected_by_name() {
+fn send_fails_with_too_many_unfinished_when_the_pending_limit_is_reached() {
     let mut world = World::detached(2);
     let everyone = world.everyone();
     for _ in 0..UNFINISHED_SENDS_MAX {
@@ -460,7 +461,7 @@ fn a_send_beyond_the_bound_is_rejected_by_name() {
 }
 
 #[test]
-fn a_membership_without_the_local_agent_is_rejected() {
+fn send_rejects_a_membership_that_excludes_the_local_agent() {
     let mut world = World::new(3);
     let others = world.membership(&[1, 2]);
     let rejected = world.send(0, &others, "not mine");

@@ -46,7 +46,7 @@ fn read_all(world: &mut World) -> Vec<EngineStep> {
 }
 
 #[test]
-fn an_author_that_proposes_and_never_signs_is_awaited_alone() {
+fn pending_members_lists_only_the_author_when_it_proposes_but_never_signs() {
     let (mut world, everyone) = world_with_byzantine(4);
     assert_eq!(pending_members(&world, 0, &everyone), None);
     world.crash(3);
@@ -69,7 +69,7 @@ fn an_author_that_proposes_and_never_signs_is_awaited_alone() {
 }
 
 #[test]
-fn an_author_that_announces_and_never_proposes_is_awaited_and_one_behind_it_is_not() {
+fn pending_members_lists_the_author_of_an_announced_post_but_not_authors_queued_behind_it() {
     for members in [3, 4] {
         let (mut world, everyone) = world_with_byzantine(members);
         publish_notice(&mut world, &everyone, "never proposed");
@@ -85,7 +85,7 @@ fn an_author_that_announces_and_never_proposes_is_awaited_and_one_behind_it_is_n
 }
 
 #[test]
-fn an_author_that_signs_late_and_never_votes_is_awaited_from_its_signature_on() {
+fn the_wait_for_an_authors_vote_starts_at_its_signature_and_ignores_duplicates() {
     let (mut world, everyone) = world_with_byzantine(2);
     let action = post(&world, &everyone, BYZANTINE, "slow");
     let signed = signature(&world, BYZANTINE, action.hash())
@@ -112,7 +112,7 @@ fn an_author_that_signs_late_and_never_votes_is_awaited_from_its_signature_on() 
 }
 
 #[test]
-fn a_replaced_text_arrives_with_its_proposal() {
+fn a_proposal_that_differs_from_its_announced_post_gets_its_own_arrival_time() {
     let (mut world, everyone) = world_with_byzantine(2);
     let action = post(&world, &everyone, BYZANTINE, "3 million");
     let mut announced = intent(&world, &everyone, BYZANTINE, "5 million");
@@ -133,7 +133,7 @@ fn a_replaced_text_arrives_with_its_proposal() {
 }
 
 #[test]
-fn a_lazy_engine_that_is_behind_has_an_arrival_for_each_post() {
+fn a_lazy_engine_reports_an_arrival_time_for_each_post_in_its_backlog() {
     let mut world = with_lazy_engine(World::new(4));
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "genesis"));

@@ -38,7 +38,7 @@ fn world_with_deferred_commit() -> (World, StepBatch) {
 }
 
 #[test]
-fn the_messages_of_one_batch_share_a_publish() {
+fn messages_produced_by_one_batch_are_sent_in_one_publish() {
     let (mut world, _) = world_with_proposal_in_flight(4);
     world.transmit_one(0);
     sign(&mut world, 0);
@@ -48,7 +48,7 @@ fn the_messages_of_one_batch_share_a_publish() {
 }
 
 #[test]
-fn a_signature_that_completes_nothing_is_committed_with_the_next_publish() {
+fn a_signature_that_does_not_complete_a_quorum_is_committed_with_the_next_publish() {
     let (mut world, mut batch) = world_with_deferred_commit();
     sign(&mut world, 1);
     assert!(read_all(&mut world, &mut batch));
@@ -59,7 +59,7 @@ fn a_signature_that_completes_nothing_is_committed_with_the_next_publish() {
 }
 
 #[test]
-fn later_batches_do_not_extend_the_time_for_which_a_step_is_deferred() {
+fn later_batches_do_not_postpone_the_deadline_of_a_deferred_commit() {
     let (mut world, mut batch) = world_with_deferred_commit();
     let due_ms = world.now_ms + COMMIT_DELAY_MS;
     world.now_ms += 1;
@@ -71,7 +71,7 @@ fn later_batches_do_not_extend_the_time_for_which_a_step_is_deferred() {
 }
 
 #[test]
-fn the_message_of_a_deferred_step_is_read_again_after_a_crash() {
+fn a_message_whose_commit_was_deferred_is_read_again_after_a_crash() {
     let (mut world, _) = world_with_deferred_commit();
     world.restart(3);
     while world.deliver_one(3) {}

@@ -1,8 +1,7 @@
 //! Tests Router restarts that happen before every member has certified the GENESIS. Honest members must end
 //! up with the same GENESIS, regardless of restarts and late messages.
 //!
-//! In tests where member 3 of four is Byzantine (the deviant), it runs no engine and the test builds its
-//! messages.
+//! In tests where member 3 of four is Byzantine, it runs no engine and the test builds its messages.
 
 use conclave_conversation::certificates::SignerMap;
 use conclave_conversation::engine::IgnoreReason;
@@ -171,7 +170,7 @@ fn assert_one_genesis(world: &World, everyone: &Membership, genesis: &ActionCore
 }
 
 #[test]
-fn a_certified_genesis_that_was_hidden_over_a_restart_of_the_router_is_the_only_one() {
+fn members_converge_on_a_genesis_whose_certificate_was_withheld_across_a_router_restart() {
     let (mut world, everyone, genesis) = world_with_hidden_votes(&[0, 1]);
     // The Byzantine member sends member 2 the certificate, regardless of what member 2 did before learning of
     // the record.
@@ -192,7 +191,7 @@ fn a_certified_genesis_that_was_hidden_over_a_restart_of_the_router_is_the_only_
 }
 
 #[test]
-fn whoever_staged_a_genesis_signs_no_other_even_when_a_quorum_says_that_it_has_none() {
+fn a_member_with_a_staged_genesis_proposes_no_other_even_if_a_quorum_reports_none() {
     let (mut world, everyone, genesis) = world_with_hidden_votes(&[0]);
     // Members 1 and 2 respond to the catch-up request before they learn of member 0's staged record, and the
     // Byzantine member denies that the record exists.
@@ -211,8 +210,8 @@ fn whoever_staged_a_genesis_signs_no_other_even_when_a_quorum_says_that_it_has_n
     assert!(own(0).contains(&genesis.hash().into()));
 }
 
-/// Sets up honest members of which only `holder` has staged member 0's GENESIS. The holder has missed all
-/// later messages.
+/// Sets up a conversation of honest members in which only `holder` has staged member 0's GENESIS. The holder
+/// has missed all later messages.
 fn genesis_staged_by_one(members: usize, holder: usize) -> (World, Membership, ActionCore) {
     let mut world = World::new(members);
     let everyone = world.everyone();
@@ -282,7 +281,7 @@ fn assert_staged_genesis_wins(members: usize, holder: usize) {
 }
 
 #[test]
-fn a_holder_that_restarts_over_two_more_instances_of_the_router_still_shows_its_genesis() {
+fn members_adopt_a_genesis_staged_by_one_member_despite_repeated_router_restarts() {
     let (mut world, everyone, genesis) = genesis_staged_by_one(4, 1);
     world.run_until_idle();
     world.restart_router(2);
@@ -303,7 +302,7 @@ fn a_holder_that_restarts_over_two_more_instances_of_the_router_still_shows_its_
 }
 
 #[test]
-fn a_certified_genesis_takes_the_place_of_another_one_that_is_staged() {
+fn a_certified_genesis_replaces_a_different_staged_genesis() {
     let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "first");
     world.settle();
@@ -350,7 +349,7 @@ fn a_certified_genesis_takes_the_place_of_another_one_that_is_staged() {
 }
 
 #[test]
-fn a_genesis_that_all_signed_is_rejected_by_whoever_staged_another() {
+fn a_member_with_a_staged_genesis_rejects_a_different_fully_signed_genesis() {
     let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "first");
     world.settle();
@@ -374,12 +373,12 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn seven_members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
+    fn seven_members_converge_on_a_genesis_that_only_one_staged_before_a_router_restart() {
         assert_staged_genesis_wins(7, 3);
     }
 
     #[test]
-    fn members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
+    fn small_groups_converge_on_a_genesis_that_one_member_staged_before_a_router_restart() {
         for (members, holder) in [(2, 0), (2, 1), (3, 1), (4, 0), (4, 2)] {
             assert_staged_genesis_wins(members, holder);
         }

@@ -1,4 +1,5 @@
-//! Tests an endpoint under its own load: one post to many contacts, and many posts to one (decision 0032).
+//! Tests an endpoint under load from its own posts: one post to many contacts, and many posts to one contact
+//! (decision 0032).
 
 use conclave_conversation::engine::limits::PROPOSAL_SLOTS_MAX;
 use conclave_conversation::engine::timing::{
@@ -62,7 +63,7 @@ fn publishing_conversations(world: &World, pairs: &[Membership]) -> Vec<usize> {
 }
 
 #[test]
-fn a_broadcast_starts_few_proposals_and_the_oldest_waiting_one_follows_each_that_is_read_back() {
+fn a_broadcast_limits_concurrent_proposals_and_starts_the_next_when_one_is_read_back() {
     let (mut world, pairs) = world_with_contacts();
     broadcast(&mut world, &pairs);
     assert_eq!(
@@ -86,7 +87,7 @@ fn a_broadcast_starts_few_proposals_and_the_oldest_waiting_one_follows_each_that
 }
 
 #[test]
-fn absent_members_hold_no_slot() {
+fn proposals_to_offline_members_do_not_block_the_rest_of_a_broadcast() {
     let (mut world, pairs) = world_with_contacts();
     for absent in 1..CONTACTS {
         world.crash(absent);
@@ -99,7 +100,7 @@ fn absent_members_hold_no_slot() {
 }
 
 #[test]
-fn a_proposal_that_is_not_read_back_loses_its_slot() {
+fn a_proposal_that_is_not_read_back_releases_its_slot_after_a_timeout() {
     let (mut world, pairs) = world_with_contacts();
     broadcast(&mut world, &pairs);
     while world.transmit_one(0) {}
@@ -111,7 +112,7 @@ fn a_proposal_that_is_not_read_back_loses_its_slot() {
 }
 
 #[test]
-fn a_signature_for_another_members_post_needs_no_slot() {
+fn signing_another_members_post_does_not_need_a_proposal_slot() {
     let (mut world, pairs) = world_with_contacts();
     world.send(CONTACTS, &pairs[CONTACTS - 1], "I was first");
     world.transmit_one(CONTACTS);
@@ -124,7 +125,7 @@ fn a_signature_for_another_members_post_needs_no_slot() {
 }
 
 #[test]
-fn a_vote_that_leaves_with_the_next_proposal_needs_no_slot() {
+fn a_vote_bundled_with_the_next_proposal_does_not_wait_for_a_proposal_slot() {
     let (mut world, pairs) = world_with_contacts();
     world.send(0, &pairs[0], "first");
     world.send(0, &pairs[0], "second");
@@ -145,7 +146,7 @@ fn a_vote_that_leaves_with_the_next_proposal_needs_no_slot() {
 }
 
 #[test]
-fn contacts_that_share_a_slow_machine_get_no_resend() {
+fn a_broadcast_is_not_resent_when_contacts_respond_slowly_one_after_another() {
     let (mut world, pairs) = world_with_contacts();
     let requests = broadcast(&mut world, &pairs);
     run_until_idle(&mut world, 0);
@@ -166,7 +167,7 @@ fn contacts_that_share_a_slow_machine_get_no_resend() {
 }
 
 #[test]
-fn a_silent_router_ends_the_sends_that_wait_for_a_slot_too() {
+fn sends_waiting_for_a_proposal_slot_time_out_when_the_router_is_unresponsive() {
     let (mut world, pairs) = world_with_contacts();
     let requests = broadcast(&mut world, &pairs);
     advance_clock(&mut world, DELIVERY_WAIT_MS + PROPOSAL_SLOT_MS_MAX);
@@ -177,7 +178,7 @@ fn a_silent_router_ends_the_sends_that_wait_for_a_slot_too() {
 }
 
 #[test]
-fn a_post_costs_the_same_number_of_verdicts_among_many_conversations() {
+fn a_post_triggers_only_two_read_evaluations_even_with_many_conversations() {
     let (mut world, pairs) = world_with_contacts();
     for author in [0, 1] {
         let before = world.engine(0).work_counters().read_evaluations;
@@ -218,7 +219,7 @@ fn run_with_slow_publishes(rounds: u64) -> (World, Vec<RequestId>) {
 
 // CONV-H11
 #[test]
-fn a_send_behind_earlier_posts_keeps_waiting_while_the_router_confirms_publishes() {
+fn a_queued_send_does_not_time_out_while_the_router_keeps_confirming_publishes() {
     let (mut world, requests) = run_with_slow_publishes(DELIVERY_WAIT_MS / 1_000 + 2);
     assert!(!world.members[0].sent.contains_key(&requests[11]));
     world.settle();
@@ -231,7 +232,7 @@ fn a_send_behind_earlier_posts_keeps_waiting_while_the_router_confirms_publishes
 
 // CONV-H11
 #[test]
-fn a_send_behind_earlier_posts_ends_ten_seconds_after_the_first_unconfirmed_publish() {
+fn a_queued_send_times_out_ten_seconds_after_the_first_unconfirmed_publish() {
     let (mut world, requests) = run_with_slow_publishes(3);
     advance_clock(&mut world, DELIVERY_WAIT_MS - 1);
     assert!(!world.members[0].sent.contains_key(&requests[11]));

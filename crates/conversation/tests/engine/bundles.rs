@@ -50,7 +50,7 @@ fn assert_certifies(mut world: World, everyone: &Membership) {
 
 // CONV-H01, CONV-H10
 #[test]
-fn all_rows_of_a_bundle_are_begun_before_it_leaves_and_completed_together() {
+fn outbox_rows_of_a_bundle_are_marked_attempted_before_sending_and_removed_together() {
     let (mut world, everyone) = world_with_proposal_in_flight(2);
     let attempted: Vec<_> = outbound(&world).iter().map(|row| row.attempted).collect();
     assert_eq!(attempted, [true; 3]);
@@ -65,7 +65,7 @@ fn all_rows_of_a_bundle_are_begun_before_it_leaves_and_completed_together() {
 
 // CONV-H04
 #[test]
-fn each_receipt_is_judged_at_its_index() {
+fn a_receipt_with_the_wrong_digest_for_its_position_in_the_bundle_is_fatal() {
     let (mut world, _) = world_with_proposal_in_flight(2);
     let sent = world.respond(0, |sent| SendOutcome::Accepted {
         router_instance_id: sent.expected_router_instance_id,
@@ -82,7 +82,7 @@ fn each_receipt_is_judged_at_its_index() {
 
 // API-284, CONV-H09
 #[test]
-fn a_rejected_bundle_goes_one_by_one_and_only_a_single_rejection_is_fatal() {
+fn a_rejected_bundle_is_split_and_only_the_rejection_of_a_single_message_is_fatal() {
     let (mut world, _) = world_with_proposal_in_flight(2);
     let rejected = world.respond(0, |_| SendOutcome::MessageInvalid);
     assert_eq!(
@@ -98,7 +98,7 @@ fn a_rejected_bundle_goes_one_by_one_and_only_a_single_rejection_is_fatal() {
 }
 
 #[test]
-fn a_lost_bundle_is_repeated_unchanged_and_split_when_its_attempts_run_out() {
+fn a_bundle_is_retried_unchanged_after_transport_failures_and_split_at_the_retry_limit() {
     let (mut world, everyone) = world_with_proposal_in_flight(2);
     let first = world.members[0].transmits[0].clone();
     for _ in 0..SEND_ATTEMPTS_MAX {
@@ -113,7 +113,7 @@ fn a_lost_bundle_is_repeated_unchanged_and_split_when_its_attempts_run_out() {
 }
 
 #[test]
-fn an_echo_is_a_receipt_and_the_late_answer_decides_nothing() {
+fn reading_back_a_publish_counts_as_its_receipt_and_the_late_response_is_ignored() {
     let (mut world, everyone) = world_with_proposal_in_flight(2);
     world.router.send(&world.members[0].transmits[0]);
     while world.deliver_one(0) {}
@@ -124,7 +124,7 @@ fn an_echo_is_a_receipt_and_the_late_answer_decides_nothing() {
 }
 
 #[test]
-fn a_changed_echo_is_neither_a_receipt_nor_a_proposal() {
+fn a_modified_copy_of_our_own_envelope_is_not_accepted_as_a_receipt_or_a_proposal() {
     let (mut world, everyone) = world_with_proposal_in_flight(2);
     let before = world.members[0].store.snapshot();
     let sent = &world.members[0].transmits[0];
@@ -137,7 +137,7 @@ fn a_changed_echo_is_neither_a_receipt_nor_a_proposal() {
 }
 
 #[test]
-fn an_echo_from_before_a_crash_is_no_receipt_for_a_longer_bundle() {
+fn reading_back_a_publish_from_before_a_crash_does_not_confirm_a_larger_bundle() {
     let mut world = World::new(2);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
@@ -154,7 +154,7 @@ fn an_echo_from_before_a_crash_is_no_receipt_for_a_longer_bundle() {
 }
 
 #[test]
-fn an_echo_of_an_earlier_instance_is_no_receipt() {
+fn a_publish_read_back_from_an_earlier_router_instance_does_not_count_as_a_receipt() {
     let (mut world, _) = world_with_proposal_in_flight(2);
     world.router.send(&world.members[0].transmits[0]);
     let echo = world.take_unread(0).unwrap();
@@ -163,7 +163,7 @@ fn an_echo_of_an_earlier_instance_is_no_receipt() {
 }
 
 #[test]
-fn a_fence_retains_the_whole_bundle_until_its_outcome_has_come() {
+fn recovery_keeps_an_in_flight_bundle_in_the_outbox_until_its_outcome_arrives() {
     let (mut world, everyone) = world_with_proposal_in_flight(2);
     let interrupted = world.members[0].transmits.pop_front().unwrap();
     world.lose_unread(0, &everyone);
@@ -178,7 +178,7 @@ fn a_fence_retains_the_whole_bundle_until_its_outcome_has_come() {
 }
 
 #[test]
-fn a_bundle_has_one_mode_and_a_limited_number_of_messages() {
+fn a_bundle_does_not_mix_retries_with_new_messages_or_exceed_the_message_limit() {
     let (mut world, everyone) = world_with_proposal_in_flight(4);
     world.members[3].online = false;
     for _ in 0..5 {
@@ -199,7 +199,7 @@ fn a_bundle_has_one_mode_and_a_limited_number_of_messages() {
 }
 
 #[test]
-fn a_catch_up_answer_goes_alone() {
+fn catch_up_responses_are_not_bundled_with_other_messages() {
     let (mut world, everyone) = world_with_proposal_in_flight(3);
     for member in [1, 2] {
         world.lose_unread(member, &everyone);
@@ -242,7 +242,7 @@ fn an_invited_member_of_a_pair_waits_briefly_to_sign_and_vote_in_one_publish() {
 }
 
 #[test]
-fn a_proposal_is_resent_only_after_it_has_left_and_four_trips_have_passed() {
+fn a_proposal_is_resent_four_round_trip_times_after_it_was_published() {
     for trip_ms in [600, 60_000] {
         let mut world = World::new(2);
         let pair = world.everyone();

@@ -54,7 +54,7 @@ fn find_last_envelope(world: &World, membership: &Membership, sender: usize, kin
 
 // CONV-E13, CONV-E03, CONV-E12, CONV-E06
 #[test]
-fn a_post_is_certified_among_two_three_four_and_ten() {
+fn posts_are_certified_with_two_three_four_and_ten_members() {
     for members in [2, 3, 4, 10] {
         let mut world = World::new(members);
         let everyone = world.everyone();
@@ -105,7 +105,7 @@ fn a_post_is_certified_among_two_three_four_and_ten() {
 
 // Each signature or vote arrives many times, because every record copy and certificate repeats it.
 #[test]
-fn a_statement_is_verified_once_however_often_it_arrives() {
+fn duplicate_signatures_and_votes_are_verified_only_once() {
     for members in [2, 4, 10] {
         let mut world = world_with_genesis(members);
         let everyone = world.everyone();
@@ -141,7 +141,7 @@ fn a_statement_is_verified_once_however_often_it_arrives() {
 
 // CONV-E13
 #[test]
-fn among_ten_three_may_be_silent_and_four_may_not() {
+fn a_group_of_ten_certifies_posts_with_three_members_offline_but_not_with_four() {
     let mut world = world_with_genesis(10);
     let everyone = world.everyone();
     for silent in 7..10 {
@@ -236,7 +236,7 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
 
 // CONV-E04
 #[test]
-fn a_member_that_stages_from_a_copy_sends_its_own_copy_before_its_vote() {
+fn a_member_that_stages_a_received_record_copy_sends_its_own_copy_before_voting() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.members[3].online = false;
@@ -259,7 +259,7 @@ fn a_member_that_stages_from_a_copy_sends_its_own_copy_before_its_vote() {
 
 // CONV-E05, CONV-E10
 #[test]
-fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store() {
+fn a_failed_commit_publishes_nothing_and_leaves_the_store_unchanged() {
     let mut world = world_with_genesis(2);
     let everyone = world.everyone();
     world.send(0, &everyone, "a post");
@@ -306,7 +306,7 @@ fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store
 
 // CONV-E07
 #[test]
-fn an_exchange_delivered_twice_is_one_record_and_one_delivery_each() {
+fn duplicating_every_message_still_yields_one_record_and_one_delivery_per_recipient() {
     let mut world = World::new(4);
     let everyone = world.everyone();
     world.send(0, &everyone, "once");
@@ -340,7 +340,7 @@ fn an_exchange_delivered_twice_is_one_record_and_one_delivery_each() {
 
 // CONV-E08
 #[test]
-fn an_author_that_receives_its_own_post_whole_finishes_it_without_a_delivery() {
+fn an_author_that_receives_its_own_certified_record_completes_the_send_without_a_delivery() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     let request = world.send(0, &everyone, "mine");
@@ -380,7 +380,7 @@ fn an_author_that_receives_its_own_post_whole_finishes_it_without_a_delivery() {
 
 // CONV-E09
 #[test]
-fn a_record_received_whole_is_not_voted_for_now_or_after_a_restart() {
+fn a_member_does_not_vote_for_an_already_certified_record_even_after_a_restart() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.members[3].online = false;
@@ -410,7 +410,7 @@ fn a_record_received_whole_is_not_voted_for_now_or_after_a_restart() {
 
 // CONV-E11
 #[test]
-fn a_record_of_another_membership_is_rejected_and_one_of_no_stored_conversation_ignored() {
+fn a_record_with_the_wrong_membership_hash_or_for_an_unknown_conversation_is_ignored() {
     let mut world = world_with_genesis(3);
     let everyone = world.everyone();
     world.send(0, &everyone, "a post");

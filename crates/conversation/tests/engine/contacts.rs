@@ -25,7 +25,7 @@ fn contact_status(world: &World, member: usize) -> ContactStatus {
 }
 
 #[test]
-fn an_invitation_shows_its_first_post_and_waits_until_it_is_accepted() {
+fn an_invitation_previews_its_first_post_and_stays_pending_until_accepted() {
     let mut world = world_without_auto_accept(2);
     let pair = world.everyone();
     let conversation_id = *pair.conversation_id();
@@ -60,7 +60,7 @@ fn an_invitation_shows_its_first_post_and_waits_until_it_is_accepted() {
 }
 
 #[test]
-fn a_waiting_invitation_gets_no_answer_and_admitting_it_makes_nobody_known() {
+fn admitting_an_invitation_shares_the_topic_keys_without_marking_the_sender_as_known() {
     let mut world = world_without_auto_accept(3);
     let everyone = world.everyone();
     world.crash(1);
@@ -86,7 +86,7 @@ fn a_direct_conversation_can_be_accepted_without_its_invitation() {
 }
 
 #[test]
-fn agents_that_know_each_other_need_no_invitation_topic() {
+fn agents_that_know_each_other_start_conversations_without_the_invitation_topic() {
     let mut world = World::new(4);
     let everyone = world.everyone();
     for member in 0..4 {
@@ -115,7 +115,7 @@ fn agents_that_know_each_other_need_no_invitation_topic() {
 }
 
 #[test]
-fn a_named_agent_gets_through_although_it_cannot_tell_that_it_is_known() {
+fn an_agent_marked_known_without_being_told_can_invite_outside_the_invitation_topic() {
     let mut world = world_without_auto_accept(3);
     world.choose(0, ConsentChoice::MarkKnown(card(&world, 2)));
     world.members[0].feeds.remove(&Feed::Invitations);
@@ -123,7 +123,7 @@ fn a_named_agent_gets_through_although_it_cannot_tell_that_it_is_known() {
 }
 
 #[test]
-fn naming_an_agent_releases_the_invitations_that_it_began_before() {
+fn marking_an_agent_as_known_accepts_its_pending_invitations() {
     let mut world = world_without_auto_accept(3);
     assert!(!world.post(1, &world.everyone(), "hello"));
     world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
@@ -132,7 +132,7 @@ fn naming_an_agent_releases_the_invitations_that_it_began_before() {
 }
 
 #[test]
-fn a_stranger_cannot_hold_back_a_group_by_announcing_it_before_a_friend() {
+fn a_strangers_earlier_invitation_does_not_block_a_known_agents_post_to_the_same_group() {
     let mut world = world_without_auto_accept(3);
     let everyone = world.everyone();
     world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
@@ -144,7 +144,7 @@ fn a_stranger_cannot_hold_back_a_group_by_announcing_it_before_a_friend() {
 }
 
 #[test]
-fn another_agent_under_a_known_name_is_a_stranger() {
+fn a_different_agent_with_a_known_agents_name_is_treated_as_a_stranger() {
     let mut world = world_without_auto_accept(2);
     let name = card(&world, 1).agent_name().to_string();
     world.choose(
@@ -155,7 +155,7 @@ fn another_agent_under_a_known_name_is_a_stranger() {
 }
 
 #[test]
-fn a_block_stops_direct_posts_and_new_groups_but_no_group_that_has_begun() {
+fn blocking_an_agent_stops_direct_posts_and_new_groups_but_not_existing_groups() {
     let mut world = World::new(4);
     let pair = world.membership(&[0, 1]);
     let old = world.membership(&[0, 1, 2]);
@@ -183,7 +183,7 @@ fn a_block_stops_direct_posts_and_new_groups_but_no_group_that_has_begun() {
 }
 
 #[test]
-fn a_block_drops_the_invitations_with_that_agent() {
+fn blocking_an_agent_drops_pending_invitations_that_include_it() {
     let mut world = world_without_auto_accept(3);
     world.post(1, &world.membership(&[0, 1]), "direct");
     world.post(2, &world.everyone(), "group");
@@ -194,7 +194,7 @@ fn a_block_drops_the_invitations_with_that_agent() {
 }
 
 #[test]
-fn a_blocked_agent_hears_nothing_after_a_new_instance_until_it_is_unblocked() {
+fn nothing_is_sent_to_a_blocked_agent_after_a_router_restart_until_it_is_unblocked() {
     let mut world = World::new(2);
     let pair = world.everyone();
     assert!(world.post(1, &pair, "before"));

@@ -34,7 +34,7 @@ fn assert_stops_without_signing(world: &mut World) {
 }
 
 #[test]
-fn a_post_of_a_copy_ends_the_original_for_good_even_if_its_proposal_expired() {
+fn a_post_from_a_store_copy_permanently_stops_the_original_even_if_the_proposal_expired() {
     for has_expired in [false, true] {
         let (mut world, pair) = world_with_genesis(2);
         run_on_store_copy(&mut world, |world| assert!(world.post(0, &pair, "from the copy")));
@@ -46,7 +46,7 @@ fn a_post_of_a_copy_ends_the_original_for_good_even_if_its_proposal_expired() {
 }
 
 #[test]
-fn a_genesis_of_a_copy_is_not_signed() {
+fn a_genesis_from_a_store_copy_stops_the_original_engine_without_being_signed() {
     let (mut world, _) = world_with_genesis(3);
     let pair = world.membership(&[0, 1]);
     run_on_store_copy(&mut world, |world| assert!(world.post(0, &pair, "from the copy")));
@@ -54,7 +54,7 @@ fn a_genesis_of_a_copy_is_not_signed() {
 }
 
 #[test]
-fn a_post_that_other_members_forge_in_our_name_ends_nothing() {
+fn a_post_forged_in_our_name_does_not_stop_the_engine() {
     let (mut world, everyone) = world_with_genesis(4);
     let action = post(&world, &everyone, 0, "forged");
     inject_plaintext(&mut world, &everyone, 3, &proposal(&action));
@@ -78,12 +78,12 @@ fn a_post_that_other_members_forge_in_our_name_ends_nothing() {
 }
 
 #[test]
-fn no_replay_of_our_own_messages_ends_us() {
+fn replaying_our_own_messages_does_not_stop_the_engine() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     let pair = world.membership(&[0, 1]);
-    // Member 0 proposes under two anchors, loses a race for the head to member 1, and leaves one post
-    // pending.
+    // Member 0 proposes under two anchors, loses a race with member 1's concurrent proposal, and leaves one
+    // post pending.
     world.crash(2);
     world.post(0, &everyone, "first");
     world.restart_router(1);

@@ -159,7 +159,7 @@ fn run(seed: u64, members: usize) {
 
 // CONV-G17, CONV-E05, CONV-E10
 #[test]
-fn two_members_converge_whatever_crashes_between_any_two_steps() {
+fn two_members_converge_despite_random_crashes() {
     for seed in 0..4 {
         run(seed, 2);
     }
@@ -167,7 +167,7 @@ fn two_members_converge_whatever_crashes_between_any_two_steps() {
 
 // CONV-G17
 #[test]
-fn three_members_converge_whatever_crashes_between_any_two_steps() {
+fn three_members_converge_despite_random_crashes() {
     for seed in 100..102 {
         run(seed, 3);
     }
@@ -175,7 +175,7 @@ fn three_members_converge_whatever_crashes_between_any_two_steps() {
 
 // CONV-G17
 #[test]
-fn four_members_converge_whatever_crashes_between_any_two_steps() {
+fn four_members_converge_despite_random_crashes() {
     for seed in 200..202 {
         run(seed, 4);
     }
@@ -183,7 +183,7 @@ fn four_members_converge_whatever_crashes_between_any_two_steps() {
 
 // CONV-G19
 #[test]
-fn what_members_sign_and_check_is_signed_and_checked_outside_their_transactions() {
+fn signatures_are_created_and_verified_outside_store_transactions() {
     use conclave_crypto::test_hook::{signature_count, verification_count};
     // `MemoryStore` panics if a commit creates or verifies a signature.
     let counts_before = (signature_count(), verification_count());
@@ -205,17 +205,17 @@ mod thorough {
     use super::run;
 
     #[test]
-    fn two_members_converge_in_more_seeds() {
+    fn two_members_converge_despite_random_crashes_with_more_seeds() {
         (4..12).for_each(|seed| run(seed, 2));
     }
 
     #[test]
-    fn three_members_converge_in_more_seeds() {
+    fn three_members_converge_despite_random_crashes_with_more_seeds() {
         (102..108).for_each(|seed| run(seed, 3));
     }
 
     #[test]
-    fn four_members_converge_in_more_seeds() {
+    fn four_members_converge_despite_random_crashes_with_more_seeds() {
         (202..206).for_each(|seed| run(seed, 4));
     }
 }

@@ -8,7 +8,7 @@ use super::world::World;
 
 // CONV-M01
 #[test]
-fn a_remote_post_is_one_delivery_with_its_records_hash_and_the_author_has_none() {
+fn a_post_is_delivered_once_to_each_member_except_its_author() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     world.send(0, &everyone, "hello");
@@ -30,7 +30,7 @@ fn a_remote_post_is_one_delivery_with_its_records_hash_and_the_author_has_none()
 
 // CONV-M02, CONV-M04, CONV-M05
 #[test]
-fn an_unacknowledged_delivery_comes_again_with_the_same_token_and_bytes() {
+fn an_unacknowledged_delivery_is_repeated_unchanged_after_a_restart() {
     let mut world = World::new(2);
     let pair = world.everyone();
     world.send(0, &pair, "one");
@@ -58,7 +58,7 @@ fn an_unacknowledged_delivery_comes_again_with_the_same_token_and_bytes() {
 
 // CONV-M03
 #[test]
-fn acknowledging_twice_is_nothing_and_an_unknown_token_is_named() {
+fn acknowledge_is_idempotent_and_rejects_an_unknown_token() {
     let mut world = World::new(2);
     let pair = world.everyone();
     world.send(0, &pair, "one");
@@ -102,7 +102,7 @@ fn acknowledging_twice_is_nothing_and_an_unknown_token_is_named() {
 
 // CONV-M06
 #[test]
-fn deliveries_keep_the_order_of_commits_and_a_stalled_conversation_holds_no_other() {
+fn deliveries_follow_commit_order_and_a_stalled_conversation_does_not_block_others() {
     let mut world = World::new(4);
     let everyone = world.everyone();
     let pair = world.membership(&[0, 1]);
@@ -131,7 +131,7 @@ fn deliveries_keep_the_order_of_commits_and_a_stalled_conversation_holds_no_othe
 
 // CONV-M07
 #[test]
-fn a_delivery_shows_the_direct_or_the_complete_group_address() {
+fn a_delivery_includes_the_direct_address_or_the_full_group_address() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     let pair = world.membership(&[0, 1]);
@@ -169,7 +169,7 @@ fn a_delivery_shows_the_direct_or_the_complete_group_address() {
 
 // CONV-M10
 #[test]
-fn a_late_host_gets_the_backlog_first_and_each_delivery_once() {
+fn after_a_restart_the_host_receives_the_backlog_once_and_before_new_posts() {
     let mut world = World::new(2);
     let pair = world.everyone();
     world.send(0, &pair, "backlog");

@@ -1,5 +1,5 @@
 //! Tests Byzantine members that sign twice, seal messages to only some members, withhold messages or lie.
-//! Member 3 of four (the deviant) runs no engine; the test builds its messages.
+//! Member 3 of four is Byzantine: it runs no engine, and the test builds its messages.
 
 use conclave_conversation::engine::{AwaitedMessageKind, IgnoreReason, ProtocolStage};
 use conclave_conversation::membership::Membership;
@@ -56,7 +56,7 @@ fn own_evidence_subjects(world: &World, member: usize, kind: EvidenceKind) -> Ve
 
 // CONV-D18, CONV-F02
 #[test]
-fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_by_the_mover() {
+fn a_member_locked_on_another_action_votes_for_the_quorums_record_without_signing_it() {
     let (mut world, everyone) = world_with_byzantine();
     let a = post(&world, &everyone, BYZANTINE, "A");
     let b = post(&world, &everyone, 0, "B");
@@ -107,7 +107,7 @@ fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_
 
 // CONV-D21
 #[test]
-fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_action() {
+fn a_crash_right_after_a_lock_is_superseded_does_not_cause_double_signing() {
     let (mut world, everyone) = world_with_byzantine();
     let a = post(&world, &everyone, BYZANTINE, "A");
     let b = post(&world, &everyone, BYZANTINE, "B");
@@ -154,7 +154,7 @@ fn world_with_superseded_lock() -> (World, Membership, ActionCore, ActionCore) {
 
 // A superseded action leaves no state that a late signature could be merged into.
 #[test]
-fn a_late_signature_on_an_action_that_lost_its_lock_has_no_subject() {
+fn a_late_signature_for_a_superseded_action_is_ignored() {
     let (mut world, everyone, a, b) = world_with_superseded_lock();
     let late = signature(&world, BYZANTINE, a.hash())
         .encoded()
@@ -167,9 +167,10 @@ fn a_late_signature_on_an_action_that_lost_its_lock_has_no_subject() {
     assert!(held.contains(&record_hash_for(&everyone, &b).into()));
 }
 
-// The whole certificate is stored with the moved lock, so a restart finds the record's evidence.
+// The whole certificate is stored when a lock is superseded, so the record's evidence is available after a
+// restart.
 #[test]
-fn a_member_whose_lock_moved_restarts_with_the_whole_certificate() {
+fn the_certificate_that_superseded_a_lock_persists_across_a_restart() {
     let (mut world, everyone, _, b) = world_with_superseded_lock();
     world.restart(2);
     let signers = |world: &World| {
@@ -188,7 +189,7 @@ fn a_member_whose_lock_moved_restarts_with_the_whole_certificate() {
 
 // CONV-D19, CONV-F19
 #[test]
-fn an_endpoint_that_staged_its_locked_action_rejects_a_conflicting_record_whoever_signed_it() {
+fn a_member_with_a_staged_record_rejects_a_conflicting_record_signed_by_a_quorum() {
     let (mut world, everyone) = world_with_byzantine();
     let a = post(&world, &everyone, BYZANTINE, "A");
     let b = post(&world, &everyone, 0, "B");
@@ -279,7 +280,7 @@ fn a_genesis_lock_is_never_superseded() {
 
 // CONV-F01
 #[test]
-fn a_vote_that_names_another_conversation_or_membership_is_not_kept() {
+fn a_vote_for_another_conversation_or_membership_is_discarded() {
     let (mut world, everyone) = world_with_byzantine();
     world.crash(2);
     world.send(0, &everyone, "two of four");
@@ -344,7 +345,7 @@ fn a_vote_that_names_another_conversation_or_membership_is_not_kept() {
 
 // CONV-F03
 #[test]
-fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
+fn an_author_that_sends_each_member_a_different_proposal_stalls_only_that_conversation() {
     let (mut world, everyone) = world_with_byzantine();
     let trio = world.membership(&[0, 1, 2]);
     for (member, text) in ["for 0", "for 1", "for 2"].into_iter().enumerate() {
@@ -380,7 +381,7 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
 
 // CONV-F04
 #[test]
-fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
+fn withholding_a_signature_and_vote_from_one_member_does_not_stall_certification() {
     let (mut world, everyone) = world_with_byzantine();
     let request = world.send(0, &everyone, "goes on");
     while world.transmit_one(0) {}
@@ -426,7 +427,7 @@ fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
 
 // CONV-F05
 #[test]
-fn a_silent_member_stops_a_genesis_and_no_post() {
+fn one_offline_member_of_four_blocks_a_genesis_but_not_later_posts() {
     let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "without the fourth");
     world.settle();
@@ -450,7 +451,7 @@ fn a_silent_member_stops_a_genesis_and_no_post() {
 
 // CONV-B10
 #[test]
-fn what_is_no_members_message_is_ignored_and_the_next_one_taken() {
+fn invalid_outer_messages_are_ignored_and_the_next_valid_one_is_accepted() {
     let (mut world, everyone) = world_with_byzantine();
     let agent_key = |world: &World, member: usize| world.members[member].agent.key.clone();
     let card = world.members[BYZANTINE].agent.card.clone();
@@ -495,7 +496,7 @@ fn what_is_no_members_message_is_ignored_and_the_next_one_taken() {
 }
 
 #[test]
-fn a_record_of_a_post_that_our_key_signed_and_we_never_bound_stops_the_engine() {
+fn a_record_of_an_unknown_post_signed_with_our_own_key_stops_the_engine() {
     let (mut world, everyone) = world_with_byzantine();
     let forged = post(&world, &everyone, 0, "not said by 0");
     let copy = record_copy(&world, &everyone, &forged, &[0, 1, BYZANTINE]);

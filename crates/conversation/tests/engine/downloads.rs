@@ -1,4 +1,5 @@
-//! Tests that the downloads which other agents cause at an endpoint are charged to those agents' budgets.
+//! Tests that when another agent causes an endpoint to download data, the bytes are charged to that agent's
+//! budget.
 
 use conclave_conversation::binding::{
     ConversationSecret, FRAME_BYTES_MAX, INVITATION_BYTES_MAX, OutgoingEnvelope,
@@ -43,7 +44,7 @@ fn assert_downloads_within(world: &World, victim: usize, rate: ByteRate) {
 }
 
 #[test]
-fn a_member_that_names_two_secrets_in_turn_cannot_make_another_download_its_junk_again_and_again() {
+fn alternating_between_two_topic_secrets_does_not_bypass_the_download_budget() {
     for (is_known, each_bytes) in [(false, MIB), (false, FRAME_BYTES_MAX), (true, MIB)] {
         let mut world = paced_world(3, 2);
         let everyone = world.everyone();
@@ -83,7 +84,7 @@ fn friends_group() -> (World, Membership) {
 }
 
 #[test]
-fn junk_behind_a_copied_nonce_is_charged_in_a_friends_group() {
+fn junk_that_reuses_a_valid_nonce_counts_against_the_budget_in_a_known_agents_group() {
     let (mut world, everyone) = friends_group();
     let envelopes = world.router.log.iter().map(|ordered| &ordered.envelope);
     let real = envelopes.max_by_key(|real| real.data.len()).unwrap().clone();
@@ -104,7 +105,7 @@ fn junk_behind_a_copied_nonce_is_charged_in_a_friends_group() {
 }
 
 #[test]
-fn junk_under_many_new_names_stays_within_the_strangers_total_and_a_new_contact_gets_its_turn() {
+fn junk_from_many_strangers_stays_within_their_shared_budget_and_a_new_post_still_arrives() {
     const NAMES: u64 = 120;
     let mut world = paced_world(2, 0);
     for stranger in (50..).take(NAMES as usize) {
@@ -123,7 +124,7 @@ fn junk_under_many_new_names_stays_within_the_strangers_total_and_a_new_contact_
 }
 
 #[test]
-fn a_pause_is_charged_for_the_page_that_was_on_its_way() {
+fn a_paused_feed_is_also_charged_for_the_page_that_was_in_flight() {
     let mut world = paced_world(1, 0);
     let flooded = invite(&mut world, &[50]);
     store_junk(&mut world, &flooded, MIB, 12 * MIB);
@@ -136,7 +137,7 @@ fn a_pause_is_charged_for_the_page_that_was_on_its_way() {
 }
 
 #[test]
-fn a_program_that_sleeps_does_not_download_a_new_burst_of_junk_at_each_start() {
+fn a_sleeping_agent_does_not_reset_its_download_budgets_on_restart() {
     let mut world = paced_world(1, 0);
     world.set_policy(0, |policy| policy.sleeps = true);
     let flooded = invite(&mut world, &[50]);
@@ -150,7 +151,7 @@ fn a_program_that_sleeps_does_not_download_a_new_burst_of_junk_at_each_start() {
 }
 
 #[test]
-fn a_change_of_topic_is_charged_although_no_envelope_has_arrived() {
+fn topic_changes_count_against_the_download_budget_even_without_envelopes() {
     let mut world = paced_world(3, 2);
     for number in 0..10 {
         send_secret(
@@ -166,7 +167,7 @@ fn a_change_of_topic_is_charged_although_no_envelope_has_arrived() {
 }
 
 #[test]
-fn a_stranger_that_drops_its_own_request_and_renews_it_keeps_its_bucket_level() {
+fn a_stranger_cannot_reset_its_budget_by_evicting_and_resending_its_invitation() {
     let mut world = paced_world(1, 0);
     let first = invite(&mut world, &[50]);
     store_junk(&mut world, &first, MIB, 6 * MIB);
@@ -181,7 +182,7 @@ fn a_stranger_that_drops_its_own_request_and_renews_it_keeps_its_bucket_level() 
 }
 
 #[test]
-fn junk_on_an_absent_agents_invitation_topic_is_downloaded_slowly_and_hides_no_invitation() {
+fn junk_on_the_invitation_topic_is_rate_limited_and_later_invitations_still_arrive() {
     for each_bytes in [MIB, INVITATION_BYTES_MAX] {
         let mut world = paced_world(3, 0);
         let friends = world.membership(&[0, 1]);
@@ -199,7 +200,7 @@ fn junk_on_an_absent_agents_invitation_topic_is_downloaded_slowly_and_hides_no_i
 }
 
 #[test]
-fn a_paused_stranger_delays_no_other_and_is_read_at_once_when_the_owner_accepts_it() {
+fn a_paused_stranger_does_not_delay_others_and_resumes_immediately_when_accepted() {
     let mut world = paced_world(3, 0);
     let flooded = world.membership(&[0, 1]);
     let other = world.membership(&[0, 2]);
@@ -216,7 +217,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn signed_messages_that_no_honest_member_sends_are_charged_in_a_friends_group() {
+    fn signed_but_invalid_proposals_count_against_the_budget_in_a_known_agents_group() {
         let (mut world, everyone) = friends_group();
         let foreign = proposal(&post(&world, &everyone, 0, &"y".repeat(32_000)));
         for _ in 0..10 * MIB / 32_000 {
@@ -231,7 +232,7 @@ mod thorough {
     }
 
     #[test]
-    fn posts_among_known_agents_are_not_charged() {
+    fn posts_between_known_agents_do_not_count_against_the_download_budget() {
         let mut world = paced_world(2, 0);
         let pair = world.everyone();
         let text = "x".repeat(32_000);

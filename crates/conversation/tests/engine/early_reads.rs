@@ -49,7 +49,7 @@ fn put(rows: &mut Snapshot, row: &CertifiedRecordRow) {
 }
 
 #[test]
-fn an_early_page_has_the_records_of_the_engines_page_also_across_a_reanchor() {
+fn the_early_reader_returns_the_same_records_as_the_engine_even_across_a_reanchor() {
     let mut world = world_with_posts(3);
     let everyone = world.everyone();
     world.restart_router(2);
@@ -73,7 +73,7 @@ fn an_early_page_has_the_records_of_the_engines_page_also_across_a_reanchor() {
 }
 
 #[test]
-fn the_last_page_costs_the_same_whatever_the_length_of_the_history() {
+fn reading_the_last_page_costs_the_same_regardless_of_history_length() {
     let [short, long] = [3, 12].map(|posts| {
         let world = world_with_posts(posts);
         let mut rows = world.members[0].store.snapshot();
@@ -91,7 +91,7 @@ fn the_last_page_costs_the_same_whatever_the_length_of_the_history() {
 
 // CONV-G11
 #[test]
-fn a_changed_missing_or_swapped_record_gives_no_page() {
+fn an_early_read_fails_if_a_record_is_modified_missing_or_out_of_order() {
     let world = world_with_posts(4);
     let sound = world.members[0].store.snapshot();
     let moved = |from, ordinal| CertifiedRecordRow {
@@ -117,7 +117,7 @@ fn a_changed_missing_or_swapped_record_gives_no_page() {
 }
 
 #[test]
-fn strangers_and_blocked_users_are_left_out() {
+fn the_early_reader_omits_conversations_with_strangers_and_blocked_users() {
     let mut world = world_with_users(&["owner", "dana", "dana", "eve", "eve", "stranger", "silent"]);
     let direct = |world: &World, other| world.membership(&[0, other]);
     let group = world.membership(&[0, 1, 3]);
@@ -151,7 +151,7 @@ fn strangers_and_blocked_users_are_left_out() {
 }
 
 #[test]
-fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_one() {
+fn the_early_reader_checks_a_limited_number_of_strangers_and_still_lists_older_conversations() {
     let mut world = world_with_users(&["owner", "dana", "dana"]);
     assert!(world.post(0, &world.membership(&[0, 1]), "hello"));
     assert!(world.post(2, &world.membership(&[0, 2]), "from my phone"));

@@ -1,5 +1,6 @@
 //! Tests which envelopes carry a post's position as their epoch, so that the backend keeps them, and that
-//! invitations, which do expire, are repeated. The simulation's `liveness` checker shows that this is enough.
+//! invitations, which do expire, are resent. The simulation's `liveness` checker shows that these two
+//! measures are sufficient.
 
 use conclave_conversation::binding::{OutgoingEnvelope, TopicContent};
 use conclave_conversation::engine::{Feed, timing::REINVITE_AFTER_MS};
@@ -8,7 +9,7 @@ use conclave_conversation::membership::Membership;
 use super::scenario::world_with_genesis;
 use super::world::World;
 
-/// Reads the epoch as the backend does, from the MLS framing.
+/// Reads an envelope's epoch from its MLS framing, as the backend does.
 fn envelope_epoch(envelope: &OutgoingEnvelope) -> u64 {
     u64::from_be_bytes(envelope.data[21..29].try_into().unwrap())
 }
@@ -22,7 +23,7 @@ fn epochs(world: &World, membership: &Membership) -> Vec<(&'static str, u64)> {
 }
 
 #[test]
-fn every_step_of_a_post_carries_its_position_and_a_notice_does_not() {
+fn every_message_of_a_post_except_the_notice_uses_the_posts_position_as_its_epoch() {
     let mut world = World::new(2);
     let pair = world.everyone();
     for position in 1..=3 {
@@ -45,7 +46,7 @@ fn every_step_of_a_post_carries_its_position_and_a_notice_does_not() {
 }
 
 #[test]
-fn topic_signatures_belong_to_the_first_post() {
+fn topic_signatures_use_the_epoch_of_the_first_post() {
     let (world, everyone) = world_with_genesis(4);
     let keys = world.keys(&everyone);
     let is_topic_signature = |envelope: &&OutgoingEnvelope| {
@@ -60,7 +61,7 @@ fn topic_signatures_belong_to_the_first_post() {
 }
 
 #[test]
-fn what_a_member_sends_again_after_it_has_locked_expires_normally() {
+fn messages_resent_after_locking_a_proposal_use_epoch_zero_so_that_they_expire() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     assert!(!world.post(0, &pair, "anybody?"));
@@ -75,7 +76,7 @@ fn what_a_member_sends_again_after_it_has_locked_expires_normally() {
 }
 
 #[test]
-fn a_retry_after_a_restart_keeps_the_epoch() {
+fn a_publish_retried_after_a_restart_keeps_its_epoch() {
     let (mut world, pair) = world_with_genesis(2);
     world.send(0, &pair, "second");
     let lost = world.members[0].transmits.pop_front().unwrap();
@@ -87,7 +88,7 @@ fn a_retry_after_a_restart_keeps_the_epoch() {
 }
 
 #[test]
-fn an_envelope_takes_the_highest_epoch_of_its_messages() {
+fn an_envelope_uses_the_highest_epoch_of_its_messages() {
     let (mut world, everyone) = world_with_genesis(4);
     world.members[3].online = false;
     for _ in 0..2 {
@@ -117,7 +118,7 @@ fn world_with_offline_invitees(initiator: usize) -> (World, Membership) {
 
 /// Covers both kinds of inviter: member 0 can derive the group's secret, and member 2 cannot.
 #[test]
-fn an_endpoint_that_stays_open_repeats_expired_invitations_when_it_reconnects_or_posts() {
+fn a_running_endpoint_resends_expired_invitations_when_it_reconnects_or_posts() {
     for (initiator, reconnects) in [(0, true), (0, false), (2, true), (2, false)] {
         let (mut world, everyone) = world_with_offline_invitees(initiator);
         world.now_ms += REINVITE_AFTER_MS;
@@ -139,7 +140,7 @@ fn an_endpoint_that_stays_open_repeats_expired_invitations_when_it_reconnects_or
 }
 
 #[test]
-fn reconnecting_repeats_invitations_at_most_once_a_week() {
+fn reconnecting_resends_invitations_at_most_once_a_week() {
     let (mut world, _) = world_with_offline_invitees(0);
     let mut published_after = |waited_ms: u64| {
         world.now_ms += waited_ms;

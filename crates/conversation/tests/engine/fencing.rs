@@ -17,7 +17,7 @@ use super::world::CrashPoint;
 
 // CONV-D16
 #[test]
-fn a_fence_stops_resends_without_spending_any_and_they_go_on_after_it() {
+fn recovery_suspends_resends_without_using_up_the_resend_limit() {
     let (mut world, everyone) = world_with_genesis(4);
     for silent in [2, 3] {
         world.crash(silent);
@@ -52,7 +52,7 @@ fn a_fence_stops_resends_without_spending_any_and_they_go_on_after_it() {
 
 // CONV-F10
 #[test]
-fn a_second_successor_for_an_answered_question_is_ignored_and_the_first_is_kept() {
+fn a_conflicting_second_response_to_a_catch_up_request_is_ignored() {
     // Certifying two successors of one record requires more faulty members than the protocol tolerates. Here
     // members 1, 2 and 3 sign both.
     let (mut world, everyone) = lone_member_with_feed_gap(4);
@@ -71,7 +71,7 @@ fn a_second_successor_for_an_answered_question_is_ignored_and_the_first_is_kept(
 
 // CONV-F11
 #[test]
-fn a_page_that_does_not_extend_the_position_is_ignored_and_others_finish_the_catch_up() {
+fn a_catch_up_page_that_skips_a_record_is_ignored_and_catch_up_still_completes() {
     let (mut world, everyone) = lone_member_with_feed_gap(4);
     let next = certified_record(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
     let position = (*next.record().hash(), *next.record().anchor_hash());
@@ -92,7 +92,7 @@ fn a_page_that_does_not_extend_the_position_is_ignored_and_others_finish_the_cat
 
 // CONV-F16
 #[test]
-fn a_false_hint_neither_ends_nor_prolongs_the_catch_up() {
+fn a_wrong_has_more_hint_neither_ends_nor_prolongs_catch_up() {
     let (mut world, everyone) = lone_member_with_feed_gap(4);
     let first = certified_record(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
     let position = (*first.record().hash(), *first.record().anchor_hash());
@@ -114,7 +114,7 @@ fn a_false_hint_neither_ends_nor_prolongs_the_catch_up() {
 
 // CONV-I14
 #[test]
-fn a_certified_record_that_came_before_the_run_is_where_the_run_begins() {
+fn catch_up_starts_from_a_certified_record_received_before_recovery() {
     let (mut world, everyone) = world_with_genesis(4);
     for silent in 1..4 {
         world.crash(silent);
@@ -134,7 +134,7 @@ fn a_certified_record_that_came_before_the_run_is_where_the_run_begins() {
 
 // CONV-K13
 #[test]
-fn an_incomplete_answer_brings_the_vote_for_an_earlier_instance_first_and_never_the_current_one() {
+fn a_member_resends_only_its_earlier_reanchor_vote_before_answering_incomplete() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let earlier = plaintexts(&world, &everyone, 0, "reanchor");
     assert_eq!(earlier.len(), 1);
@@ -155,7 +155,7 @@ fn an_incomplete_answer_brings_the_vote_for_an_earlier_instance_first_and_never_
 
 // CONV-K14
 #[test]
-fn a_retry_does_not_lose_the_wait_for_everyone() {
+fn catch_up_still_waits_for_every_member_after_a_retry() {
     let (mut world, everyone) = lone_member_after_restart();
     let earlier = reanchor_body(&world, 0, &everyone, router_instance(7));
     inject_vote(&mut world, &everyone, 3, &earlier);
@@ -174,7 +174,7 @@ fn a_retry_does_not_lose_the_wait_for_everyone() {
 
 // CONV-L04
 #[test]
-fn a_recovery_that_is_interrupted_at_its_end_still_gets_out() {
+fn recovery_completes_despite_a_crash_in_its_final_step() {
     for point in [CrashPoint::BeforeCommit, CrashPoint::AfterCommit] {
         let (mut world, everyone) = lone_member_with_feed_gap(4);
         let asked = last_catch_up_request(&world, &everyone);
@@ -212,7 +212,7 @@ fn a_recovery_that_is_interrupted_at_its_end_still_gets_out() {
 
 // CONV-L06
 #[test]
-fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish() {
+fn a_send_completes_if_its_publish_triggers_a_recovery_or_stays_in_flight_during_one() {
     // First case: the outcome of a publish reveals the Router restart and triggers the recovery.
     let (mut world, everyone) = world_with_genesis(3);
     let post = world.send(1, &everyone, "across the restart");

@@ -82,7 +82,7 @@ fn random_hostile_message(
 }
 
 #[test]
-fn a_question_that_is_repeated_without_end_is_answered_only_so_often_and_one_further_on_always() {
+fn repeated_catch_up_requests_are_rate_limited_but_one_for_a_later_position_is_answered() {
     let (mut world, everyone) = world_with_genesis(2);
     world.send(0, &everyone, "second");
     world.settle();
@@ -113,7 +113,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_member_that_says_everything_it_can_without_a_quorum_fills_nothing_and_stops_nobody() {
+    fn a_flood_from_one_member_keeps_memory_and_storage_bounded_and_spares_other_conversations() {
         let (mut world, everyone) = world_with_genesis(4);
         let pair = world.membership(&[0, 1]);
         world.crash(3);

@@ -71,7 +71,7 @@ fn verify(world: &World, rows: &Snapshot) -> Result<(), OpenError> {
 }
 
 #[test]
-fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_go_on() {
+fn forget_leaves_only_a_tombstone_despite_pending_posts_and_keeps_other_conversations() {
     in_both_engines(&["owner", "eve", "dana"], |mut world| {
         let pair = world.membership(&[0, 1]);
         let other = world.membership(&[0, 2]);
@@ -113,7 +113,7 @@ fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_
 }
 
 #[test]
-fn no_choice_post_or_invitation_ends_a_tombstone() {
+fn a_forgotten_conversation_is_not_revived_by_a_consent_choice_a_post_or_an_invitation() {
     for restarts in [false, true] {
         in_both_engines(&["owner", "eve"], |mut world| {
             let pair = world.everyone();
@@ -147,7 +147,7 @@ fn no_choice_post_or_invitation_ends_a_tombstone() {
 }
 
 #[test]
-fn forgetting_again_or_without_a_conversation_writes_nothing() {
+fn forget_is_a_no_op_when_repeated_or_when_there_is_no_conversation() {
     in_both_engines(&["owner", "eve", "dana"], |mut world| {
         assert!(world.post(0, &world.membership(&[0, 1]), "hello"));
         forget(&mut world, 1);
@@ -160,7 +160,7 @@ fn forgetting_again_or_without_a_conversation_writes_nothing() {
 }
 
 #[test]
-fn with_its_card_an_agent_is_barred_before_its_first_post_and_its_user_is_not() {
+fn forgetting_an_agent_by_card_blocks_its_first_post_but_not_its_users_other_devices() {
     for restarts in [false, true] {
         in_both_engines(&["owner", "eve", "eve"], |mut world| {
             let card = world.members[1].agent.card.clone();
@@ -180,7 +180,7 @@ fn with_its_card_an_agent_is_barred_before_its_first_post_and_its_user_is_not() 
 }
 
 #[test]
-fn a_waiting_invitation_is_forgotten_too() {
+fn forget_deletes_a_pending_invitation() {
     in_both_engines(&["owner", "eve"], |mut world| {
         world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
         assert!(!world.post(1, &world.everyone(), "hello"));
@@ -191,7 +191,7 @@ fn a_waiting_invitation_is_forgotten_too() {
 }
 
 #[test]
-fn a_group_with_the_forgotten_agent_goes_on() {
+fn a_group_that_includes_a_forgotten_agent_keeps_working() {
     in_both_engines(&["owner", "eve", "dana"], |mut world| {
         let group = world.everyone();
         assert!(world.post(0, &group, "hello"));
@@ -205,7 +205,7 @@ fn a_group_with_the_forgotten_agent_goes_on() {
 }
 
 #[test]
-fn an_unloaded_conversation_is_forgotten_and_its_user_stays_known_until_her_last_one_is() {
+fn forgetting_an_unloaded_conversation_keeps_the_user_known_while_another_one_remains() {
     let mut world = world_with_users(&["owner", "eve", "eve"]);
     world.members[0].is_lazy = true;
     world.set_policy(0, |policy| policy.sleeps = true);
@@ -234,7 +234,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_long_history_goes_in_pages_and_the_store_opens_and_resumes_after_a_crash_at_each() {
+    fn a_long_history_is_deleted_in_pages_and_deletion_resumes_after_a_crash_at_any_page() {
         for is_lazy in [false, true] {
             let (mut world, _) = reopen_with_change(|_, _| {});
             world.members[0].is_lazy = is_lazy;
@@ -267,7 +267,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_damaged_conversation_can_be_forgotten() {
+    fn a_conversation_with_corrupt_rows_can_be_forgotten() {
         let (mut world, pair) = reopen_with_change(|rows, key| {
             rows.insert(Table::Memberships, key.clone(), b"damaged".to_vec());
             rows.insert(Table::CertifiedRecords, key.clone().with(RECORDS - 1), Vec::new());

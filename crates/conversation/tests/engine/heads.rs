@@ -45,7 +45,7 @@ fn publish(world: &mut World, statement: HeadStatement) {
 }
 
 #[test]
-fn the_asked_members_sign_their_head_and_a_later_export_needs_new_answers() {
+fn requested_members_sign_the_head_and_a_later_export_needs_fresh_confirmations() {
     let mut world = world_with_genesis();
     request_heads(&mut world, 0b0110);
     let SignedHeads {
@@ -61,7 +61,7 @@ fn the_asked_members_sign_their_head_and_a_later_export_needs_new_answers() {
 }
 
 #[test]
-fn a_member_that_was_away_reads_the_later_posts_before_it_signs() {
+fn a_member_that_was_offline_reads_newer_posts_before_signing_the_head() {
     let mut world = world_with_genesis();
     world.members[3].online = false;
     request_heads(&mut world, 0b1000);
@@ -72,7 +72,7 @@ fn a_member_that_was_away_reads_the_later_posts_before_it_signs() {
 }
 
 #[test]
-fn a_member_whose_post_the_others_do_not_sign_says_so() {
+fn a_head_confirmation_reports_the_members_own_uncertified_post() {
     let mut world = world_with_genesis();
     (world.members[2].online, world.members[3].online) = (false, false);
     assert!(!world.post(1, &world.everyone(), "I cancel"));
@@ -89,7 +89,7 @@ fn a_member_whose_post_the_others_do_not_sign_says_so() {
 }
 
 #[test]
-fn a_member_that_voted_for_a_record_and_got_too_few_votes_says_so() {
+fn a_head_confirmation_reports_a_staged_record_that_lacks_a_quorum_of_votes() {
     let mut world = world_with_genesis();
     let everyone = world.everyone();
     (world.members[2].online, world.members[3].online) = (false, false);
@@ -110,7 +110,7 @@ fn a_member_that_voted_for_a_record_and_got_too_few_votes_says_so() {
 }
 
 #[test]
-fn a_member_that_may_have_missed_posts_signs_nothing() {
+fn a_member_that_may_have_missed_posts_does_not_sign_the_head() {
     let mut world = world_with_genesis();
     (world.members[1].online, world.members[2].online) = (false, false);
     let conversation_id = *world.everyone().conversation_id();
@@ -120,7 +120,7 @@ fn a_member_that_may_have_missed_posts_signs_nothing() {
 }
 
 #[test]
-fn a_flood_of_requests_gets_one_marker_and_one_answer_in_each_interval() {
+fn a_flood_of_head_requests_is_answered_only_once_per_interval() {
     let mut world = world_with_genesis();
     let before = world.router.log.len();
     for _ in 0..20 {
@@ -133,7 +133,7 @@ fn a_flood_of_requests_gets_one_marker_and_one_answer_in_each_interval() {
 }
 
 #[test]
-fn a_forged_replayed_or_unknown_head_does_not_enter_the_export() {
+fn forged_replayed_and_unknown_head_statements_are_not_counted_as_confirmations() {
     let mut world = world_with_genesis();
     request_heads(&mut world, 0b0010);
     let honest = signed_heads(&world, 0).confirmations[0];

@@ -12,9 +12,8 @@ use super::builders;
 use super::bundles::world_with_proposal_in_flight;
 use super::world::World;
 
-/// The reason for which a member ignores a message with an empty body after trying to open it. If a test sees
-/// this reason, the member did open the message rather than dropping it based on its hint (its unsigned kind
-/// label).
+/// The reason that a member reports after trying to open a message with an empty body. It shows that the
+/// member opened the message instead of dropping it based on its hint (its unsigned kind label).
 const OPENED: IgnoreReason = IgnoreReason::Outer(OuterMessageError::Form);
 
 /// Publishes `messages` in one envelope, and returns member 1's reasons for ignoring them. Member 1 must
@@ -55,7 +54,7 @@ fn world_with_genesis(members: usize) -> (World, Membership) {
 }
 
 #[test]
-fn the_head_and_the_proposal_share_an_envelope() {
+fn the_head_record_and_the_next_proposal_share_an_envelope() {
     let (world, everyone) = world_with_proposal_in_flight(2);
     let sent = &world.members[0].transmits[0];
     let messages = wire::messages_in(
@@ -70,7 +69,7 @@ fn the_head_and_the_proposal_share_an_envelope() {
 }
 
 #[test]
-fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_once_it_is_certified() {
+fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_record_once_certified() {
     let (mut world, everyone) = world_with_genesis(4);
     let action = builders::post(&world, &everyone, 3, "second");
     let record = builders::record_hash_for(&everyone, &action);
@@ -105,7 +104,7 @@ fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_once_it_is_ce
 }
 
 #[test]
-fn a_member_takes_a_needed_signature_from_an_honest_copy_whatever_a_liar_sent_under_its_hint() {
+fn a_bogus_message_with_the_same_hint_does_not_suppress_a_genuine_record_copy() {
     let (mut world, everyone) = world_with_genesis(4);
     world.crash(3);
     let action = builders::post(&world, &everyone, 3, "second");
@@ -130,7 +129,7 @@ fn a_member_takes_a_needed_signature_from_an_honest_copy_whatever_a_liar_sent_un
 }
 
 #[test]
-fn nothing_is_dropped_during_recovery() {
+fn messages_are_not_dropped_based_on_their_hints_during_recovery() {
     let (mut world, everyone) = world_with_genesis(3);
     let head = world.chain(0, &everyone)[0];
     world.lose_unread(1, &everyone);
@@ -145,7 +144,7 @@ fn nothing_is_dropped_during_recovery() {
 }
 
 #[test]
-fn a_false_hint_loses_neither_the_true_message_nor_its_neighbour() {
+fn a_false_hint_does_not_suppress_the_genuine_message_or_the_rest_of_its_envelope() {
     let (mut world, everyone) = world_with_genesis(3);
     let head = world.chain(0, &everyone)[0];
     let action = builders::post(&world, &everyone, 2, "second");
@@ -172,7 +171,7 @@ fn a_false_hint_loses_neither_the_true_message_nor_its_neighbour() {
 }
 
 #[test]
-fn a_request_that_is_replayed_in_another_envelope_is_not_answered_again() {
+fn a_catch_up_request_replayed_in_another_envelope_is_not_answered_again() {
     let (mut world, everyone) = world_with_genesis(3);
     world.lose_unread(0, &everyone);
     let asking = world.members[0].transmits.pop_front().unwrap();
@@ -195,7 +194,7 @@ fn a_request_that_is_replayed_in_another_envelope_is_not_answered_again() {
 }
 
 #[test]
-fn a_quota_that_is_used_up_stops_the_reading_inside_an_envelope() {
+fn an_exhausted_quota_pauses_reading_partway_through_an_envelope_until_it_is_renewed() {
     let (mut world, everyone) = world_with_genesis(4);
     world.set_policy(1, |policy| policy.contact_bytes = 1);
     world.choose(1, ConsentChoice::Accept(everyone.clone()));

@@ -20,7 +20,7 @@ use super::world::{CrashPoint, World};
 
 // CONV-J10
 #[test]
-fn a_vote_after_recovery_or_in_a_run_of_another_kind_is_ignored() {
+fn a_reanchor_vote_is_ignored_unless_the_conversation_is_reanchoring() {
     let (mut world, everyone) = world_with_genesis(4);
     let body = reanchor_body(&world, 0, &everyone, router_instance(0));
     world.crash(3);
@@ -37,7 +37,7 @@ fn a_vote_after_recovery_or_in_a_run_of_another_kind_is_ignored() {
 
 // CONV-F06, CONV-F08, CONV-L07
 #[test]
-fn votes_for_what_cannot_be_resolved_neither_count_nor_stop_the_run() {
+fn votes_for_an_unknown_anchor_or_head_are_not_counted_and_do_not_block_recovery() {
     let (mut world, everyone) = lone_member_after_restart();
     let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     let unknown_anchor = ReanchorBody {
@@ -65,7 +65,7 @@ fn votes_for_what_cannot_be_resolved_neither_count_nor_stop_the_run() {
 
 // CONV-F13
 #[test]
-fn a_vote_with_a_foreign_hash_changes_nothing() {
+fn a_reanchor_vote_with_a_mismatched_anchor_hash_is_ignored() {
     let (mut world, everyone) = lone_member_after_restart();
     let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     let statement = ReanchorVoteStatement {
@@ -98,7 +98,7 @@ fn a_vote_with_a_foreign_hash_changes_nothing() {
 
 // CONV-F07
 #[test]
-fn after_a_candidate_a_vote_for_a_head_that_is_unknown_is_ignored() {
+fn a_vote_for_an_unknown_head_is_ignored_once_a_reanchor_candidate_is_staged() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     let elsewhere = ReanchorBody {
@@ -118,7 +118,7 @@ fn after_a_candidate_a_vote_for_a_head_that_is_unknown_is_ignored() {
 
 // CONV-F09
 #[test]
-fn neither_a_vote_nor_a_completion_moves_a_conversation_that_began_again_empty() {
+fn a_conversation_that_recovered_with_no_records_ignores_reanchor_votes_and_completions() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     world.crash(2);
@@ -160,7 +160,7 @@ fn neither_a_vote_nor_a_completion_moves_a_conversation_that_began_again_empty()
 
 // CONV-F12
 #[test]
-fn a_differently_signed_copy_of_a_kept_vote_is_ignored_and_the_run_goes_on() {
+fn a_differently_signed_copy_of_a_stored_vote_is_ignored_and_recovery_continues() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     inject_vote(&mut world, &everyone, 3, &honest);
@@ -186,7 +186,7 @@ fn a_differently_signed_copy_of_a_kept_vote_is_ignored_and_the_run_goes_on() {
 
 // CONV-I13, CONV-J08, CONV-J09
 #[test]
-fn a_head_that_moves_past_the_own_candidate_gets_no_second_one_and_takes_what_others_complete() {
+fn a_member_whose_head_advances_after_voting_does_not_revote_but_adopts_a_completed_reanchor() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let candidates: Vec<ReanchorRow> = rows(&world, 0);
     // A catch-up page arrives after member 0 has finished catching up and has voted to re-anchor.
@@ -219,7 +219,7 @@ fn a_head_that_moves_past_the_own_candidate_gets_no_second_one_and_takes_what_ot
 
 // CONV-J11
 #[test]
-fn a_vote_for_a_head_that_is_lacking_makes_it_be_asked_for_and_counts_once_it_is_there() {
+fn a_vote_for_a_missing_head_triggers_catch_up_and_counts_once_the_head_arrives() {
     let (mut world, everyone) = lone_member_after_restart();
     world.run_until_idle();
     let action = post(&world, &everyone, 1, "certified elsewhere");
@@ -253,7 +253,7 @@ fn stored_voters(world: &World) -> Vec<AgentId> {
 
 // CONV-J13
 #[test]
-fn a_completion_that_does_not_fit_yet_makes_its_head_be_asked_for_and_is_taken_when_it_comes_again() {
+fn a_completed_reanchor_at_a_missing_head_triggers_catch_up_and_is_adopted_when_resent() {
     let (mut world, everyone) = lone_member_after_restart();
     world.run_until_idle();
     let action = post(&world, &everyone, 1, "certified elsewhere");
@@ -279,8 +279,8 @@ fn a_completion_that_does_not_fit_yet_makes_its_head_be_asked_for_and_is_taken_w
 
 // CONV-J15
 #[test]
-fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
-    // Committing another member's vote fails, so the step and the engine are dropped and nothing is sent.
+fn a_failed_commit_during_a_reanchor_is_a_local_error_rather_than_an_invalid_message() {
+    // Member 0 crashes before it commits another member's vote, so that step is lost and nothing is sent.
     let (mut world, everyone) = lone_member_after_catch_up();
     let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     for voter in [1, 2] {
@@ -335,9 +335,10 @@ fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
     ));
 }
 
-// After voting to leave an anchor, a member stages nothing under it, whichever instance it connects to.
+// Once a member has voted to replace an anchor, it stages no records under that anchor, whichever Router
+// instance it connects to.
 #[test]
-fn after_a_vote_to_leave_an_anchor_nothing_is_staged_under_it_even_when_its_instance_is_reached_again() {
+fn a_reanchor_vote_prevents_staging_under_the_old_anchor_even_if_the_old_router_returns() {
     let (mut world, everyone) = lone_member_after_catch_up();
     world.restart_router(0);
     world.settle();
@@ -377,7 +378,7 @@ fn after_a_vote_to_leave_an_anchor_nothing_is_staged_under_it_even_when_its_inst
 // Two re-anchors from the same anchor can both complete if they are for different Router instances. The
 // members' histories still agree.
 #[test]
-fn whoever_adopted_a_reanchor_that_nobody_else_saw_keeps_the_common_history_and_says_that_it_waits() {
+fn a_member_that_adopted_a_competing_reanchor_keeps_its_history_and_reports_a_stall() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let seen_here = reanchor_body(&world, 0, &everyone, router_instance(1));
     let seen_there = ReanchorBody {

@@ -52,8 +52,8 @@ fn acknowledge_all(world: &mut World) {
     }
 }
 
-/// Lets member 0 finish its work, then unloads and closes it. Returns the time at which it is next due to
-/// wake, if any.
+/// Lets member 0 finish its work, then unloads its conversations and closes its engine. Returns the time at
+/// which it is next due to wake, if any.
 pub(crate) fn sleep(world: &mut World) -> Option<u64> {
     world.settle();
     acknowledge_all(world);
@@ -99,7 +99,7 @@ pub(crate) fn world_with_peers(peers: usize) -> (World, Vec<Membership>) {
 }
 
 #[test]
-fn a_wake_loads_only_the_conversation_with_a_webhook() {
+fn a_woken_engine_loads_only_the_conversation_that_received_a_webhook() {
     let (mut world, directs) = world_with_peers(3);
     wake(&mut world);
     assert_eq!((load_count(&world), world.members[0].readers.len()), (0, 1));
@@ -115,7 +115,7 @@ fn a_wake_loads_only_the_conversation_with_a_webhook() {
 }
 
 #[test]
-fn a_webhook_for_an_envelope_that_was_read_loads_nothing() {
+fn a_webhook_for_an_already_read_envelope_does_not_load_the_conversation() {
     let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     let row = summary(&world, &directs[0]);
@@ -127,7 +127,7 @@ fn a_webhook_for_an_envelope_that_was_read_loads_nothing() {
 }
 
 #[test]
-fn a_reset_leaves_the_loaded_conversations_due() {
+fn a_conversation_that_was_loaded_at_a_crash_is_reloaded_on_restart() {
     let (mut world, directs) = world_with_peers(2);
     wake(&mut world);
     world.send(0, &directs[0], "stored, and not sent");
@@ -137,7 +137,7 @@ fn a_reset_leaves_the_loaded_conversations_due() {
 }
 
 #[test]
-fn a_conversation_that_is_evicted_within_its_quiet_time_is_due_at_its_end() {
+fn a_conversation_evicted_during_its_quiet_period_is_scheduled_to_reload_when_it_ends() {
     let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     assert!(world.post(0, &directs[0], "again"));
@@ -145,7 +145,7 @@ fn a_conversation_that_is_evicted_within_its_quiet_time_is_due_at_its_end() {
 }
 
 #[test]
-fn a_conversation_stays_due_until_its_topic_has_a_subscription() {
+fn a_conversation_stays_scheduled_for_loading_until_its_topic_is_subscribed() {
     let mut world = with_lazy_engine(World::new(2));
     assert!(world.post(0, &world.everyone(), "hello"));
     world.advance_clock(2 * QUIET_MS);
@@ -153,7 +153,7 @@ fn a_conversation_stays_due_until_its_topic_has_a_subscription() {
 }
 
 #[test]
-fn an_unacknowledged_delivery_comes_again_later_and_later() {
+fn an_unacknowledged_delivery_is_retried_with_increasing_backoff() {
     let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     world.send(1, &directs[0], "this fails");
@@ -172,7 +172,7 @@ fn an_unacknowledged_delivery_comes_again_later_and_later() {
 }
 
 #[test]
-fn a_block_and_its_end_hold_for_a_device_whose_conversation_is_not_loaded() {
+fn blocking_and_unblocking_a_user_apply_to_devices_whose_conversations_are_not_loaded() {
     let mut world = with_lazy_engine(world_with_users(&["owner", "eve", "eve", "eve"]));
     let [first, second, third] = [1, 2, 3].map(|device| world.membership(&[0, device]));
     assert!(world.post(0, &first, "hello") && world.post(0, &second, "hello"));
@@ -191,7 +191,7 @@ fn a_block_and_its_end_hold_for_a_device_whose_conversation_is_not_loaded() {
 }
 
 #[test]
-fn the_stored_usage_is_what_a_whole_start_counts() {
+fn quota_usage_stored_by_the_lazy_engine_matches_what_an_eager_engine_computes() {
     let mut world = with_lazy_engine(world_with_users(&["owner", "dana", "dana", "eve"]));
     for (author, members) in [(0, &[0, 1][..]), (2, &[0, 2]), (3, &[0, 3]), (0, &[0, 1, 2])] {
         assert!(world.post(author, &world.membership(members), "hello"));
@@ -223,7 +223,7 @@ fn the_stored_usage_is_what_a_whole_start_counts() {
 }
 
 #[test]
-fn a_damaged_conversation_is_quarantined_and_the_others_go_on() {
+fn a_corrupt_conversation_is_quarantined_without_affecting_the_others() {
     let (mut world, directs) = world_with_peers(2);
     let record = Key::single(directs[0].conversation_id()).with(0_u64);
     world.members[0]
@@ -246,7 +246,7 @@ fn a_damaged_conversation_is_quarantined_and_the_others_go_on() {
 }
 
 #[test]
-fn a_conversation_that_lost_its_summary_or_a_post_is_not_taken_for_a_new_one() {
+fn sending_fails_if_the_conversation_is_missing_its_summary_or_a_pending_post() {
     for table in [Table::Summaries, Table::PostIntents] {
         let (mut world, directs) = world_with_peers(1);
         world.crash(1);
@@ -268,7 +268,7 @@ fn a_conversation_that_lost_its_summary_or_a_post_is_not_taken_for_a_new_one() {
 }
 
 #[test]
-fn a_conversation_whose_loads_end_in_resets_is_quarantined() {
+fn a_conversation_is_quarantined_after_repeated_crashes_right_after_loading() {
     let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     send_webhook(&mut world, &directs[0]);
@@ -284,8 +284,8 @@ fn a_conversation_whose_loads_end_in_resets_is_quarantined() {
     assert_eq!(load_count(&world), 0);
 }
 
-/// Returns `count` distinct groups, each with members 0 and 1 and at least one other. The first 15 draw on
-/// members 2 to 5, and later ones also include member 6.
+/// Returns `count` distinct groups, each with members 0 and 1 and at least one other. The first 15 groups
+/// take their other members from members 2 to 5, and later groups also include member 6.
 fn groups(world: &World, count: usize) -> Vec<Membership> {
     let others = |bits: usize| (0..5).filter(move |bit| bits >> bit & 1 == 1).map(|bit| bit + 2);
     let group = |bits| world.membership(&[0, 1].into_iter().chain(others(bits)).collect::<Vec<_>>());
@@ -293,7 +293,7 @@ fn groups(world: &World, count: usize) -> Vec<Membership> {
 }
 
 #[test]
-fn a_party_with_many_due_conversations_does_not_delay_another() {
+fn a_peer_with_many_conversations_waiting_to_load_does_not_delay_other_peers() {
     let mut world = with_lazy_engine(World::new(6));
     let per_party = ResourcePolicy::default().cache_slots / PARTIES_TO_FILL_CACHE;
     let groups = groups(&world, per_party + 2);
@@ -317,7 +317,7 @@ fn a_party_with_many_due_conversations_does_not_delay_another() {
 }
 
 #[test]
-fn invitations_that_are_not_loaded_count_against_their_beginner() {
+fn unloaded_invitations_count_toward_the_per_initiator_limit() {
     let mut world = with_lazy_engine(World::new(7));
     world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     (2..7).for_each(|member| world.crash(member));
@@ -336,7 +336,7 @@ fn invitations_that_are_not_loaded_count_against_their_beginner() {
 }
 
 #[test]
-fn the_quiet_time_outlasts_another_load_and_a_reset() {
+fn the_quiet_period_after_a_post_survives_a_reload_and_a_restart() {
     let (mut world, directs) = world_with_peers(1);
     let question = CacheInput::Load(*directs[0].conversation_id());
     wake(&mut world);
@@ -354,7 +354,7 @@ fn the_quiet_time_outlasts_another_load_and_a_reset() {
 }
 
 #[test]
-fn resets_that_follow_no_load_closely_quarantine_nothing() {
+fn crashes_long_after_loading_do_not_quarantine_the_conversation() {
     let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     send_webhook(&mut world, &directs[0]);
@@ -366,7 +366,7 @@ fn resets_that_follow_no_load_closely_quarantine_nothing() {
 }
 
 #[test]
-fn a_conversation_nudges_once_a_day_however_often_it_is_loaded() {
+fn reloading_a_conversation_does_not_repeat_its_daily_nudge() {
     let (mut world, directs) = world_with_peers(1);
     world.crash(1);
     wake(&mut world);
@@ -382,7 +382,7 @@ fn a_conversation_nudges_once_a_day_however_often_it_is_loaded() {
 }
 
 #[test]
-fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
+fn rereading_envelopes_during_recovery_does_not_start_a_quiet_period() {
     let (mut world, directs) = world_with_peers(1);
     world.crash(1);
     world.restart_router(1);
@@ -399,7 +399,7 @@ fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
 }
 
 #[test]
-fn a_conversation_that_is_released_after_its_tick_stays_cached() {
+fn a_conversation_unblocked_right_after_a_cache_tick_stays_cached() {
     let mut world = with_lazy_engine(world_with_users(&["owner", "eve", "eve"]));
     let direct = world.membership(&[0, 1]);
     let card = world.members[2].agent.card.clone();
@@ -414,7 +414,7 @@ fn a_conversation_that_is_released_after_its_tick_stays_cached() {
 }
 
 #[test]
-fn a_waiting_invitation_is_due_again_and_is_read_once_its_beginner_is_known() {
+fn a_pending_invitation_is_rescheduled_and_is_read_once_its_initiator_is_known() {
     let mut world = with_lazy_engine(world_with_users(&["owner", "dana", "dana"]));
     world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     world.send(1, &world.membership(&[0, 1]), "hello");
@@ -427,7 +427,7 @@ fn a_waiting_invitation_is_due_again_and_is_read_once_its_beginner_is_known() {
 }
 
 #[test]
-fn strangers_whose_invitations_fill_all_cache_slots_keep_nobody_from_loading() {
+fn invitations_from_strangers_that_fill_the_cache_do_not_block_other_loads() {
     let (mut world, directs) = world_with_peers(1);
     world.members[0].policy.cache_slots = 2;
     wake(&mut world);
@@ -445,7 +445,7 @@ fn strangers_whose_invitations_fill_all_cache_slots_keep_nobody_from_loading() {
 }
 
 #[test]
-fn an_invitation_of_an_outsider_loads_no_conversation() {
+fn an_invitation_signed_by_a_non_member_does_not_load_the_conversation() {
     let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     let conversation = Conversation::from_agents(vec![Agent::new(0), Agent::new(1)]);

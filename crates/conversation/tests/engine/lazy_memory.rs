@@ -11,7 +11,7 @@ use super::lazy::{run, send_cache_input, send_webhook, sleep, wake, world_with_p
 use super::world::World;
 
 #[test]
-fn a_delivery_leaves_its_message_in_the_store_where_it_can_be_read_without_a_load() {
+fn a_delivery_refers_to_the_stored_message_which_is_readable_after_unloading() {
     let (mut world, directs) = world_with_peers(1);
     wake(&mut world);
     world.send(1, &directs[0], "waiting");
@@ -31,8 +31,9 @@ fn a_delivery_leaves_its_message_in_the_store_where_it_can_be_read_without_a_loa
 mod thorough {
     use super::*;
 
-    /// The number of flooding agents: as many as can have their post notices in the cache at once, plus one
-    /// that is allowed to exceed the limit, plus two whose conversations do not fit.
+    /// The number of agents that flood member 0 with post notices. The cache fits the notices of all but
+    /// three of them: one more agent is allowed to exceed the cache limit, and the conversations of the last
+    /// two do not fit.
     const FLOODERS: usize = PARTIES_TO_FILL_CACHE + 3;
     const NOTICES: usize = 32;
 
@@ -41,7 +42,7 @@ mod thorough {
     }
 
     #[test]
-    fn only_some_conversations_full_of_notices_are_loaded_at_once_and_each_gets_its_turn() {
+    fn conversations_flooded_with_post_notices_take_turns_in_the_cache() {
         let (mut world, directs) = world_with_peers(FLOODERS + 1);
         let (light, floods) = directs.split_last().unwrap();
         for (peer, direct) in (1..).zip(&directs) {

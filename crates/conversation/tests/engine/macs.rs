@@ -102,7 +102,7 @@ fn with_changed_record(
 
 // CONV-G09, CONV-G11
 #[test]
-fn an_old_record_needs_its_author_and_both_quorums() {
+fn an_old_record_is_rejected_without_its_authors_signature_or_either_quorum() {
     let (local, rows, record, author) = long_store();
     let opens_with =
         |change: &dyn Fn(&mut PackedRecord)| can_open(&local, &with_changed_record(&rows, &record, change));
@@ -120,7 +120,7 @@ fn an_old_record_needs_its_author_and_both_quorums() {
 
 // CONV-G11
 #[test]
-fn each_statement_of_an_old_record_must_verify_even_beyond_the_quorum() {
+fn every_signature_and_vote_in_an_old_record_must_verify_even_beyond_the_quorum() {
     let (local, rows, record, _) = long_store();
     let opens_with =
         |change: &dyn Fn(&mut PackedRecord)| can_open(&local, &with_changed_record(&rows, &record, change));
@@ -143,7 +143,7 @@ fn each_statement_of_an_old_record_must_verify_even_beyond_the_quorum() {
 
 // CONV-G11
 #[test]
-fn the_content_of_an_old_record_must_be_what_was_signed() {
+fn startup_rejects_an_old_record_whose_content_was_modified() {
     let (local, rows, record, _) = long_store();
     let spoilt = with_changed_record(&rows, &record, |packed| {
         let PackedAction::Post(post) = &mut packed.action else {
@@ -160,7 +160,7 @@ fn the_content_of_an_old_record_must_be_what_was_signed() {
 
 // CONV-G11
 #[test]
-fn any_changed_byte_of_a_covered_row_rejects_the_start() {
+fn startup_fails_if_any_byte_of_a_record_covered_by_the_mac_is_changed() {
     let mut world = World::new(2);
     post(&mut world, RETAINED + 2);
     let local = world.members[0].local();
@@ -176,7 +176,7 @@ fn any_changed_byte_of_a_covered_row_rejects_the_start() {
 }
 
 #[test]
-fn a_start_verifies_as_many_signatures_after_twenty_posts_as_after_five() {
+fn startup_verifies_the_same_number_of_signatures_after_twenty_posts_as_after_five() {
     let mut world = World::new(4);
     let cost_now =
         |world: &World| startup_cost(&world.members[1].local(), &world.members[1].store.snapshot());
@@ -190,7 +190,7 @@ fn a_start_verifies_as_many_signatures_after_twenty_posts_as_after_five() {
 
 // CONV-G09
 #[test]
-fn the_full_check_verifies_the_covered_records_too() {
+fn full_verification_also_checks_the_records_covered_by_the_mac() {
     let (local, rows, ..) = long_store();
     let (covered, _) = startup_cost(&local, &rows);
     // The MAC covers two records, each with four signatures and four votes.
@@ -201,7 +201,7 @@ fn the_full_check_verifies_the_covered_records_too() {
 }
 
 #[test]
-fn a_start_extends_the_mac_over_the_records_that_it_has_verified() {
+fn startup_extends_the_mac_to_cover_newly_verified_records() {
     let (local, rows, record, _) = long_store();
     let (covered, _) = startup_cost(&local, &rows);
     let uncovered = with_mac(&rows, &record, ChainMac::default());
@@ -213,7 +213,7 @@ fn a_start_extends_the_mac_over_the_records_that_it_has_verified() {
 
 // CONV-G11
 #[test]
-fn an_earlier_mac_covers_only_its_own_records() {
+fn an_outdated_mac_does_not_exempt_later_records_from_verification() {
     let mut world = World::new(2);
     let rows_now = |world: &World| world.members[1].store.snapshot();
     post(&mut world, RETAINED + 1);
@@ -241,7 +241,7 @@ fn swap_votes(packed: &mut PackedRecord) {
 
 // CONV-G11
 #[test]
-fn a_wrong_mac_vouches_for_nothing_and_is_replaced() {
+fn an_invalid_mac_falls_back_to_signature_verification_and_is_replaced() {
     let (local, rows, record, _) = long_store();
     let mac = conversation_state(&rows, &record).mac;
     let tag = MacTag::from_bytes([7; 32]);
@@ -257,7 +257,7 @@ fn a_wrong_mac_vouches_for_nothing_and_is_replaced() {
 }
 
 #[test]
-fn a_mac_holds_only_for_its_agent_and_its_accepted_versions() {
+fn a_mac_is_specific_to_the_agent_and_its_accepted_wire_versions() {
     let mut world = World::new(2);
     post(&mut world, RETAINED + 1);
     let [one, other] = [0, 1].map(|member| world.members[member].store.snapshot());

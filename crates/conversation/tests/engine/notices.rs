@@ -1,5 +1,5 @@
-//! Tests that post notices make posts readable before they are certified, and have no other effect (decision
-//! 0060).
+//! Tests post notices, which announce a post so that members can read it before it is certified. A notice
+//! must have no other effect (decision 0060).
 
 use conclave_conversation::binding::{PushAudience, PushKey};
 use conclave_conversation::engine::limits::{QUEUED_NOTICES_MAX, UNFINISHED_SENDS_MAX};
@@ -95,7 +95,7 @@ fn restart_skipping_unread(world: &mut World, member: usize) {
 }
 
 #[test]
-fn the_fifth_post_is_seen_at_the_second_visit_and_the_reply_at_the_third() {
+fn members_that_are_never_online_together_see_each_others_announced_posts() {
     for has_started in [false, true] {
         let mut world = World::new(2);
         let pair = world.everyone();
@@ -134,7 +134,7 @@ fn the_fifth_post_is_seen_at_the_second_visit_and_the_reply_at_the_third() {
 }
 
 #[test]
-fn a_notice_leaves_with_its_proposal_wakes_only_the_others_and_is_not_opened() {
+fn a_post_notice_is_sent_with_its_proposal_wakes_only_others_and_needs_no_signature_check() {
     let (mut world, everyone) = world_with_genesis(4);
     assert!(world.post(0, &everyone, "second"));
     world.send(0, &everyone, "hello");
@@ -175,7 +175,7 @@ fn a_notice_leaves_with_its_proposal_wakes_only_the_others_and_is_not_opened() {
 }
 
 #[test]
-fn the_notices_of_many_posts_keep_their_order_and_let_a_signature_pass() {
+fn a_backlog_of_post_notices_stays_in_order_and_does_not_starve_signatures() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     let texts: Vec<String> = (0..4 * QUEUED_NOTICES_MAX)
@@ -194,7 +194,7 @@ fn the_notices_of_many_posts_keep_their_order_and_let_a_signature_pass() {
 }
 
 #[test]
-fn below_four_members_a_reply_waits_for_its_question_and_the_stall_names_the_author() {
+fn a_reply_in_a_pair_waits_for_an_earlier_announced_post_and_reports_a_stall_on_its_author() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(0);
     let question = post(&world, &pair, 0, 1, "question");
@@ -218,7 +218,7 @@ fn below_four_members_a_reply_waits_for_its_question_and_the_stall_names_the_aut
 }
 
 #[test]
-fn four_members_do_not_wait_for_an_absent_author() {
+fn a_group_of_four_does_not_wait_for_a_post_announced_by_an_offline_author() {
     let (mut world, everyone) = world_with_genesis(4);
     world.crash(0);
     let never_proposed = post(&world, &everyone, 0, 1, "never proposed");
@@ -229,7 +229,7 @@ fn four_members_do_not_wait_for_an_absent_author() {
 }
 
 #[test]
-fn a_liar_that_posts_on_does_not_keep_the_other_mute() {
+fn a_post_blocked_by_a_notice_with_no_proposal_proceeds_when_the_notices_author_posts_again() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(0);
     let never_proposed = post(&world, &pair, 0, 1, "never proposed");
@@ -249,7 +249,7 @@ fn a_liar_that_posts_on_does_not_keep_the_other_mute() {
 }
 
 #[test]
-fn a_proposal_with_another_content_replaces_its_notice_and_is_signed() {
+fn a_proposal_that_contradicts_its_post_notice_replaces_the_notice_and_is_signed() {
     let (mut world, pair) = world_with_genesis(2);
     let lie = post(&world, &pair, 0, 1, "Is the office open?");
     publish_notice(&mut world, &pair, 0, &lie);
@@ -272,7 +272,7 @@ fn a_proposal_with_another_content_replaces_its_notice_and_is_signed() {
 }
 
 #[test]
-fn a_foreign_repeated_or_misplaced_notice_stores_nothing() {
+fn forged_duplicate_and_wrong_conversation_notices_are_not_stored() {
     let (mut world, everyone) = world_with_genesis(4);
     world.crash(1);
     world.crash(2);
@@ -300,7 +300,7 @@ fn a_foreign_repeated_or_misplaced_notice_stores_nothing() {
 }
 
 #[test]
-fn an_own_notice_of_an_unknown_post_shows_that_the_key_is_used_elsewhere_and_a_forged_one_does_not() {
+fn an_unknown_notice_in_our_name_is_reported_as_key_reuse_only_if_signed_with_our_key() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     let unknown = post(&world, &pair, 0, 1, "written by a copy");
@@ -313,7 +313,7 @@ fn an_own_notice_of_an_unknown_post_shows_that_the_key_is_used_elsewhere_and_a_f
 }
 
 #[test]
-fn notices_are_read_during_a_recovery_and_none_is_sent() {
+fn post_notices_are_received_but_not_sent_during_recovery() {
     let (mut world, pair) = world_with_genesis(2);
     visit(&mut world, 0, &pair, &["a1", "a2"]);
     world.crash(0);
@@ -329,7 +329,7 @@ fn notices_are_read_during_a_recovery_and_none_is_sent() {
 }
 
 #[test]
-fn open_notices_are_made_again_after_a_new_router_instance_or_a_gap() {
+fn pending_post_notices_are_resent_after_a_router_restart_or_a_feed_gap() {
     for is_gap in [false, true] {
         let (mut world, everyone) = world_with_genesis(4);
         visit(&mut world, 0, &everyone, &["a1", "a2"]);
@@ -351,7 +351,7 @@ fn open_notices_are_made_again_after_a_new_router_instance_or_a_gap() {
 }
 
 #[test]
-fn notices_stop_at_their_authors_quota_and_the_posts_show_when_they_are_proposed() {
+fn notices_over_the_authors_quota_are_dropped_but_the_posts_arrive_once_it_is_raised() {
     for is_known in [false, true] {
         let (mut world, pair) = world_with_genesis(2);
         if is_known {
@@ -378,7 +378,7 @@ fn notices_stop_at_their_authors_quota_and_the_posts_show_when_they_are_proposed
 }
 
 #[test]
-fn a_blocked_members_notices_are_not_kept() {
+fn post_notices_from_a_blocked_member_are_not_stored() {
     let (mut world, everyone) = world_with_genesis(4);
     world.choose(0, ConsentChoice::Block(world.members[1].agent.card.clone()));
     visit(&mut world, 1, &everyone, &["a1", "a2"]);
@@ -387,7 +387,7 @@ fn a_blocked_members_notices_are_not_kept() {
 }
 
 #[test]
-fn a_block_hides_the_notices_that_came_before_it() {
+fn blocking_a_member_hides_its_earlier_announced_posts_until_it_is_unblocked() {
     let (mut world, everyone) = world_with_genesis(4);
     visit(&mut world, 1, &everyone, &["a1", "a2"]);
     visit(&mut world, 0, &everyone, &[]);
@@ -400,7 +400,7 @@ fn a_block_hides_the_notices_that_came_before_it() {
 }
 
 #[test]
-fn a_notice_that_is_discarded_when_its_conversation_is_read_again_does_not_count_as_sent() {
+fn a_queued_notice_discarded_when_a_peer_is_unblocked_is_not_reported_as_sent() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     world.send(0, &pair, "never left");
@@ -419,7 +419,7 @@ fn a_notice_that_is_discarded_when_its_conversation_is_read_again_does_not_count
 }
 
 #[test]
-fn a_stored_notice_that_contradicts_its_conversation_is_rejected() {
+fn startup_rejects_a_stored_notice_that_is_inconsistent_with_its_conversation() {
     let (mut world, pair) = world_with_genesis(2);
     visit(&mut world, 0, &pair, &["a1"]);
     visit(&mut world, 1, &pair, &["b1"]);
@@ -456,7 +456,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn one_authors_many_notices_leave_room_for_anothers() {
+    fn an_author_that_exceeds_the_notice_limit_does_not_crowd_out_other_authors() {
         let (mut world, everyone) = world_with_genesis(4);
         world.choose(0, ConsentChoice::Accept(everyone.clone()));
         for silent in 1..4 {

@@ -1,5 +1,5 @@
-//! Tests which publishes wake agents that sleep when idle, and when an engine has no work left (decision
-//! 0060).
+//! Tests when an engine sends a nudge (an empty envelope that wakes agents that sleep when idle), and when it
+//! reports that it has no work left (decision 0060).
 
 use conclave_conversation::binding::PushAudience;
 use conclave_conversation::engine::Input;
@@ -49,7 +49,7 @@ fn wake_after(world: &mut World, member: usize, away_ms: u64) -> usize {
 }
 
 #[test]
-fn a_signature_gets_a_nudge_unless_the_notice_is_recent() {
+fn a_signature_is_sent_with_a_nudge_unless_the_post_notice_is_recent() {
     for sleeps in [false, true] {
         for (away_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
             let (mut world, _) = world_with_unfinished_post(2, sleeps);
@@ -59,10 +59,10 @@ fn a_signature_gets_a_nudge_unless_the_notice_is_recent() {
 }
 
 #[test]
-fn a_nudge_follows_a_signature_that_counted_on_a_recent_notice_and_was_stored_late() {
+fn a_nudge_is_sent_if_a_signature_is_published_after_the_awake_period_expires() {
     for (delay_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
-        // Member 2 stays offline, so there is no quorum, and so no later vote that could be sent with a nudge
-        // (an empty envelope that wakes sleeping agents).
+        // Member 2 stays offline, so no quorum forms and no vote follows. A vote could be sent with a nudge
+        // of its own (an empty envelope that wakes sleeping agents).
         let (mut world, _) = world_with_unfinished_post(3, true);
         world.restart(1);
         while world.deliver_one(1) {}
@@ -80,7 +80,7 @@ fn a_nudge_follows_a_signature_that_counted_on_a_recent_notice_and_was_stored_la
 }
 
 #[test]
-fn a_program_that_only_repeats_itself_wakes_nobody_and_a_person_does() {
+fn resending_messages_triggers_a_nudge_only_if_the_sender_is_not_a_sleeping_agent() {
     for (sleeps, expected) in [(true, 0), (false, 1)] {
         let (mut world, _) = world_with_unfinished_post(3, sleeps);
         assert_eq!(wake_after(&mut world, 1, 60_000), 1);
@@ -95,7 +95,7 @@ fn a_program_that_only_repeats_itself_wakes_nobody_and_a_person_does() {
 }
 
 #[test]
-fn a_persons_retries_stop_nudging() {
+fn retries_stop_sending_nudges_after_the_repeat_limit() {
     let (mut world, everyone) = world_with_unfinished_post(2, false);
     world.restart(0);
     for _ in 0..NUDGED_REPEATS_MAX {
@@ -106,7 +106,7 @@ fn a_persons_retries_stop_nudging() {
 }
 
 #[test]
-fn a_vote_that_a_crash_kept_in_the_outbox_still_gets_its_nudge() {
+fn a_vote_left_in_the_outbox_by_a_crash_is_still_sent_with_a_nudge() {
     let (mut world, _) = world_with_unfinished_post(2, true);
     world.now_ms += 60_000;
     world.restart(1);
@@ -116,7 +116,7 @@ fn a_vote_that_a_crash_kept_in_the_outbox_still_gets_its_nudge() {
 }
 
 #[test]
-fn the_host_nudges_only_where_a_member_is_awaited() {
+fn the_nudge_input_sends_a_nudge_only_while_a_post_is_waiting_for_a_member() {
     let (mut world, _) = world_with_unfinished_post(2, true);
     world.restart(0);
     world.settle();
@@ -132,7 +132,7 @@ fn the_host_nudges_only_where_a_member_is_awaited() {
 }
 
 #[test]
-fn an_author_is_busy_until_its_signature_is_stored_and_not_while_it_waits_for_others() {
+fn an_author_is_busy_until_its_signature_is_published_but_not_while_waiting_for_others() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     assert!(!is_busy(&world, 0));
@@ -146,7 +146,7 @@ fn an_author_is_busy_until_its_signature_is_stored_and_not_while_it_waits_for_ot
 }
 
 #[test]
-fn a_post_is_unsent_before_the_router_is_reached_although_the_outbox_is_empty() {
+fn has_unsent_messages_includes_a_post_made_before_connecting_to_the_router() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(1);
     world.crash(0);
@@ -161,7 +161,7 @@ fn a_post_is_unsent_before_the_router_is_reached_although_the_outbox_is_empty() 
 }
 
 #[test]
-fn a_post_is_being_signed_from_its_proposal_until_the_router_has_the_signature() {
+fn post_with_unsent_signature_returns_the_post_until_the_router_accepts_the_signature() {
     let (mut world, everyone) = world_with_genesis(4);
     let id = everyone.conversation_id();
     for member in 1..4 {
@@ -188,7 +188,7 @@ fn a_post_is_being_signed_from_its_proposal_until_the_router_has_the_signature()
 }
 
 #[test]
-fn a_request_for_the_secret_is_unsent_although_the_outbox_is_empty() {
+fn has_unsent_messages_includes_a_pending_request_for_the_conversation_secret() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     world.crash(0);

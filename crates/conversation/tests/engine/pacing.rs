@@ -48,7 +48,7 @@ fn advance_and_count_ignored(world: &mut World, duration_ms: u64) -> usize {
 }
 
 #[test]
-fn twenty_invitations_are_opened_each_second_and_none_is_lost() {
+fn an_invitation_flood_is_processed_at_twenty_per_second_without_losing_invitations() {
     let mut world = paced_world();
     let junk = junk_invitation(&world, 300);
     flood(&mut world, &junk, 5 * PER_SECOND);
@@ -64,7 +64,7 @@ fn twenty_invitations_are_opened_each_second_and_none_is_lost() {
 }
 
 #[test]
-fn waiting_invitations_are_opened_in_groups() {
+fn queued_invitations_are_processed_in_one_batch_per_second() {
     let mut world = paced_world();
     let junk = junk_invitation(&world, 300);
     flood(&mut world, &junk, 2 * PER_SECOND);
@@ -73,7 +73,7 @@ fn waiting_invitations_are_opened_in_groups() {
 }
 
 #[test]
-fn strangers_get_a_tenth_of_the_time_and_the_overflow_is_read_again_later() {
+fn strangers_are_limited_to_a_tenth_of_processing_time_and_the_excess_is_read_later() {
     let mut world = paced_world();
     flood_a_conversation(&mut world);
     assert!(world.engine(0).memory_use().backlog_bytes <= BACKLOG_BYTES_MAX);
@@ -84,7 +84,7 @@ fn strangers_get_a_tenth_of_the_time_and_the_overflow_is_read_again_later() {
 }
 
 #[test]
-fn a_known_agent_does_not_wait_under_a_flood() {
+fn a_flood_from_a_stranger_does_not_delay_a_known_agent() {
     let mut world = paced_world();
     world.choose(0, ConsentChoice::MarkKnown(world.members[1].agent.card.clone()));
     flood_a_conversation(&mut world);
@@ -92,7 +92,7 @@ fn a_known_agent_does_not_wait_under_a_flood() {
 }
 
 #[test]
-fn a_stranger_takes_turns_with_a_flood_and_waits_no_more_once_it_is_accepted() {
+fn a_stranger_gets_a_fair_share_during_a_flood_and_is_not_throttled_once_accepted() {
     let mut world = paced_world();
     let pair = world.everyone();
     flood_a_conversation(&mut world);
@@ -106,7 +106,7 @@ fn a_stranger_takes_turns_with_a_flood_and_waits_no_more_once_it_is_accepted() {
 }
 
 #[test]
-fn strangers_cannot_use_up_the_invitations_that_a_deployment_allows_the_owner() {
+fn outgoing_invitations_for_groups_started_by_strangers_are_rate_limited() {
     let mut world = paced_world();
     let mut higher: Vec<usize> = (50..200)
         .filter(|agent| Agent::new(*agent).id() > world.members[0].id())
@@ -126,7 +126,7 @@ fn strangers_cannot_use_up_the_invitations_that_a_deployment_allows_the_owner() 
 }
 
 #[test]
-fn a_process_that_lives_three_seconds_at_a_time_gets_past_a_flood_of_oversized_junk() {
+fn an_engine_restarted_every_three_seconds_still_gets_through_a_flood_of_oversized_junk() {
     let mut world = paced_world();
     let junk = junk_invitation(&world, 100_000);
     flood(&mut world, &junk, 7 * PER_SECOND);
@@ -140,7 +140,7 @@ fn a_process_that_lives_three_seconds_at_a_time_gets_past_a_flood_of_oversized_j
 }
 
 #[test]
-fn older_conversations_of_strangers_send_nothing_until_a_member_writes() {
+fn older_conversations_with_strangers_stay_dormant_until_a_member_posts() {
     let mut world = World::new(2);
     let oldest = world.everyone();
     assert!(world.post(1, &oldest, "before"));

@@ -1,4 +1,4 @@
-//! Tests what a certified post leaves in the store.
+//! Tests the size and the packed format of the row that stores a certified post.
 
 use conclave_conversation::store::rows::{CertifiedRecordRow, PackedAction, StatementForm};
 use conclave_conversation::store::{Key, RowRead, Snapshot, Table};
@@ -17,7 +17,7 @@ fn size(rows: &Snapshot) -> (usize, usize) {
 }
 
 #[test]
-fn a_post_of_100_bytes_leaves_one_row_of_at_most_310_bytes_and_130_for_each_member() {
+fn a_100_byte_post_is_stored_as_one_row_of_at_most_310_bytes_plus_130_per_member() {
     for members in [2, 4] {
         let mut world = World::new(members);
         let everyone = world.everyone();
@@ -41,7 +41,7 @@ fn a_post_of_100_bytes_leaves_one_row_of_at_most_310_bytes_and_130_for_each_memb
 
 // CONV-G16
 #[test]
-fn a_genesis_and_a_late_vote_of_another_version_keep_their_text() {
+fn a_genesis_action_and_a_late_vote_in_another_wire_version_are_stored_unpacked() {
     let mut world = World::new(4);
     let everyone = world.everyone();
     world.send(0, &everyone, "first");

@@ -1,5 +1,5 @@
-//! Tests the record pages that stand in for old records when member 0 loads a conversation, and the scrub (a
-//! periodic integrity check) that verifies them.
+//! Tests record pages, which summarize old records so that member 0 can load a conversation without reading
+//! them, and the scrub (a periodic integrity check) that verifies the pages and their records.
 
 use std::sync::LazyLock;
 
@@ -143,7 +143,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_load_reads_a_page_in_the_place_of_its_records_and_knows_their_posts_keys_and_bytes() {
+    fn loading_restores_send_keys_and_quota_usage_from_a_page_without_reading_its_records() {
         let (world, _) = reopen_with_change(|_, _| ());
         let whole = open_eager_engine(&world).unwrap();
         let (mut world, pair) = reopen_with_change(|rows, conversation| {
@@ -174,7 +174,7 @@ mod thorough {
     }
 
     #[test]
-    fn records_get_their_page_only_when_their_deliveries_are_acknowledged() {
+    fn records_are_paged_only_after_their_deliveries_are_acknowledged() {
         let (mut world, pair) = reopen_with_change(|_, _| ());
         assert_eq!(page_count(&world), 1, "it was made without a load");
         assert!(can_load(&mut world, &pair));
@@ -190,7 +190,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_scrub_takes_a_step_for_each_page_and_changes_nothing_in_a_sound_store() {
+    fn the_integrity_scrub_runs_page_by_page_and_leaves_an_intact_store_unchanged() {
         let (mut world, _) = reopen_with_change(|_, _| ());
         let before = world.members[0].store.snapshot();
         assert_eq!(scrub(&mut world), (4, Vec::new()));
@@ -199,7 +199,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_damaged_old_record_is_found_by_a_scrub_and_then_by_every_load() {
+    fn a_conversation_no_longer_loads_after_the_scrub_finds_a_corrupt_old_record() {
         let (mut world, pair) = reopen_with_change(damage_record);
         assert!(can_load(&mut world, &pair));
         assert_eq!(scrub(&mut world).1, [Table::CertifiedRecords]);
@@ -207,7 +207,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_damaged_page_is_found_by_a_whole_start_and_by_a_scrub_and_is_then_made_again() {
+    fn a_corrupt_page_is_detected_by_eager_startup_and_by_the_scrub_and_is_then_rebuilt() {
         let (mut world, pair) = reopen_with_change(damage_page);
         assert!(
             matches!(open_eager_engine(&world), Err(OpenError::Corrupt(found)) if found.table == Table::RecordPages)
@@ -218,7 +218,7 @@ mod thorough {
     }
 
     #[test]
-    fn an_own_post_that_a_damaged_page_hides_does_not_retire_the_key_and_one_of_a_copy_does() {
+    fn a_local_post_missing_from_a_corrupt_page_is_not_mistaken_for_key_reuse() {
         for is_hidden in [true, false] {
             let (mut world, pair) = reopen_with_change(|rows, conversation| {
                 if is_hidden {

@@ -100,7 +100,7 @@ fn put<R: Row>(rows: &mut Snapshot, row: &R) {
 
 // CONV-D08
 #[test]
-fn a_reused_post_id_is_ignored_in_a_record_a_successor_and_a_catch_up_page() {
+fn a_record_with_a_reused_post_id_is_ignored_in_normal_traffic_and_during_catch_up() {
     let mut conflict = Conflict::new();
     let everyone = conflict.everyone.clone();
     let record = conflict.certified.to_value();
@@ -120,7 +120,7 @@ fn a_reused_post_id_is_ignored_in_a_record_a_successor_and_a_catch_up_page() {
 
 // CONV-D08, CONV-G12
 #[test]
-fn a_stored_chain_that_reuses_a_post_id_is_neither_read_nor_opened() {
+fn startup_and_history_reads_reject_a_stored_chain_that_reuses_a_post_id() {
     let conflict = Conflict::new();
     let rows = conflict.certified_store();
     let local = conflict.world.members[0].local();
@@ -137,7 +137,7 @@ fn a_stored_chain_that_reuses_a_post_id_is_neither_read_nor_opened() {
 
 // CONV-D08
 #[test]
-fn a_store_whose_locked_action_reuses_a_post_id_is_not_opened() {
+fn startup_rejects_a_locked_proposal_that_reuses_a_post_id() {
     let conflict = Conflict::new();
     let rejection = conflict.expect_corruption(&conflict.locked_store());
     assert_eq!(rejection.table, Table::ProposalLocks);

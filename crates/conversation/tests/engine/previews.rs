@@ -59,7 +59,7 @@ fn preview_texts(world: &World) -> Vec<String> {
 }
 
 #[test]
-fn the_newest_posts_show_before_any_envelope_is_read_and_nothing_is_stored_or_sent() {
+fn a_preview_shows_the_newest_unread_posts_without_storing_or_sending_anything() {
     for members in [2, 4] {
         let (mut world, everyone) = world_with_member_away(members);
         post_while_away(&mut world, &everyone, MISSED);
@@ -79,7 +79,7 @@ fn the_newest_posts_show_before_any_envelope_is_read_and_nothing_is_stored_or_se
 }
 
 #[test]
-fn a_crash_during_a_preview_loses_no_post() {
+fn a_crash_during_a_preview_does_not_lose_any_posts() {
     let (mut world, everyone) = world_with_member_away(4);
     post_while_away(&mut world, &everyone, 4);
     return_with_preview(&mut world);
@@ -90,7 +90,7 @@ fn a_crash_during_a_preview_loses_no_post() {
 }
 
 #[test]
-fn queued_posts_whose_notices_left_long_ago_show_by_their_proposals() {
+fn a_preview_falls_back_to_proposals_when_the_post_notices_are_too_far_back() {
     let (mut world, everyone) = world_with_member_away(4);
     for text in texts(0..MISSED) {
         world.send(0, &everyone, &text);
@@ -103,7 +103,7 @@ fn queued_posts_whose_notices_left_long_ago_show_by_their_proposals() {
 }
 
 #[test]
-fn a_proposal_without_its_notice_is_not_shown_in_a_pair() {
+fn a_two_member_preview_omits_a_proposal_without_its_post_notice() {
     let (mut world, everyone) = world_with_member_away(2);
     post_while_away(&mut world, &everyone, 1);
     world.restart(AWAY);
@@ -126,7 +126,7 @@ fn a_proposal_without_its_notice_is_not_shown_in_a_pair() {
 }
 
 #[test]
-fn an_answer_to_a_previewed_post_of_a_pair_is_certified_after_it() {
+fn a_reply_in_a_pair_is_certified_after_the_previewed_posts() {
     let (mut world, everyone) = world_with_member_away(2);
     post_while_away(&mut world, &everyone, 4);
     return_with_preview(&mut world);
@@ -137,7 +137,7 @@ fn an_answer_to_a_previewed_post_of_a_pair_is_certified_after_it() {
 }
 
 #[test]
-fn an_answer_is_stored_in_the_end_if_the_unread_envelopes_do_not_come() {
+fn a_reply_is_stored_after_a_timeout_if_the_previewed_envelopes_never_arrive() {
     let (mut world, everyone) = world_with_member_away(2);
     post_while_away(&mut world, &everyone, 4);
     return_with_preview(&mut world);
@@ -151,7 +151,7 @@ fn an_answer_is_stored_in_the_end_if_the_unread_envelopes_do_not_come() {
 }
 
 #[test]
-fn a_post_among_four_does_not_wait_for_a_preview() {
+fn a_post_in_a_group_of_four_does_not_wait_for_previewed_posts() {
     let (mut world, everyone) = world_with_member_away(4);
     post_while_away(&mut world, &everyone, 4);
     return_with_preview(&mut world);
@@ -161,7 +161,7 @@ fn a_post_among_four_does_not_wait_for_a_preview() {
 }
 
 #[test]
-fn a_foreign_or_misplaced_notice_is_not_shown() {
+fn a_preview_omits_forged_notices_and_notices_for_another_conversation() {
     let (mut world, everyone) = world_with_member_away(4);
     post_while_away(&mut world, &everyone, 2);
     let foreign = post(&world, &everyone, 0, 1, "forged");
@@ -174,7 +174,7 @@ fn a_foreign_or_misplaced_notice_is_not_shown() {
 }
 
 #[test]
-fn many_false_notices_cost_few_openings_and_hide_nothing_from_the_usual_path() {
+fn junk_notices_cost_a_preview_bounded_work_and_do_not_affect_normal_delivery() {
     let (mut world, everyone) = world_with_member_away(4);
     post_while_away(&mut world, &everyone, 2);
     for salt in 0..40 {
@@ -194,7 +194,7 @@ fn many_false_notices_cost_few_openings_and_hide_nothing_from_the_usual_path() {
 }
 
 #[test]
-fn a_preview_ends_when_a_quota_stops_the_reading() {
+fn a_preview_is_cleared_when_an_exhausted_quota_stops_reading() {
     let (mut world, everyone) = world_with_member_away(4);
     post_while_away(&mut world, &everyone, 3);
     world.choose(2, ConsentChoice::Accept(everyone.clone()));
@@ -214,7 +214,7 @@ fn a_preview_ends_when_a_quota_stops_the_reading() {
 }
 
 #[test]
-fn envelopes_that_were_read_meanwhile_give_no_preview() {
+fn envelopes_that_have_already_been_read_are_not_previewed() {
     let (mut world, everyone) = world_with_member_away(4);
     post_while_away(&mut world, &everyone, 4);
     world.restart(AWAY);
@@ -227,7 +227,7 @@ fn envelopes_that_were_read_meanwhile_give_no_preview() {
 }
 
 #[test]
-fn neither_a_strangers_conversation_nor_a_lazy_engine_gets_a_preview() {
+fn previews_are_disabled_for_conversations_with_strangers_and_for_the_lazy_engine() {
     for is_lazy in [false, true] {
         let mut world = World::new(4);
         let everyone = world.everyone();
@@ -253,7 +253,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_post_leaves_the_preview_when_it_is_stored_and_no_post_changes_its_place() {
+    fn posts_leave_the_preview_as_they_are_stored_without_changing_order() {
         for members in [2, 4] {
             let (mut world, everyone) = world_with_member_away(members);
             post_while_away(&mut world, &everyone, MISSED);

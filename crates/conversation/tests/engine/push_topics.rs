@@ -1,4 +1,4 @@
-//! Tests which topics may wake member 0 with a push.
+//! Tests which topics member 0 subscribes to for push notifications.
 
 use conclave_conversation::binding::PushKey;
 use conclave_conversation::engine::{AcceptPolicy, ConsentChoice, PushReceiver};
@@ -35,7 +35,7 @@ fn allowed_user_topic(world: &World, user: Option<PrincipalId>) -> Vec<u8> {
 }
 
 #[test]
-fn a_stranger_wakes_a_program_at_once_and_a_person_only_once_accepted() {
+fn a_strangers_conversation_pushes_to_a_program_at_once_but_to_a_person_only_once_accepted() {
     let mut world = World::new(2);
     let pair = world.everyone();
     assert!(world.post(1, &pair, "hello"));
@@ -49,7 +49,7 @@ fn a_stranger_wakes_a_program_at_once_and_a_person_only_once_accepted() {
 }
 
 #[test]
-fn a_person_who_wants_invitations_gets_the_invitation_topic_but_no_strangers_conversation() {
+fn enabling_invitation_pushes_adds_the_invitation_topic_but_not_a_strangers_conversation() {
     let mut world = World::new(2);
     assert!(world.post(1, &world.everyone(), "hello"));
     let wants_invitations = true;
@@ -60,7 +60,7 @@ fn a_person_who_wants_invitations_gets_the_invitation_topic_but_no_strangers_con
 }
 
 #[test]
-fn a_person_allows_the_invitations_of_a_known_user_until_a_block() {
+fn a_known_users_invitations_trigger_pushes_until_the_user_is_blocked() {
     let mut world = world_with_users(&["dana", "bob", "eve"]);
     let with_bob = world.membership(&[0, 1]);
     assert!(world.post(2, &world.membership(&[0, 2]), "hello"));
@@ -75,7 +75,7 @@ fn a_person_allows_the_invitations_of_a_known_user_until_a_block() {
 }
 
 #[test]
-fn a_contact_wakes_before_its_first_post_and_in_the_groups_that_it_begins() {
+fn push_topics_include_a_contacts_direct_conversation_and_the_groups_it_starts() {
     let mut world = World::new(3);
     let pair = world.membership(&[0, 1]);
     let group = world.everyone();
@@ -89,7 +89,7 @@ fn a_contact_wakes_before_its_first_post_and_in_the_groups_that_it_begins() {
 }
 
 #[test]
-fn a_group_with_a_blocked_member_wakes_a_program_but_no_person() {
+fn a_group_with_a_blocked_member_is_a_push_topic_for_programs_but_not_for_people() {
     let mut world = World::new(3);
     let friend = world.membership(&[0, 1]);
     let group = world.everyone();
@@ -112,7 +112,7 @@ fn a_group_with_a_blocked_member_wakes_a_program_but_no_person() {
 }
 
 #[test]
-fn a_conversation_that_is_not_read_wakes_nobody() {
+fn push_topics_exclude_pending_invitations_and_conversations_over_quota() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
         policy.accept = AcceptPolicy::Nobody;
@@ -132,7 +132,7 @@ fn a_conversation_that_is_not_read_wakes_nobody() {
 }
 
 #[test]
-fn a_newer_stranger_comes_after_a_contact_and_each_conversation_has_the_agents_own_key() {
+fn push_topics_list_contacts_before_strangers_with_a_push_key_per_conversation() {
     let mut world = World::new(3);
     let friend = world.membership(&[0, 1]);
     let stranger = world.membership(&[0, 2]);

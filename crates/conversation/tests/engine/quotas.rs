@@ -1,4 +1,4 @@
-//! Tests the quotas of member 0's store.
+//! Tests the quotas that limit how much of member 0's store other agents can use.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
 use conclave_conversation::engine::{ConsentChoice, Effect, IgnoreReason, Input, ResourcePolicy, TimerId};
@@ -35,7 +35,7 @@ fn mark_known(world: &mut World, member: usize) {
 }
 
 #[test]
-fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
+fn a_contacts_posts_are_deferred_and_both_sides_notified_when_its_quota_is_exhausted() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
     mark_known(&mut world, 1);
@@ -74,7 +74,7 @@ fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
 }
 
 #[test]
-fn a_quota_grows_each_day_so_that_it_ends_no_conversation_whose_owner_only_reads() {
+fn an_exhausted_quota_grows_over_time_even_if_the_local_agent_never_posts() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
     mark_known(&mut world, 1);
@@ -87,7 +87,7 @@ fn a_quota_grows_each_day_so_that_it_ends_no_conversation_whose_owner_only_reads
 }
 
 #[test]
-fn the_owners_questions_pay_for_their_answers_but_its_echoes_do_not() {
+fn three_local_posts_earn_enough_quota_for_a_contacts_reply_but_one_does_not() {
     for (questions, ends) in [(3, false), (1, true)] {
         let mut world = World::new(2);
         world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
@@ -101,7 +101,7 @@ fn the_owners_questions_pay_for_their_answers_but_its_echoes_do_not() {
 }
 
 #[test]
-fn a_stranger_that_makes_a_friend_reply_pays_for_the_replies() {
+fn a_contacts_replies_in_a_strangers_group_are_not_charged_to_the_contact() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
         (policy.contact_bytes, policy.initiator_bytes) = (SMALL, 2 * SMALL)
@@ -115,7 +115,7 @@ fn a_stranger_that_makes_a_friend_reply_pays_for_the_replies() {
 }
 
 #[test]
-fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
+fn pending_notices_are_capped_at_1_mib_per_sender_but_all_posts_still_arrive() {
     const POSTS: usize = 36;
     let (mut world, pair) = world_with_genesis(2);
     world.choose(1, ConsentChoice::Accept(pair.clone()));
@@ -136,7 +136,7 @@ fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
 }
 
 #[test]
-fn posts_whose_notices_exceed_a_quota_also_use_it_up() {
+fn posts_count_against_the_quota_even_if_their_notices_were_dropped() {
     let (mut world, pair) = world_with_genesis(2);
     world.choose(1, ConsentChoice::Accept(pair.clone()));
     world.set_policy(1, |policy| policy.contact_bytes = 100_000);
@@ -159,7 +159,7 @@ fn posts_whose_notices_exceed_a_quota_also_use_it_up() {
 }
 
 #[test]
-fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
+fn exhausting_a_quota_in_one_conversation_also_pauses_the_agents_other_conversations() {
     for is_known in [true, false] {
         let mut world = World::new(3);
         world.set_policy(0, |policy| {
@@ -180,7 +180,7 @@ fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
 }
 
 #[test]
-fn one_stranger_fills_only_its_own_part_until_the_owner_answers() {
+fn a_stranger_is_limited_to_its_own_quota_until_the_local_agent_replies() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
     let pair = world.membership(&[0, 1]);
@@ -198,7 +198,7 @@ fn one_stranger_fills_only_its_own_part_until_the_owner_answers() {
 }
 
 #[test]
-fn strangers_that_fill_their_quota_stop_no_friend_and_the_newest_goes_first_the_next_day() {
+fn a_full_stranger_quota_spares_contacts_and_admits_the_newest_stranger_first_the_next_day() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| {
         (policy.strangers_bytes, policy.strangers_bytes_per_day) = (SMALL, SMALL)
@@ -229,7 +229,7 @@ fn strangers_that_fill_their_quota_stop_no_friend_and_the_newest_goes_first_the_
 }
 
 #[test]
-fn a_stranger_in_a_friends_group_does_not_use_up_the_friends_quota() {
+fn a_stranger_in_a_contacts_group_does_not_use_up_the_contacts_quota() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
         (policy.contact_bytes, policy.initiator_bytes) = (SMALL, SMALL)
@@ -249,7 +249,7 @@ fn a_stranger_in_a_friends_group_does_not_use_up_the_friends_quota() {
 }
 
 #[test]
-fn a_stranger_in_one_group_of_a_friend_does_not_stop_another() {
+fn a_stranger_over_quota_in_a_contacts_group_does_not_block_the_contacts_other_groups() {
     let mut world = World::new(4);
     world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
     mark_known(&mut world, 1);
@@ -261,7 +261,7 @@ fn a_stranger_in_one_group_of_a_friend_does_not_stop_another() {
 }
 
 #[test]
-fn half_of_the_strangers_quota_is_kept_for_newcomers() {
+fn one_stranger_cannot_use_up_the_quota_reserved_for_new_strangers() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| policy.strangers_bytes = 4 * SMALL);
     let pair = world.membership(&[0, 1]);
@@ -303,7 +303,7 @@ fn used_bytes(world: &World, member: usize) -> u64 {
 }
 
 #[test]
-fn a_known_agents_post_counts_as_much_as_the_store_keeps() {
+fn a_known_agents_post_is_charged_about_its_stored_size() {
     for (members, length, is_away) in [
         (2, 100, false),
         (2, 30_000, false),
@@ -345,7 +345,7 @@ fn a_known_agents_post_counts_as_much_as_the_store_keeps() {
 }
 
 #[test]
-fn a_program_that_sleeps_counts_the_unpacked_bytes_within_a_third() {
+fn a_sleeping_agent_charges_posts_at_their_unpacked_size_to_within_a_third() {
     for (members, length) in [(2, 1), (2, 30_000), (5, 1)] {
         let mut world = World::new(members);
         world.set_policy(0, |policy| policy.sleeps = true);
@@ -365,7 +365,7 @@ fn a_program_that_sleeps_counts_the_unpacked_bytes_within_a_third() {
 }
 
 #[test]
-fn a_strangers_short_posts_count_unpacked_because_each_start_verifies_them() {
+fn a_strangers_short_posts_are_charged_at_their_unpacked_size() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
     let pair = world.everyone();
@@ -373,7 +373,7 @@ fn a_strangers_short_posts_count_unpacked_because_each_start_verifies_them() {
 }
 
 #[test]
-fn a_known_agent_in_a_friends_unanswered_group_has_its_own_quota_which_grows() {
+fn a_known_agent_uses_its_own_growing_quota_in_a_group_where_the_local_agent_never_posted() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
         (policy.contact_bytes, policy.initiator_bytes) = (SMALL_WITH_GROUP, 1)

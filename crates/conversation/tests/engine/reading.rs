@@ -34,7 +34,7 @@ fn world_with_history(members: usize, posts: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// Performs the `reads` of a history plan on member 0's store.
+/// Runs the store reads that a history plan asks for against member 0's store.
 fn read_rows(world: &World, reads: &[conclave_conversation::store::RowRead]) -> Snapshot {
     world.members[0].store.read(reads)
 }
@@ -84,7 +84,7 @@ fn hashes(items: &[CatchUpItem]) -> Vec<RecordHash> {
 }
 
 #[test]
-fn pages_of_any_length_show_every_record_and_reanchor_once_and_in_order() {
+fn history_pages_of_any_size_return_every_record_and_reanchor_once_and_in_order() {
     let (mut world, everyone) = world_with_history(3, 5);
     let chain = world.chain(0, &everyone);
     for items_max in 1..=7 {
@@ -109,7 +109,7 @@ fn pages_of_any_length_show_every_record_and_reanchor_once_and_in_order() {
 }
 
 #[test]
-fn a_snapshot_is_not_moved_by_what_is_certified_after_it() {
+fn a_history_snapshot_excludes_records_and_reanchors_certified_after_it() {
     let (mut world, everyone) = world_with_history(2, 3);
     let before = world.chain(0, &everyone);
     let first = read_page(&mut world, &everyone, None, FROM_START, 1).unwrap();
@@ -129,7 +129,7 @@ fn a_snapshot_is_not_moved_by_what_is_certified_after_it() {
 }
 
 #[test]
-fn a_page_begins_after_a_record_a_number_of_records_or_at_a_post() {
+fn a_history_page_can_start_from_a_record_hash_a_record_count_or_a_post_id() {
     let (mut world, everyone) = world_with_history(2, 4);
     let history = world.history(0, &everyone);
     for (ordinal, entry) in history.iter().enumerate() {
@@ -181,7 +181,7 @@ fn a_page_begins_after_a_record_a_number_of_records_or_at_a_post() {
 }
 
 #[test]
-fn a_snapshot_of_another_history_is_rejected() {
+fn reading_history_rejects_a_snapshot_that_does_not_match_the_conversation() {
     let (mut world, everyone) = world_with_history(3, 3);
     let pair = world.membership(&[0, 1]);
     world.send(0, &pair, "to one alone");
@@ -205,7 +205,7 @@ fn a_snapshot_of_another_history_is_rejected() {
 }
 
 #[test]
-fn a_page_reads_its_own_rows_alone() {
+fn a_history_page_reads_only_the_store_rows_that_it_needs() {
     let (world, everyone) = world_with_history(2, 6);
     let id = everyone.conversation_id();
     let reads = |world: &World, start, items_max| {
@@ -239,7 +239,7 @@ fn with_changed_row<R: Row>(
 
 // CONV-G11, CONV-G12
 #[test]
-fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
+fn a_corrupt_row_fails_only_the_history_pages_that_need_it_and_the_error_identifies_it() {
     let (mut world, everyone) = world_with_history(2, 4);
     let chain = world.chain(0, &everyone);
     let second = chain[1];
@@ -312,7 +312,8 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
         assert_eq!(read(rows, 2, 10), Ok(3), "{what}: what follows it is read");
     }
 
-    // A corrupt genesis anchor fails the records under it, but not the re-anchor or later records.
+    // A corrupt genesis anchor makes the records under it unreadable, but the re-anchor and the later records
+    // can still be read.
     let first_anchor = with_changed_row::<AnchorRow>(
         &rows,
         |row| row.position == 0,
@@ -334,7 +335,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
     assert_eq!(read(&misplaced, 2, 10).unwrap_err().table, Table::Anchors);
     assert_eq!(read(&misplaced, 0, 2), Ok(2));
 
-    // A corrupt membership or state row fails every page.
+    // A corrupt membership or state row makes every page fail.
     let membership = with_changed_row::<MembershipRow>(
         &rows,
         |_| true,
@@ -367,7 +368,7 @@ fn a_page_that_reaches_a_bad_row_fails_and_names_it_and_others_do_not() {
 
 // CONV-G11
 #[test]
-fn no_answer_is_built_from_a_bad_row_and_the_engine_that_holds_it_stops() {
+fn the_engine_stops_instead_of_answering_a_catch_up_request_from_a_corrupt_row() {
     for is_bad in [false, true] {
         let (mut world, everyone) = world_with_lagging_member(4, 3);
         let rows = world.members[0].store.snapshot();
@@ -388,7 +389,7 @@ fn no_answer_is_built_from_a_bad_row_and_the_engine_that_holds_it_stops() {
 
 // CONV-G16
 #[test]
-fn pages_of_a_retired_version_verify_and_read() {
+fn history_pages_in_a_retired_wire_version_can_still_be_read() {
     let (mut world, everyone) = world_with_history(2, 3);
     let chain = world.chain(0, &everyone);
     world.crash(0);
@@ -402,7 +403,7 @@ fn pages_of_a_retired_version_verify_and_read() {
 }
 
 #[test]
-fn the_items_of_a_history_are_the_lines_of_its_export() {
+fn encoded_history_items_verify_as_the_lines_of_an_export() {
     let (mut world, everyone) = world_with_history(4, 5);
     let first = read_page(&mut world, &everyone, None, FROM_START, 2).unwrap();
     let descriptor = first.membership.descriptor().encode();

@@ -15,7 +15,7 @@ use super::world::World;
 
 // CONV-J01, CONV-J14, CONV-J18
 #[test]
-fn after_a_restart_members_vote_complete_and_post_under_one_new_anchor() {
+fn members_agree_on_a_new_anchor_and_resume_posting_after_a_router_restart() {
     for members in [2, 3, 4, 7] {
         let (mut world, everyone) = world_with_genesis(members);
         world.restart_router(1);
@@ -52,7 +52,7 @@ fn after_a_restart_members_vote_complete_and_post_under_one_new_anchor() {
 
 // CONV-J02
 #[test]
-fn a_cold_start_at_the_same_instance_stages_no_candidate_and_keeps_its_envelopes() {
+fn restarting_with_the_same_router_instance_keeps_the_outbox_and_does_not_reanchor() {
     let (mut world, everyone) = world_with_genesis(3);
     world.members[1].online = false;
     world.send(1, &everyone, "pending");
@@ -72,7 +72,7 @@ fn a_cold_start_at_the_same_instance_stages_no_candidate_and_keeps_its_envelopes
 
 // CONV-J04, CONV-J05, CONV-G07, CONV-D15
 #[test]
-fn a_proposal_of_the_old_instance_goes_with_its_lock_and_its_post_is_proposed_again() {
+fn a_router_restart_releases_the_proposal_lock_and_the_post_is_proposed_again() {
     let (mut world, everyone) = world_with_genesis(3);
     world.crash(2);
     let post = world.send(0, &everyone, "again");
@@ -96,7 +96,7 @@ fn a_proposal_of_the_old_instance_goes_with_its_lock_and_its_post_is_proposed_ag
 
 // CONV-J06
 #[test]
-fn an_own_vote_that_was_not_sent_is_sent_again_and_not_signed_again() {
+fn an_unsent_reanchor_vote_is_sent_unchanged_after_a_restart() {
     let (mut world, everyone) = world_with_genesis(4);
     for silent in [2, 3] {
         world.crash(silent);
@@ -132,7 +132,7 @@ fn an_own_vote_that_was_not_sent_is_sent_again_and_not_signed_again() {
 
 // CONV-J07, CONV-J12
 #[test]
-fn a_member_that_was_down_adopts_what_the_others_completed_and_catches_up_from_it() {
+fn a_member_that_was_offline_adopts_the_completed_reanchor_and_catches_up() {
     let (mut world, everyone) = world_with_genesis(4);
     world.send(0, &everyone, "before");
     world.crash(3);
@@ -154,10 +154,10 @@ fn a_member_that_was_down_adopts_what_the_others_completed_and_catches_up_from_i
 
 // CONV-K12
 #[test]
-fn an_earlier_instances_candidate_makes_everyone_be_waited_for() {
+fn a_reanchor_candidate_for_an_earlier_router_instance_makes_recovery_wait_for_every_member() {
     let (mut world, everyone) = world_with_genesis(4);
-    // Three of four vote to re-anchor to instance 1. That instance is replaced before the re-anchor
-    // completes.
+    // Three of the four members vote to re-anchor to Router instance 1, which is replaced before the
+    // re-anchor completes.
     world.crash(3);
     world.restart_router(1);
     while rows::<ReanchorRow>(&world, 0).is_empty() {
@@ -186,7 +186,7 @@ fn an_earlier_instances_candidate_makes_everyone_be_waited_for() {
 
 // CONV-J03
 #[test]
-fn only_a_conversation_of_another_instance_is_anchored_again() {
+fn only_conversations_anchored_to_a_previous_router_instance_are_reanchored() {
     let (mut world, everyone) = world_with_genesis(3);
     let pair = world.membership(&[0, 1]);
     world.router.restart(1);
@@ -209,7 +209,7 @@ fn only_a_conversation_of_another_instance_is_anchored_again() {
 
 // CONV-J17
 #[test]
-fn a_conversation_without_a_record_begins_again_with_its_posts() {
+fn a_conversation_with_no_records_proposes_its_first_post_again_after_a_router_restart() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     world.crash(2);
@@ -226,7 +226,7 @@ fn a_conversation_without_a_record_begins_again_with_its_posts() {
 }
 
 #[test]
-fn a_conversation_that_lacks_a_quorum_names_the_members_it_waits_for() {
+fn a_recovery_without_a_quorum_reports_the_members_it_is_waiting_for() {
     let (mut world, everyone) = lone_member_after_restart();
     world.run_until_idle();
     let stall = world.members[0].stall(&everyone).expect("a stall");
@@ -248,7 +248,7 @@ fn a_conversation_that_lacks_a_quorum_names_the_members_it_waits_for() {
 
 // CONV-J16
 #[test]
-fn a_run_that_another_instance_replaced_votes_for_the_last_one_alone() {
+fn members_reanchor_only_to_the_latest_instance_after_two_router_restarts() {
     let (mut world, everyone) = world_with_genesis(3);
     world.restart_router(1);
     world.restart_router(2);
@@ -264,7 +264,7 @@ fn a_run_that_another_instance_replaced_votes_for_the_last_one_alone() {
 
 // CONV-H16
 #[test]
-fn an_instance_that_changed_during_an_outage_is_found_by_the_first_answer_after_it() {
+fn a_member_detects_on_reconnect_that_the_router_restarted_while_it_was_offline() {
     let (mut world, everyone) = world_with_genesis(3);
     world.members[1].online = false;
     world.restart_router(1);

@@ -74,7 +74,7 @@ fn open(rows: &Snapshot) -> Result<usize, OpenError> {
 
 /// Fails if `Table` gains a table that no migration adds.
 #[test]
-fn the_baseline_has_the_tables_of_the_recorded_store() {
+fn the_baseline_layout_has_the_same_tables_as_the_recorded_store() {
     let recorded: Value = serde_json::from_str(STORE).unwrap();
     let layouts = StoreLayouts::RELEASED;
     let mut names: Vec<_> = layouts
@@ -91,7 +91,7 @@ fn the_baseline_has_the_tables_of_the_recorded_store() {
 
 // CONV-G09
 #[test]
-fn the_recorded_store_verifies_with_all_its_posts() {
+fn the_recorded_store_migrates_and_opens_with_all_its_posts() {
     let mut rows = load_recorded_store().0;
     while migrate_one_row(StoreLayouts::RELEASED, &mut rows).unwrap() {}
     let schema: SchemaRow = rows.row(&SchemaRow::singleton_key()).unwrap().unwrap();
@@ -119,7 +119,7 @@ fn the_recorded_store_verifies_with_all_its_posts() {
 
 // CONV-G14
 #[test]
-fn the_recorded_store_verifies_after_a_migration_that_changes_its_rows() {
+fn the_recorded_store_opens_after_a_migration_that_changes_its_rows() {
     let (mut rows, _) = load_recorded_store();
     while migrate_one_row(StoreLayouts::RELEASED, &mut rows).unwrap() {}
     let from = StoreLayouts::RELEASED.current();
@@ -133,7 +133,7 @@ fn the_recorded_store_verifies_after_a_migration_that_changes_its_rows() {
 
 // CONV-G14, CONV-G15
 #[test]
-fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
+fn check_outbox_versions_rejects_retired_and_mislabelled_wire_versions() {
     let (rows, _) = load_recorded_store();
     assert_eq!(
         check_outbox_versions(&rows, &WireVersions::for_live_messages()),
@@ -161,7 +161,7 @@ fn an_outbox_of_a_retired_version_is_not_admitted_to_a_migration() {
 }
 
 #[test]
-fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
+fn startup_verifier_reports_progress_after_each_record() {
     let rows = load_recorded_store().0;
     let mut records: Vec<CertifiedRecordRow> = rows.rows().unwrap();
     let verify = |startup: &mut StartupVerifier<'_>, row: &CertifiedRecordRow| {
@@ -188,7 +188,7 @@ fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
 }
 
 #[test]
-fn a_store_that_lost_a_post_or_a_delivery_it_counted_is_rejected() {
+fn startup_rejects_a_post_or_delivery_counter_that_is_ahead_of_the_stored_rows() {
     let rows = load_recorded_store().0;
     assert_eq!(open(&rows), Ok(4));
     for sequence in [SequenceKind::Intent, SequenceKind::Delivery] {

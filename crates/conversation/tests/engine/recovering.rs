@@ -1,4 +1,4 @@
-//! Tests catch-up: the requests of a member that missed messages, and when it resumes normal traffic.
+//! Tests catch-up: how a member that missed messages requests them, and when it resumes normal traffic.
 
 use conclave_conversation::engine::timing::CATCH_UP_RETRIES_MAX;
 use conclave_conversation::engine::{AwaitedMessageKind, ConversationStatus, IgnoreReason, Input, TimerId};
@@ -11,7 +11,7 @@ use super::world::World;
 
 // CONV-I03, CONV-I04, CONV-I05, CONV-I11
 #[test]
-fn a_member_behind_a_gap_catches_up_record_by_record_and_gets_every_delivery_once_and_in_order() {
+fn a_member_catches_up_after_a_feed_gap_and_delivers_every_post_once_and_in_order() {
     let (mut world, everyone) = world_with_lagging_member(4, 5);
     world.crash(1);
     world.lose_unread(3, &everyone);
@@ -23,8 +23,8 @@ fn a_member_behind_a_gap_catches_up_record_by_record_and_gets_every_delivery_onc
         world.members[3].texts(),
         ["post 0", "post 1", "post 2", "post 3", "post 4"]
     );
-    // The last request asked what follows the end of the history, and two of the three other members
-    // responded.
+    // The last catch-up request started at the end of the history, and two of the three other members
+    // responded to it.
     let asked = packets(&world, &everyone, 3, "request");
     let Some(DirectPacket::CatchUpRequest(last)) = asked.last() else {
         panic!("a request")
@@ -39,7 +39,7 @@ fn a_member_behind_a_gap_catches_up_record_by_record_and_gets_every_delivery_onc
 
 // CONV-I07
 #[test]
-fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
+fn duplicate_catch_up_requests_are_answered_but_duplicate_responses_are_ignored() {
     let (mut world, everyone) = world_with_lagging_member(4, 1);
     let asked = request(&world, &everyone, 3, true);
     for _ in 0..2 {
@@ -73,7 +73,7 @@ fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
 
 // CONV-I08, CONV-I09, CONV-I12
 #[test]
-fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_is_active() {
+fn catch_up_retries_are_bounded_and_restart_on_a_reconnect_a_post_or_a_peer_message() {
     let (mut world, everyone) = world_with_lagging_member(4, 1);
     for silent in [0, 1, 2] {
         world.crash(silent);
@@ -119,7 +119,7 @@ fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_i
 
 // CONV-I10
 #[test]
-fn a_recovered_conversation_asks_no_more() {
+fn a_recovered_conversation_sends_no_more_catch_up_requests() {
     let (mut world, everyone) = world_with_lagging_member(4, 2);
     world.lose_unread(3, &everyone);
     world.settle();
@@ -133,7 +133,7 @@ fn a_recovered_conversation_asks_no_more() {
 
 // CONV-F15
 #[test]
-fn an_answer_of_another_sender_or_with_another_hint_is_rejected() {
+fn a_catch_up_page_with_the_wrong_sender_or_a_false_has_more_hint_is_rejected() {
     let (mut world, everyone) = world_with_lagging_member(4, 3);
     for silent in [1, 2] {
         world.crash(silent);
@@ -173,7 +173,7 @@ fn an_answer_of_another_sender_or_with_another_hint_is_rejected() {
 
 // CONV-L02, CONV-L03, CONV-L05
 #[test]
-fn a_fenced_conversation_keeps_its_own_traffic_back_and_takes_only_what_recovery_needs() {
+fn a_recovering_conversation_defers_its_outbox_and_processes_only_recovery_messages() {
     let (mut world, everyone) = world_with_lagging_member(4, 2);
     for silent in [1, 2] {
         world.crash(silent);
@@ -226,7 +226,7 @@ fn a_fenced_conversation_keeps_its_own_traffic_back_and_takes_only_what_recovery
 
 // CONV-L01
 #[test]
-fn one_conversation_recovers_while_another_waits() {
+fn a_stalled_recovery_does_not_block_other_conversations() {
     let mut world = World::new(3);
     let pair = world.membership(&[0, 1]);
     let everyone = world.everyone();
@@ -253,7 +253,7 @@ fn one_conversation_recovers_while_another_waits() {
 }
 
 #[test]
-fn a_certified_record_that_shows_a_gap_begins_a_run() {
+fn a_certified_record_that_reveals_a_gap_starts_recovery() {
     let (mut world, everyone) = world_with_lagging_member(4, 4);
     // The transport does not report the missed messages. Member 3 discovers the gap from the latest certified
     // record, which the next author sends with its proposal.
@@ -269,9 +269,9 @@ fn a_certified_record_that_shows_a_gap_begins_a_run() {
 }
 
 /// Checks that the record that revealed a gap is read again after a crash, because nothing else shows that
-/// posts have expired. A long record travels in its own envelope.
+/// posts have expired. The test uses a long post so that its record is sent in a separate envelope.
 #[test]
-fn the_record_that_begins_a_run_is_read_again_after_a_crash() {
+fn the_record_that_started_recovery_is_read_again_after_a_crash() {
     let (mut world, everyone) = world_with_lagging_member(4, 3);
     world.crash(3);
     assert!(world.post(0, &everyone, &"long ".repeat(4_000)));
@@ -292,7 +292,7 @@ fn the_record_that_begins_a_run_is_read_again_after_a_crash() {
 // After a crash during recovery the member finds the gap again, because the cursor is not persisted until
 // recovery ends.
 #[test]
-fn a_fenced_cursor_is_durable_only_with_the_end_of_the_run() {
+fn the_feed_cursor_is_not_persisted_until_recovery_ends() {
     let (mut world, everyone) = world_with_lagging_member(4, 3);
     let cursors = |world: &World| -> Vec<conclave_conversation::store::rows::TransportCursorRow> {
         world.members[3].store.snapshot().rows().unwrap()

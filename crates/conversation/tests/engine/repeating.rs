@@ -8,7 +8,7 @@ use super::world::World;
 const POST: PostId = PostId::from_bytes([7; 32]);
 
 #[test]
-fn the_same_post_asked_for_again_while_it_is_open_is_one_post_and_the_last_to_ask_is_answered() {
+fn repeating_a_pending_send_creates_one_post_and_the_latest_caller_gets_the_result() {
     let mut world = World::new(2);
     let pair = world.everyone();
     let first = world.send_as(Some(POST), 0, &pair, "once");
@@ -23,7 +23,7 @@ fn the_same_post_asked_for_again_while_it_is_open_is_one_post_and_the_last_to_as
 
 // CONV-D11
 #[test]
-fn a_post_that_outlived_its_host_is_waited_for_by_the_next_one_and_made_once() {
+fn repeating_a_pending_send_after_a_restart_creates_only_one_post() {
     let mut world = World::new(2);
     let pair = world.everyone();
     world.send_as(Some(POST), 0, &pair, "once");
@@ -35,7 +35,7 @@ fn a_post_that_outlived_its_host_is_waited_for_by_the_next_one_and_made_once() {
 }
 
 #[test]
-fn a_certified_post_asked_for_again_is_answered_at_once_with_its_record_after_a_restart_too() {
+fn repeating_a_certified_send_returns_the_original_result_even_after_a_restart() {
     let mut world = World::new(2);
     let pair = world.everyone();
     let first = world.send_as(Some(POST), 0, &pair, "once");
@@ -54,7 +54,7 @@ fn a_certified_post_asked_for_again_is_answered_at_once_with_its_record_after_a_
 
 // CONV-D08
 #[test]
-fn a_post_of_this_id_with_another_content_or_address_is_rejected_and_nothing_is_written() {
+fn reusing_a_post_id_with_different_content_or_recipients_fails_without_storing_anything() {
     let mut world = World::new(3);
     let pair = world.membership(&[0, 1]);
     let everyone = world.everyone();

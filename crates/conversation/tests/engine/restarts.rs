@@ -116,28 +116,28 @@ fn assert_converged(seed: u64, members: usize) {
 }
 
 #[test]
-fn pairs_converge_whatever_restarts() {
+fn two_members_converge_after_random_crashes_and_router_restarts() {
     (0..2).for_each(|seed| assert_converged(seed, 2));
 }
 
 #[test]
-fn three_members_converge_whatever_restarts() {
+fn three_members_converge_after_random_crashes_and_router_restarts() {
     (100..102).for_each(|seed| assert_converged(seed, 3));
 }
 
 #[test]
-fn four_members_converge_whatever_restarts() {
+fn four_members_converge_after_random_crashes_and_router_restarts() {
     assert_converged(200, 4);
 }
 
 // CONV-H18
 #[test]
-fn members_know_each_other_from_what_they_stored_and_ask_nobody() {
+fn restarted_members_authenticate_each_other_from_stored_cards_without_the_registry() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     world.send(0, &everyone, "while the Registry answered");
     world.settle();
-    // The engines restart from their stores alone; no later input supplies a card.
+    // The engines restart from their stores alone, and no later input supplies an agent card.
     for member in 0..3 {
         world.restart(member);
     }
@@ -147,7 +147,7 @@ fn members_know_each_other_from_what_they_stored_and_ask_nobody() {
         assert!(world.members[author].sent[&post].is_ok());
     }
     let before = world.members[0].ignored.len();
-    // A non-member is still rejected, even with a valid card.
+    // A non-member is still rejected, even with a valid agent card.
     let stranger = conclave_conversation::test_support::Agent::new(40);
     let message = conclave_crypto::SignedMessage::sign(
         &stranger.card,
@@ -183,22 +183,22 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn pairs_converge_in_more_seeds() {
+    fn two_members_converge_after_random_faults_with_more_seeds() {
         (2..8).for_each(|seed| assert_converged(seed, 2));
     }
 
     #[test]
-    fn three_members_converge_in_more_seeds() {
+    fn three_members_converge_after_random_faults_with_more_seeds() {
         (102..105).for_each(|seed| assert_converged(seed, 3));
     }
 
     #[test]
-    fn four_members_converge_in_more_seeds() {
+    fn four_members_converge_after_random_faults_with_more_seeds() {
         (201..203).for_each(|seed| assert_converged(seed, 4));
     }
 
     #[test]
-    fn the_post_that_holds_the_lock_is_known_as_it_was_after_a_restart_at_any_step() {
+    fn locked_post_is_unchanged_by_a_restart_at_any_step() {
         let mut world = World::new(3);
         let everyone = world.everyone();
         let mut seen: Vec<LockedPost> = Vec::new();

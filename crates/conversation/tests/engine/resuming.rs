@@ -53,7 +53,7 @@ fn assert_publishes_nothing(world: &mut World) {
 }
 
 #[test]
-fn a_program_that_sleeps_proposes_once_and_its_starts_send_nothing() {
+fn a_sleeping_agent_proposes_once_and_does_not_resend_on_restart() {
     let (mut world, pair) = world_with_peers_offline(2, true);
     assert_eq!(
         world.count_messages(&pair, "proposal"),
@@ -68,7 +68,7 @@ fn a_program_that_sleeps_proposes_once_and_its_starts_send_nothing() {
 
 // CONV-D11
 #[test]
-fn a_program_that_sleeps_proposes_again_what_it_has_not_read_back() {
+fn a_sleeping_agent_resends_a_proposal_that_it_has_not_yet_seen_on_the_topic() {
     let (mut world, pair) = world_with_genesis(2);
     world.set_policy(0, |policy| policy.sleeps = true);
     world.send(0, &pair, "interrupted");
@@ -78,7 +78,7 @@ fn a_program_that_sleeps_proposes_again_what_it_has_not_read_back() {
 }
 
 #[test]
-fn a_post_behind_a_withheld_proposal_sends_its_notice_and_one_copy() {
+fn a_new_post_makes_a_sleeping_agent_resend_its_pending_proposal_once() {
     let (mut world, pair) = world_with_peers_offline(2, true);
     world.restart(0);
     let kinds = kinds_sent_after(&mut world, &pair, |world| {
@@ -89,7 +89,7 @@ fn a_post_behind_a_withheld_proposal_sends_its_notice_and_one_copy() {
 }
 
 #[test]
-fn a_program_that_sleeps_keeps_few_posts_for_a_member_that_never_returns() {
+fn a_sleeping_agent_rejects_sends_over_its_limit_of_unfinished_posts() {
     let (mut world, pair) = world_with_peers_offline(2, true);
     for _ in 1..SLEEPERS_UNFINISHED_SENDS_MAX {
         let request = world.send(0, &pair, "more");
@@ -100,7 +100,7 @@ fn a_program_that_sleeps_keeps_few_posts_for_a_member_that_never_returns() {
 }
 
 #[test]
-fn a_member_that_returns_after_the_messages_have_expired_gets_them_again() {
+fn expired_messages_are_resent_when_an_offline_member_returns() {
     let (mut world, pair) = world_with_peers_offline(2, true);
     world.restart(0);
     world.restart(1);
@@ -111,7 +111,7 @@ fn a_member_that_returns_after_the_messages_have_expired_gets_them_again() {
 
 // CONV-D11
 #[test]
-fn any_other_agent_sends_one_copy_at_a_restart_and_more_when_a_member_writes() {
+fn a_non_sleeping_agent_resends_once_on_restart_and_resumes_retries_on_a_peer_message() {
     let (mut world, pair) = world_with_peers_offline(2, false);
     assert_eq!(
         count_proposals(&kinds_sent_after(&mut world, &pair, |world| world.restart(0))),
@@ -125,7 +125,7 @@ fn any_other_agent_sends_one_copy_at_a_restart_and_more_when_a_member_writes() {
 }
 
 #[test]
-fn the_daily_nudge_resumes_a_conversation_with_a_program_and_skips_one_with_a_device() {
+fn the_daily_nudge_resends_proposals_to_a_program_but_not_to_a_users_device() {
     let (mut world, pair) = world_with_peers_offline(2, true);
     world.restart(0);
     assert!(count_proposals(&kinds_sent_after(&mut world, &pair, |world| world.handle(0, Input::Nudge))) > 0);
@@ -142,7 +142,7 @@ fn the_daily_nudge_resumes_a_conversation_with_a_program_and_skips_one_with_a_de
 }
 
 #[test]
-fn after_a_router_restart_an_unfinished_conversation_asks_once_and_then_waits_for_a_member() {
+fn a_sleeping_agent_with_a_pending_post_sends_one_catch_up_request_after_a_router_restart() {
     let (mut world, pair) = world_with_peers_offline(2, true);
     world.crash(0);
     // A backend that was restored from a backup still has the old envelopes.
@@ -163,7 +163,7 @@ fn after_a_router_restart_an_unfinished_conversation_asks_once_and_then_waits_fo
 }
 
 #[test]
-fn after_a_router_restart_a_finished_conversation_recovers_only_for_a_post_of_either_side() {
+fn sleeping_agents_defer_recovery_after_a_router_restart_until_either_member_posts() {
     for author in [0, 1] {
         let (mut world, pair) = world_with_genesis(2);
         for member in [0, 1] {
@@ -179,7 +179,7 @@ fn after_a_router_restart_a_finished_conversation_recovers_only_for_a_post_of_ei
 }
 
 #[test]
-fn after_a_router_restart_a_first_post_that_nobody_has_seen_is_proposed_anew_once() {
+fn an_unseen_first_post_is_proposed_again_exactly_once_after_a_router_restart() {
     let mut world = World::new(2);
     let pair = world.everyone();
     world.set_policy(0, |policy| policy.sleeps = true);
@@ -196,7 +196,7 @@ fn after_a_router_restart_a_first_post_that_nobody_has_seen_is_proposed_anew_onc
 }
 
 #[test]
-fn a_program_takes_back_the_first_post_that_a_member_stored_before_the_router_restarted() {
+fn a_sleeping_agent_recovers_a_first_post_that_its_peer_staged_before_a_router_restart() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| policy.sleeps = true);
     let direct = world.everyone();

@@ -75,7 +75,7 @@ fn inject_false_head(world: &mut World, everyone: &Membership, record: RecordHas
 }
 
 #[test]
-fn a_missed_post_costs_one_opened_message_and_nothing_is_sent_but_for_the_last_two() {
+fn a_returning_member_opens_one_message_per_missed_post_and_signs_only_the_last_two() {
     let opened = [4, 10].map(|posts| {
         let (mut world, everyone) = world_with_member_away();
         post_while_away(&mut world, &everyone, posts);
@@ -89,7 +89,7 @@ fn a_missed_post_costs_one_opened_message_and_nothing_is_sent_but_for_the_last_t
 }
 
 #[test]
-fn a_member_that_is_one_post_behind_opens_nothing_twice() {
+fn look_ahead_opens_no_extra_messages_when_a_member_is_only_slightly_behind() {
     let opened = [false, true].map(|sees_unread| {
         let (mut world, everyone) = world_with_member_away();
         world.members[AWAY].sees_unread = sees_unread;
@@ -101,7 +101,7 @@ fn a_member_that_is_one_post_behind_opens_nothing_twice() {
 }
 
 #[test]
-fn missed_posts_share_one_commit() {
+fn missed_posts_are_stored_in_a_single_commit() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 8);
     world.restart(AWAY);
@@ -126,7 +126,7 @@ fn missed_posts_share_one_commit() {
 }
 
 #[test]
-fn a_post_of_the_returning_member_is_not_proposed_at_heads_that_have_a_successor() {
+fn a_returning_member_does_not_propose_its_post_at_heads_known_to_be_outdated() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 8);
     world.restart(AWAY);
@@ -144,7 +144,7 @@ fn a_post_of_the_returning_member_is_not_proposed_at_heads_that_have_a_successor
 /// with its own vote and those of members 0 and 1, but shows it only to member 3, so the others still need
 /// member 3's vote.
 #[test]
-fn a_record_without_a_successor_gets_the_vote_that_the_others_need() {
+fn a_returning_member_still_votes_for_the_last_record_when_the_others_need_its_vote() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 2);
     world.byzantine.push(2);
@@ -174,7 +174,7 @@ fn a_record_without_a_successor_gets_the_vote_that_the_others_need() {
 }
 
 #[test]
-fn of_two_proposals_that_each_follow_the_head_the_returning_member_signs_the_first() {
+fn a_returning_member_signs_the_first_of_two_competing_proposals() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 3);
     let first = world.send(1, &everyone, "first to arrive");
@@ -190,7 +190,7 @@ fn of_two_proposals_that_each_follow_the_head_the_returning_member_signs_the_fir
 }
 
 #[test]
-fn a_record_without_a_quorum_is_neither_applied_nor_a_successor() {
+fn look_ahead_ignores_a_record_without_a_quorum_of_votes() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 2);
     let action = post(&world, &everyone, 2, "forged");
@@ -208,7 +208,7 @@ fn a_record_without_a_quorum_is_neither_applied_nor_a_successor() {
 }
 
 #[test]
-fn a_false_head_hides_no_true_one_and_costs_one_more_opening() {
+fn a_forged_head_record_costs_one_extra_opened_message_and_does_not_hide_the_real_one() {
     const FALSE_HEADS: usize = 4;
     let opened = [false, true].map(|lies| {
         let (mut world, everyone) = world_with_member_away();
@@ -228,7 +228,7 @@ fn a_false_head_hides_no_true_one_and_costs_one_more_opening() {
 }
 
 #[test]
-fn one_step_opens_few_of_many_false_heads() {
+fn look_ahead_opens_a_bounded_number_of_forged_head_records_per_step() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 1);
     for salt in 0..40 {
@@ -243,7 +243,7 @@ fn one_step_opens_few_of_many_false_heads() {
 }
 
 #[test]
-fn a_missing_head_interrupts_the_look_ahead_and_does_not_end_it() {
+fn look_ahead_resumes_after_a_proposal_that_was_sent_without_its_head_record() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 3);
     let request = world.send(0, &everyone, "without a head");
@@ -260,7 +260,7 @@ fn a_missing_head_interrupts_the_look_ahead_and_does_not_end_it() {
 }
 
 #[test]
-fn a_quota_stops_the_look_ahead_where_it_stops_reading() {
+fn an_exhausted_quota_stops_reading_at_the_same_record_with_or_without_look_ahead() {
     let records = [false, true].map(|sees_unread| {
         let (mut world, everyone) = world_with_member_away();
         world.members[AWAY].sees_unread = sees_unread;
@@ -293,7 +293,7 @@ fn a_quota_stops_the_look_ahead_where_it_stops_reading() {
 }
 
 #[test]
-fn a_strangers_conversation_gets_no_look_ahead() {
+fn look_ahead_is_disabled_in_a_strangers_conversation() {
     let mut world = World::new(4);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
@@ -304,7 +304,7 @@ fn a_strangers_conversation_gets_no_look_ahead() {
 }
 
 #[test]
-fn a_recovering_member_does_not_look_ahead() {
+fn look_ahead_is_disabled_during_recovery() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 4);
     world.restart(AWAY);
@@ -320,7 +320,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_crash_at_any_envelope_of_the_return_loses_and_repeats_no_post() {
+    fn a_crash_while_reading_missed_posts_neither_loses_nor_duplicates_a_post() {
         for envelopes in [1, 2, 3, 10, 20] {
             let (mut world, everyone) = world_with_member_away();
             post_while_away(&mut world, &everyone, 5);

@@ -78,7 +78,7 @@ fn assert_started(world: &World, posts: usize) {
 }
 
 #[test]
-fn any_members_that_begin_at_once_end_on_one_topic_without_a_timer() {
+fn members_that_start_a_group_concurrently_converge_on_one_topic_without_a_timeout() {
     for initiators in [&[1][..], &[3], &[0, 1], &[0, 3], &[2, 3], &[3, 2, 1, 0]] {
         let (mut world, everyone) = group(4);
         for initiator in initiators {
@@ -91,7 +91,7 @@ fn any_members_that_begin_at_once_end_on_one_topic_without_a_timer() {
 }
 
 #[test]
-fn a_beginning_waits_for_the_first_two_and_names_them() {
+fn a_new_group_stalls_until_one_of_the_two_members_with_the_lowest_ids_is_online() {
     let (mut world, everyone) = group(4);
     world.crash(0);
     world.crash(1);
@@ -110,7 +110,7 @@ fn a_beginning_waits_for_the_first_two_and_names_them() {
 }
 
 #[test]
-fn a_beginner_without_the_secret_keeps_trying_while_it_is_offline() {
+fn an_offline_initiator_keeps_retrying_its_request_for_the_conversation_secret() {
     let (mut world, everyone) = group(3);
     world.members[2].online = false;
     let request = world.send(2, &everyone, "first");
@@ -128,7 +128,7 @@ fn a_beginner_without_the_secret_keeps_trying_while_it_is_offline() {
 }
 
 #[test]
-fn the_secret_is_named_at_most_once_a_second_and_still_after_a_crash() {
+fn the_conversation_secret_is_resent_at_most_once_per_second_and_survives_a_crash() {
     let (mut world, everyone) = group(3);
     send_secret(&mut world, 2, 0, None);
     assert_eq!(world.members[0].transmits.len(), 1);
@@ -150,7 +150,7 @@ fn the_secret_is_named_at_most_once_a_second_and_still_after_a_crash() {
 }
 
 #[test]
-fn a_member_that_asks_without_end_is_answered_less_and_less_often() {
+fn repeated_requests_for_the_secret_are_answered_with_increasing_backoff() {
     let (mut world, _) = group(3);
     let start_ms = world.now_ms;
     for _ in 0..30 {
@@ -162,7 +162,7 @@ fn a_member_that_asks_without_end_is_answered_less_and_less_often() {
 }
 
 #[test]
-fn a_member_asks_for_a_secret_that_overtook_its_invitation() {
+fn a_member_requests_the_secret_again_if_the_secret_arrived_before_its_invitation() {
     let (mut world, everyone) = group(4);
     send_secret(&mut world, 3, 0, None);
     world.settle();
@@ -173,7 +173,7 @@ fn a_member_asks_for_a_secret_that_overtook_its_invitation() {
 }
 
 #[test]
-fn a_resend_invites_a_member_that_missed_its_invitation_and_the_secret() {
+fn a_member_that_missed_its_invitation_and_the_secret_is_invited_again_on_resend() {
     for initiator in [0, 2] {
         let mut world = World::new(4);
         start_without(&mut world, initiator, 3);
@@ -183,7 +183,7 @@ fn a_resend_invites_a_member_that_missed_its_invitation_and_the_secret() {
 }
 
 #[test]
-fn a_secret_from_a_member_outside_the_first_two_is_ignored() {
+fn a_secret_is_ignored_unless_its_sender_has_one_of_the_two_lowest_ids() {
     let (mut world, everyone) = group(4);
     send_secret(&mut world, 3, 2, Some(WRONG));
     assert_eq!(member_secret(&world, 2), None);
@@ -194,7 +194,7 @@ fn a_secret_from_a_member_outside_the_first_two_is_ignored() {
 }
 
 #[test]
-fn a_new_secret_moves_the_proposal_and_the_new_topic_is_read_from_its_start() {
+fn a_changed_secret_moves_the_proposal_to_the_new_topic_which_is_read_from_the_start() {
     let (mut world, everyone) = group(3);
     let wrong = TopicKeys::new(&WRONG, everyone.conversation_id());
     start_without(&mut world, 0, 2);
@@ -212,7 +212,7 @@ fn a_new_secret_moves_the_proposal_and_the_new_topic_is_read_from_its_start() {
 }
 
 #[test]
-fn a_member_that_signed_keeps_its_secret_through_restarts_and_new_instances() {
+fn a_member_that_has_signed_keeps_its_secret_across_engine_and_router_restarts() {
     let (mut world, everyone) = group(4);
     world.crash(1);
     world.post(0, &everyone, "first");
@@ -226,7 +226,7 @@ fn a_member_that_signed_keeps_its_secret_through_restarts_and_new_instances() {
 }
 
 #[test]
-fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
+fn a_dishonest_member_relaying_between_two_topics_cannot_get_the_first_post_staged() {
     let (mut world, everyone) = group(4);
     let topics = [
         world.keys(&everyone),
@@ -294,7 +294,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_crash_or_a_new_instance_during_a_beginning_loses_nothing() {
+    fn the_first_post_of_a_new_group_survives_a_crash_or_a_router_restart() {
         for rounds in [0, 1, 2, 3, 5, 8, 13, 21] {
             for point in [
                 Some(CrashPoint::BeforeCommit),

@@ -20,7 +20,7 @@ fn bound_post_id(world: &World, request: RequestId) -> PostId {
 }
 
 #[test]
-fn all_callers_with_one_key_wait_for_one_post_up_to_a_limit() {
+fn concurrent_sends_with_the_same_key_share_one_post_up_to_the_caller_limit() {
     // The members are not yet connected to the Router, so the sends are queued and none of them finds the key
     // already stored.
     let mut world = World::detached(2);
@@ -47,7 +47,7 @@ fn all_callers_with_one_key_wait_for_one_post_up_to_a_limit() {
 }
 
 #[test]
-fn a_send_that_is_repeated_after_a_crash_makes_one_post() {
+fn retrying_a_keyed_send_after_a_crash_creates_only_one_post() {
     for point in [CrashPoint::BeforeCommit, CrashPoint::AfterCommit] {
         let mut world = World::new(2);
         let pair = world.everyone();
@@ -63,7 +63,7 @@ fn a_send_that_is_repeated_after_a_crash_makes_one_post() {
 }
 
 #[test]
-fn a_certified_post_is_found_without_the_router_and_after_an_upgrade() {
+fn a_send_key_resolves_to_its_certified_post_while_offline_and_after_an_upgrade() {
     let mut world = World::new(2);
     let pair = world.everyone();
     let first = world.send_with_key(0, &pair, "order", "once");
@@ -79,7 +79,7 @@ fn a_certified_post_is_found_without_the_router_and_after_an_upgrade() {
 }
 
 #[test]
-fn another_content_under_a_key_is_rejected_and_another_conversation_has_its_own_keys() {
+fn reusing_a_send_key_for_different_content_fails_only_within_the_same_conversation() {
     let mut world = World::new(3);
     let pair = world.membership(&[0, 1]);
     let first = world.send_with_key(0, &pair, "order", "once");
@@ -100,7 +100,7 @@ fn another_content_under_a_key_is_rejected_and_another_conversation_has_its_own_
 }
 
 #[test]
-fn a_key_has_1_to_256_bytes() {
+fn a_send_key_must_be_between_1_and_256_bytes() {
     let is_key = |text: String| SendKey::try_from(text).is_ok();
     let longest = "é".repeat(SEND_KEY_BYTES_MAX / 2);
     assert_eq!(
@@ -110,7 +110,7 @@ fn a_key_has_1_to_256_bytes() {
 }
 
 #[test]
-fn a_store_in_which_two_posts_have_one_key_is_not_opened() {
+fn startup_rejects_two_posts_with_the_same_send_key() {
     let mut world = World::new(2);
     for name in ["one", "other"] {
         world.send_with_key(0, &world.everyone(), name, "text");

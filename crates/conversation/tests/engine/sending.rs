@@ -27,7 +27,7 @@ fn with_publish_in_flight(mut world: World) -> World {
     world
 }
 
-/// A function that chooses the Router's response to a transmission.
+/// A function that chooses the Router's response to a publish attempt.
 type Responder = fn(&PublishAttempt) -> SendOutcome;
 
 fn outbound(world: &World) -> Vec<OutboundRow> {
@@ -48,7 +48,7 @@ fn lost_outcome(_: &PublishAttempt) -> SendOutcome {
 
 // CONV-H01
 #[test]
-fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restarts() {
+fn an_envelope_is_sent_once_in_initial_mode_and_then_in_retry_mode_even_after_restarts() {
     let mut world = world_with_publish_in_flight();
     let row = outbound(&world).remove(0);
     assert!(row.attempted, "the first attempt is durable before it is made");
@@ -91,7 +91,7 @@ fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restart
 
 // CONV-H04, CONV-H05
 #[test]
-fn an_acceptance_of_other_bytes_or_by_another_instance_stops_the_engine_and_keeps_the_envelope() {
+fn an_acceptance_with_the_wrong_digest_or_router_instance_is_fatal_and_keeps_the_outbox() {
     let cases: [(RouterFault, Responder); 2] = [
         (RouterFault::OtherDigest, |transmit| SendOutcome::Accepted {
             router_instance_id: transmit.expected_router_instance_id,
@@ -125,7 +125,7 @@ fn assert_router_fault(world: &mut World, sent: &PublishAttempt, fault: RouterFa
 
 // CONV-H06
 #[test]
-fn a_lost_retry_identity_is_answered_with_the_same_bytes_as_initial() {
+fn a_retry_that_the_router_does_not_recognize_is_resent_unchanged_in_initial_mode() {
     let mut world = with_publish_in_flight(World::unbundled(2));
     let first = world.respond(0, lost_outcome);
     assert!(world.fire_next_timer());
@@ -139,7 +139,7 @@ fn a_lost_retry_identity_is_answered_with_the_same_bytes_as_initial() {
 
 // CONV-H07
 #[test]
-fn a_conflict_to_an_initial_is_settled_by_one_retry_that_spends_no_attempt() {
+fn an_idempotency_conflict_on_an_initial_send_is_retried_without_using_up_an_attempt() {
     let mut world = with_publish_in_flight(World::unbundled(2));
     world.respond(0, |_| SendOutcome::IdempotencyConflict);
     let retry = world.respond(0, |_| SendOutcome::RetryIdentityUnknown);
@@ -156,7 +156,7 @@ fn a_conflict_to_an_initial_is_settled_by_one_retry_that_spends_no_attempt() {
 
 // CONV-H08
 #[test]
-fn alternating_conflicts_and_lost_identities_end_at_the_bound_and_the_next_drain_begins_with_retry() {
+fn alternating_conflicts_and_unknown_retries_stop_at_the_attempt_limit_and_retry_later() {
     let mut world = with_publish_in_flight(World::unbundled(2));
     for _ in 0..SEND_ATTEMPTS_MAX {
         let initial = world.respond(0, |_| SendOutcome::IdempotencyConflict);
@@ -177,7 +177,7 @@ fn alternating_conflicts_and_lost_identities_end_at_the_bound_and_the_next_drain
 
 // CONV-H09
 #[test]
-fn a_conflict_to_a_retry_a_lost_identity_to_an_initial_and_an_invalid_message_fail_closed() {
+fn send_outcomes_that_violate_the_router_contract_stop_the_engine_and_keep_the_envelope() {
     let mut world = with_publish_in_flight(World::unbundled(2));
     let sent = world.respond(0, |_| SendOutcome::RetryIdentityUnknown);
     assert_router_fault(&mut world, &sent, RouterFault::IdentityUnknownToInitial);
@@ -197,7 +197,7 @@ fn a_conflict_to_a_retry_a_lost_identity_to_an_initial_and_an_invalid_message_fa
 
 // CONV-H10
 #[test]
-fn one_envelope_of_a_conversation_is_in_flight_and_order_is_kept() {
+fn a_conversation_sends_its_envelopes_one_at_a_time_and_in_order() {
     let mut world = with_publish_in_flight(World::unbundled(2));
     world.settle();
     let pair = world.everyone();
@@ -224,7 +224,7 @@ fn one_envelope_of_a_conversation_is_in_flight_and_order_is_kept() {
 }
 
 #[test]
-fn a_drain_makes_three_attempts_and_the_next_ones_wait_ever_longer() {
+fn failed_sends_are_retried_in_rounds_of_three_attempts_with_increasing_backoff() {
     let mut world = world_with_publish_in_flight();
     world.members[0].timers.clear();
     let mut attempts = 0;
@@ -251,7 +251,7 @@ fn a_drain_makes_three_attempts_and_the_next_ones_wait_ever_longer() {
 }
 
 #[test]
-fn a_reattached_transport_does_not_wait_for_the_next_drain() {
+fn reconnecting_retries_a_failed_send_without_waiting_for_the_backoff() {
     let mut world = world_with_publish_in_flight();
     world.members[0].timers.clear();
     for _ in 1..SEND_ATTEMPTS_MAX {
@@ -267,7 +267,7 @@ fn a_reattached_transport_does_not_wait_for_the_next_drain() {
 
 // CONV-H14
 #[test]
-fn a_first_post_before_attachment_waits_for_it_or_for_its_bound() {
+fn a_first_post_waits_for_the_router_connection_or_fails_after_a_timeout() {
     let mut world = World::detached(2);
     let pair = world.everyone();
     let request = world.send(0, &pair, "early");
@@ -294,7 +294,7 @@ fn a_first_post_before_attachment_waits_for_it_or_for_its_bound() {
 }
 
 #[test]
-fn a_post_to_a_stored_conversation_is_bound_before_the_router_is_reached() {
+fn a_post_to_an_existing_conversation_is_persisted_before_the_router_is_connected() {
     for has_router_restarted in [false, true] {
         let mut world = World::new(2);
         let pair = world.everyone();
@@ -337,7 +337,7 @@ fn a_post_to_a_stored_conversation_is_bound_before_the_router_is_reached() {
 
 // CONV-H17
 #[test]
-fn a_cold_start_with_a_pending_proposal_sends_it_once_attached_under_one_action() {
+fn a_proposal_pending_at_startup_is_published_exactly_once_after_connecting() {
     let mut world = world_with_publish_in_flight();
     world.transmit_and_lose_response(0);
     world.crash(0);
@@ -360,7 +360,7 @@ fn a_cold_start_with_a_pending_proposal_sends_it_once_attached_under_one_action(
 }
 
 #[test]
-fn a_lost_answer_is_asked_for_again_and_the_message_is_ordered_once() {
+fn retrying_a_publish_after_a_lost_response_does_not_duplicate_the_message() {
     let mut world = world_with_publish_in_flight();
     let pair = world.everyone();
     world.transmit_and_lose_response(0);
@@ -371,7 +371,7 @@ fn a_lost_answer_is_asked_for_again_and_the_message_is_ordered_once() {
 
 // CONV-H06
 #[test]
-fn an_evicted_message_is_appended_again_and_changes_nothing() {
+fn a_duplicate_appended_after_the_router_forgets_a_message_is_harmless() {
     let mut world = with_publish_in_flight(World::unbundled(2));
     let pair = world.everyone();
     world.transmit_and_lose_response(0);
@@ -385,7 +385,7 @@ fn an_evicted_message_is_appended_again_and_changes_nothing() {
 // After a Router restart, a conversation reports that it is recovering until enough members return. Other
 // conversations are unaffected.
 #[test]
-fn a_restarted_router_makes_its_conversations_visibly_recovering_until_their_members_are_there() {
+fn a_conversation_reports_recovering_after_a_router_restart_until_its_members_return() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     let pair = world.membership(&[0, 1]);
@@ -428,7 +428,7 @@ fn a_restarted_router_makes_its_conversations_visibly_recovering_until_their_mem
 
 // CONV-H11
 #[test]
-fn an_unanswered_send_notifies_its_caller_after_ten_seconds_and_the_post_continues() {
+fn an_unconfirmed_send_returns_delivery_pending_after_ten_seconds_and_still_completes() {
     let mut world = world_with_publish_in_flight();
     let pair = world.everyone();
     let request = *world.members[0].bound.keys().next().unwrap();
@@ -459,7 +459,7 @@ fn an_unanswered_send_notifies_its_caller_after_ten_seconds_and_the_post_continu
 
 // CONV-H12
 #[test]
-fn the_caller_of_a_send_that_loses_the_router_is_notified_at_once_and_the_post_certifies_afterwards() {
+fn a_send_returns_delivery_pending_when_its_attempts_fail_and_completes_after_reconnecting() {
     let mut world = world_with_publish_in_flight();
     let pair = world.everyone();
     let request = *world.members[0].bound.keys().next().unwrap();
@@ -484,9 +484,8 @@ fn the_caller_of_a_send_that_loses_the_router_is_notified_at_once_and_the_post_c
     world.check_invariants(&pair);
 }
 
-/// Checks every combination of send mode and outcome.
 #[test]
-fn every_outcome_of_every_mode_goes_on_or_ends_as_the_chapter_says() {
+fn every_combination_of_send_mode_and_outcome_leads_to_the_specified_next_step() {
     let restarted = |_: &PublishAttempt| SendOutcome::RouterRestarted {
         router_instance_id: router_instance(5),
     };
@@ -531,7 +530,7 @@ fn every_outcome_of_every_mode_goes_on_or_ends_as_the_chapter_says() {
 /// Checks that the late outcome of an attempt that recovery interrupted is not mistaken for the next
 /// attempt's outcome, where it would look like a breach of the Router's contract.
 #[test]
-fn the_outcome_of_an_attempt_that_a_fence_interrupted_is_not_taken_for_that_of_the_next() {
+fn a_late_outcome_of_a_send_interrupted_by_recovery_is_not_applied_to_the_next_attempt() {
     let mut world = World::new(2);
     let pair = world.everyone();
     world.send(0, &pair, "first");

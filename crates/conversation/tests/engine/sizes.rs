@@ -26,14 +26,14 @@ fn assert_later_posts_take_at_most(members: usize, kib: usize) {
 }
 
 #[test]
-fn a_post_among_two_four_and_ten_takes_at_most_9_18_and_55_kib() {
+fn a_post_takes_at_most_9_18_and_55_kib_with_two_four_and_ten_members() {
     for (members, kib) in [(2, 9), (4, 18), (10, 55)] {
         assert_later_posts_take_at_most(members, kib);
     }
 }
 
 #[test]
-fn a_notice_adds_at_most_a_quarter_to_a_post_among_four() {
+fn a_post_notice_adds_at_most_25_percent_to_the_size_of_a_post_with_four_members() {
     let mut world = World::new(4);
     let [_, _, all] = [post(&mut world), post(&mut world), post(&mut world)];
     let mut log = world.router.log.iter();
@@ -46,7 +46,7 @@ fn a_notice_adds_at_most_a_quarter_to_a_post_among_four() {
 }
 
 #[test]
-fn a_post_under_a_later_anchor_is_short_too() {
+fn a_post_with_four_members_still_takes_at_most_18_kib_after_a_reanchor() {
     let mut world = World::new(4);
     post(&mut world);
     world.restart_router(1);

@@ -80,7 +80,7 @@ fn corrupt_table(local: &LocalAgent, rows: &Snapshot) -> Table {
 
 // CONV-G09
 #[test]
-fn a_store_that_agrees_with_itself_is_opened() {
+fn startup_accepts_a_consistent_store() {
     let (world, local, rows) = populated_store();
     open(&local, &rows).unwrap();
     for member in 0..4 {
@@ -100,7 +100,7 @@ fn a_store_that_agrees_with_itself_is_opened() {
 
 // CONV-G11, CONV-G10
 #[test]
-fn a_row_that_disagrees_with_what_it_holds_rejects_the_start() {
+fn startup_rejects_a_row_whose_fields_do_not_match_its_content() {
     let (_, local, rows) = populated_store();
     let other = RecordHash::from_bytes([0; 32]);
 
@@ -142,7 +142,7 @@ fn a_row_that_disagrees_with_what_it_holds_rejects_the_start() {
 
 // CONV-G11
 #[test]
-fn a_certified_row_that_disagrees_with_its_record_rejects_the_start() {
+fn startup_rejects_a_certified_row_that_does_not_match_its_record() {
     let (world, local, rows) = populated_store();
     let first: CertifiedRecordRow = rows.rows().unwrap().remove(0);
     let rejects = |local: &LocalAgent, rows: &Snapshot, change: &dyn Fn(&mut CertifiedRecordRow)| {
@@ -173,7 +173,7 @@ fn a_certified_row_that_disagrees_with_its_record_rejects_the_start() {
 
 // CONV-G11
 #[test]
-fn a_row_that_a_certified_record_has_replaced_rejects_the_start() {
+fn startup_rejects_a_leftover_row_that_a_certified_record_has_replaced() {
     let mut world = World::new(2);
     world.send(0, &world.everyone(), "one");
     let store = world.members[0].store.clone();
@@ -195,7 +195,7 @@ fn a_row_that_a_certified_record_has_replaced_rejects_the_start() {
 
 // CONV-G11
 #[test]
-fn a_missing_row_rejects_the_start() {
+fn startup_rejects_a_store_with_a_missing_row() {
     let (_, local, rows) = populated_store();
     fn each<R: Row>(local: &LocalAgent, rows: &Snapshot) {
         for row in rows.rows::<R>().unwrap() {
@@ -217,7 +217,7 @@ fn a_missing_row_rejects_the_start() {
 
 // CONV-G08, CONV-G12
 #[test]
-fn evidence_filed_under_another_signer_rejects_the_start_and_the_owners_read() {
+fn startup_and_history_reads_reject_evidence_stored_under_the_wrong_signer() {
     let (world, local, rows) = populated_store();
     let everyone = world.everyone();
     let stranger = Agent::new(40).id();
@@ -250,7 +250,7 @@ fn evidence_filed_under_another_signer_rejects_the_start_and_the_owners_read() {
 
 // CONV-G09
 #[test]
-fn a_vote_bound_to_another_conversation_or_membership_rejects_the_start() {
+fn startup_rejects_a_vote_for_a_different_conversation_or_membership() {
     let (world, local, rows) = populated_store();
     let everyone = world.everyone();
     let head = rows
@@ -296,7 +296,7 @@ fn a_vote_bound_to_another_conversation_or_membership_rejects_the_start() {
 
 // CONV-G11
 #[test]
-fn an_owners_read_fails_at_the_first_row_that_cannot_be_trusted() {
+fn reading_history_fails_on_a_corrupt_or_missing_record() {
     let (world, local, rows) = populated_store();
     let everyone = world.everyone();
     let read = |rows: &Snapshot| {
@@ -312,7 +312,7 @@ fn an_owners_read_fails_at_the_first_row_that_cannot_be_trusted() {
     assert_eq!(read(&record), Err(Table::CertifiedRecords));
     let link = rows.rows::<CertifiedRecordRow>().unwrap().remove(0);
     assert_eq!(read(&without_row(&rows, &link)), Err(Table::CertifiedRecords));
-    // The rows from `history::reads` are sufficient.
+    // A snapshot with only the rows that `history::reads` selects is enough to read the history.
     let mut partial = Snapshot::new();
     for query in history::reads(everyone.conversation_id()) {
         let conclave_conversation::store::RowRead::Prefix(table, _) = &query else {
@@ -326,7 +326,7 @@ fn an_owners_read_fails_at_the_first_row_that_cannot_be_trusted() {
 }
 
 #[test]
-fn a_store_of_another_agent_or_key_is_rejected() {
+fn startup_rejects_a_store_that_belongs_to_another_agent_or_key() {
     let (world, local, rows) = populated_store();
     let other = world.members[0].local();
     assert!(matches!(open(&other, &rows), Err(OpenError::Identity(_))));
@@ -339,7 +339,7 @@ fn a_store_of_another_agent_or_key_is_rejected() {
 
 // CONV-G15
 #[test]
-fn a_pending_envelope_of_a_retired_version_is_too_old_and_a_misdeclared_version_corrupt() {
+fn startup_rejects_a_pending_envelope_with_a_retired_or_mislabelled_wire_version() {
     let (_, local, rows) = populated_store();
     let later = LocalAgent {
         wire_version: SECOND_VERSION,
@@ -355,7 +355,7 @@ fn a_pending_envelope_of_a_retired_version_is_too_old_and_a_misdeclared_version_
 
 // CONV-G16
 #[test]
-fn history_of_a_retired_version_still_verifies_and_reads() {
+fn history_in_a_retired_wire_version_can_still_be_verified_and_read() {
     let (world, _, _) = populated_store();
     let everyone = world.everyone();
     let mut settled = world;

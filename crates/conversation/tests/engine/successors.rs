@@ -19,7 +19,7 @@ use super::world::World;
 
 // CONV-K01
 #[test]
-fn a_holder_of_a_pair_shows_its_successor_and_both_certify_it_before_they_leave_the_anchor() {
+fn a_pair_certifies_a_record_staged_by_one_member_before_reanchoring() {
     let (mut world, pair) = restart_with_staged_post(2, &[0]);
     world.run_until_idle();
     assert!(are_recovered(&world, &[0, 1], &pair));
@@ -36,7 +36,7 @@ fn a_holder_of_a_pair_shows_its_successor_and_both_certify_it_before_they_leave_
 
 // CONV-K02
 #[test]
-fn members_that_all_staged_certify_from_what_is_sent_again() {
+fn a_record_staged_by_every_member_is_certified_after_a_router_restart() {
     let (mut world, everyone) = restart_with_staged_post(3, &[0, 1, 2]);
     world.run_until_idle();
     assert!(are_recovered(&world, &[0, 1, 2], &everyone));
@@ -46,7 +46,7 @@ fn members_that_all_staged_certify_from_what_is_sent_again() {
 
 // CONV-K05, CONV-K09
 #[test]
-fn fewer_holders_do_not_convert_the_others_and_adopt_what_those_complete() {
+fn a_post_staged_by_too_few_members_is_proposed_again_under_the_new_anchor() {
     let (mut world, everyone) = restart_with_staged_post(4, &[0]);
     world.run_until_idle();
     assert!(are_recovered(&world, &[0, 1, 2, 3], &everyone));
@@ -78,7 +78,7 @@ fn is_staged(world: &World, record: &VerifiedActionCertifiedRecord) -> bool {
 
 // CONV-K03
 #[test]
-fn a_holder_whose_position_is_ready_shows_its_successor_again_and_votes_for_no_reanchor() {
+fn a_member_with_a_staged_record_resends_it_instead_of_voting_to_reanchor() {
     let (mut world, everyone) = restart_with_staged_post(4, &[0]);
     for silent in 1..4 {
         world.crash(silent);
@@ -104,7 +104,7 @@ fn a_holder_whose_position_is_ready_shows_its_successor_again_and_votes_for_no_r
 
 // CONV-F17
 #[test]
-fn among_seven_two_votes_do_not_convert_and_three_do() {
+fn a_recovering_member_in_a_group_of_seven_stages_a_record_after_three_votes_but_not_two() {
     let (mut world, everyone) = lone_member_after_restart_of(7);
     let record = successor(&world, &everyone, &[1, 2, 3, 4, 5]);
     publish_record_and_votes(&mut world, &everyone, 1, &record, &[1, 2]);
@@ -117,7 +117,7 @@ fn among_seven_two_votes_do_not_convert_and_three_do() {
 
 // CONV-F18
 #[test]
-fn a_flood_of_votes_leaves_one_of_each_member_and_nothing_in_the_store() {
+fn a_flood_of_votes_buffers_one_vote_per_member_and_stores_nothing() {
     let (mut world, everyone) = lone_member_after_restart_of(7);
     let before = world.members[0].store.snapshot();
     let record = successor(&world, &everyone, &[1, 2, 3, 4, 5]);
@@ -140,7 +140,7 @@ fn a_flood_of_votes_leaves_one_of_each_member_and_nothing_in_the_store() {
 
 // CONV-K06, CONV-K10
 #[test]
-fn a_candidate_rejects_conversion_and_under_the_adopted_anchor_a_later_one_works() {
+fn a_reanchor_vote_prevents_staging_under_the_old_anchor_but_not_under_the_new_one() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let old = successor(&world, &everyone, &[1, 2, 3]);
     publish_record_and_votes(&mut world, &everyone, 1, &old, &[1, 2]);
@@ -175,7 +175,7 @@ fn a_candidate_rejects_conversion_and_under_the_adopted_anchor_a_later_one_works
 
 // CONV-K07
 #[test]
-fn after_a_feed_gap_a_successor_alone_is_staged_and_voted_for() {
+fn after_a_feed_gap_a_member_stages_and_votes_for_the_next_record_before_others_vote() {
     let (mut world, everyone) = lone_member_with_feed_gap(4);
     let record = successor(&world, &everyone, &[1, 2, 3]);
     publish_record_and_votes(&mut world, &everyone, 1, &record, &[]);
@@ -191,7 +191,7 @@ fn after_a_feed_gap_a_successor_alone_is_staged_and_voted_for() {
 
 // CONV-K08
 #[test]
-fn nobody_settles_behind_a_holder_even_when_the_retries_have_run_out() {
+fn recovery_does_not_finish_while_a_staged_record_is_uncertified_even_after_all_retries() {
     let (mut world, everyone) = lone_member_with_feed_gap(3);
     let record = successor(&world, &everyone, &[1, 0, 2]);
     // Member 1 responds with the staged record, and member 2 with "incomplete".
@@ -208,7 +208,7 @@ fn nobody_settles_behind_a_holder_even_when_the_retries_have_run_out() {
 
 // CONV-K11
 #[test]
-fn what_was_buffered_goes_when_catch_up_moves_the_head_and_votes_for_the_next_successor_count() {
+fn votes_for_the_next_record_are_counted_after_catch_up_advances_the_head() {
     let (mut world, everyone) = lone_member_after_restart();
     let first = post(&world, &everyone, 1, "successor");
     let record = successor(&world, &everyone, &[1, 2, 3]);
@@ -237,7 +237,7 @@ mod thorough {
 
     // CONV-K04
     #[test]
-    fn a_successor_is_staged_by_others_only_with_enough_votes() {
+    fn a_record_staged_by_enough_members_is_certified_after_a_router_restart() {
         for (members, holders) in [(3, 1), (4, 2), (7, 3)] {
             let holding: Vec<usize> = (0..holders).collect();
             let (mut world, everyone) = restart_with_staged_post(members, &holding);

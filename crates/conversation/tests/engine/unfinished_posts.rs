@@ -21,8 +21,8 @@ fn world_with_quota(members: usize, bytes: u64) -> World {
     world
 }
 
-/// Makes each of `names` strangers propose a long first post to a group of ten, and never finish certifying
-/// it.
+/// Makes `names` different strangers each propose a long first post to a group of ten. None of the posts is
+/// ever certified.
 fn leave_unfinished(world: &mut World, names: usize) {
     for name in 0..names {
         start_conversation_with(world, &[100 + name, 50, 51, 52, 53, 54, 55, 56, 57], &long_text());
@@ -30,7 +30,7 @@ fn leave_unfinished(world: &mut World, names: usize) {
 }
 
 #[test]
-fn long_first_posts_that_are_never_finished_stop_no_new_contact() {
+fn long_uncertified_first_posts_do_not_block_new_strangers() {
     let mut world = world_with_quota(3, QUOTA_BYTES);
     leave_unfinished(&mut world, 20);
     // Each unfinished post is charged 154,529 bytes, and together they may use half of the quota.
@@ -43,7 +43,7 @@ fn long_first_posts_that_are_never_finished_stop_no_new_contact() {
 }
 
 #[test]
-fn unfinished_first_posts_take_no_room_from_a_stranger_whose_conversation_has_begun() {
+fn uncertified_first_posts_do_not_use_the_quota_of_an_established_conversation() {
     let mut world = world_with_quota(2, QUOTA_BYTES);
     let pair = world.everyone();
     assert!(world.post(1, &pair, "first"));
@@ -54,7 +54,7 @@ fn unfinished_first_posts_take_no_room_from_a_stranger_whose_conversation_has_be
 }
 
 #[test]
-fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() {
+fn a_post_over_the_quota_is_not_signed_until_the_conversation_is_accepted() {
     for (is_first, restarts) in [(true, false), (true, true), (false, false), (false, true)] {
         let mut world = world_with_quota(2, 100_000);
         let pair = world.everyone();
@@ -82,7 +82,7 @@ fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() 
 }
 
 #[test]
-fn first_posts_that_are_finished_late_do_not_overfill_the_quota() {
+fn a_first_post_that_is_certified_late_cannot_exceed_the_quota() {
     let mut world = world_with_quota(4, 600_000);
     let late = world.membership(&[0, 1, 2]);
     let filler = world.membership(&[0, 3]);

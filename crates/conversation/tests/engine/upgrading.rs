@@ -71,7 +71,7 @@ fn versions(world: &World, member: usize, membership: &Membership) -> Vec<WireVe
 
 // CONV-A11, CONV-J18
 #[test]
-fn members_of_two_releases_share_one_history_in_which_each_post_has_its_authors_version() {
+fn members_on_different_releases_share_a_history_with_mixed_wire_versions() {
     let (mut world, everyone) = mixed_release_world(4);
     // Both members start the conversation concurrently. One GENESIS wins, and the other post follows it.
     let first = [world.send(0, &everyone, "old"), world.send(1, &everyone, "new")];
@@ -103,7 +103,7 @@ fn members_of_two_releases_share_one_history_in_which_each_post_has_its_authors_
 
 // CONV-G16
 #[test]
-fn history_of_a_retired_version_verifies_is_shown_to_others_and_goes_on() {
+fn history_in_a_retired_wire_version_can_be_verified_caught_up_on_and_extended() {
     let (mut world, everyone) = mixed_release_world(4);
     world.send(0, &everyone, "of the first version");
     world.run_until_idle();
@@ -132,7 +132,7 @@ fn history_of_a_retired_version_verifies_is_shown_to_others_and_goes_on() {
 }
 
 #[test]
-fn a_message_of_a_retired_version_is_ignored_and_the_others_go_on_without_its_sender() {
+fn a_message_in_a_retired_wire_version_is_ignored_and_the_other_members_continue() {
     let (mut world, everyone) = mixed_release_world(4);
     world.send(0, &everyone, "together");
     world.run_until_idle();
@@ -161,7 +161,7 @@ fn a_message_of_a_retired_version_is_ignored_and_the_others_go_on_without_its_se
 
 // CONV-G15
 #[test]
-fn an_outbox_of_a_retired_version_is_rejected_until_the_earlier_release_has_drained_it() {
+fn startup_rejects_an_outbox_in_a_retired_wire_version_until_the_old_release_drains_it() {
     let (mut world, everyone) = mixed_release_world(2);
     world.send(0, &everyone, "together");
     world.run_until_idle();

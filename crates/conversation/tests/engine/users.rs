@@ -47,7 +47,7 @@ fn fill(world: &mut World, author: usize) -> usize {
 }
 
 #[test]
-fn a_block_holds_for_the_users_other_devices_and_for_a_new_one() {
+fn blocking_a_device_also_blocks_the_users_other_and_new_devices() {
     let mut world = world_with_users(&["owner", "eve", "eve", "eve", "dana"]);
     assert!(world.post(0, &world.membership(&[0, 2]), "we know each other"));
     world.choose(0, ConsentChoice::Block(card(&world, 1)));
@@ -67,7 +67,7 @@ fn a_block_holds_for_the_users_other_devices_and_for_a_new_one() {
 }
 
 #[test]
-fn a_block_drops_the_invitations_of_all_devices() {
+fn blocking_a_device_drops_pending_invitations_from_the_users_other_devices() {
     let mut world = world_with_users(&["owner", "eve", "eve"]);
     world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     assert!(!post_to_owner(&mut world, 2));
@@ -77,7 +77,7 @@ fn a_block_drops_the_invitations_of_all_devices() {
 }
 
 #[test]
-fn unblocking_or_accepting_any_device_lifts_the_block_of_all() {
+fn unblocking_or_accepting_one_device_unblocks_all_of_the_users_devices() {
     for accepts in [false, true] {
         let mut world = world_with_users(&["owner", "eve", "eve", "eve"]);
         world.choose(0, ConsentChoice::Block(card(&world, 1)));
@@ -94,7 +94,7 @@ fn unblocking_or_accepting_any_device_lifts_the_block_of_all() {
 }
 
 #[test]
-fn a_blocked_users_other_device_is_marked_in_a_group_that_has_begun() {
+fn a_blocked_users_other_device_can_post_in_an_existing_group_but_is_marked_blocked() {
     let mut world = world_with_users(&["owner", "eve", "eve", "dana"]);
     let group = world.membership(&[0, 2, 3]);
     assert!(world.post(3, &group, "first"));
@@ -105,7 +105,7 @@ fn a_blocked_users_other_device_is_marked_in_a_group_that_has_begun() {
 }
 
 #[test]
-fn a_known_users_new_device_needs_no_invitation_and_reads_our_answer() {
+fn a_known_users_new_device_can_exchange_posts_without_being_accepted() {
     let mut world = world_with_users(&["owner", "dana", "dana", "eve"]);
     world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
@@ -115,14 +115,14 @@ fn a_known_users_new_device_needs_no_invitation_and_reads_our_answer() {
 }
 
 #[test]
-fn a_post_of_one_device_does_not_save_the_invitation_of_another() {
+fn a_post_reaches_a_users_second_device_after_only_the_first_device_has_posted() {
     let mut world = world_with_users(&["owner", "dana", "dana"]);
     assert!(post_to_owner(&mut world, 1));
     assert!(world.post(0, &world.membership(&[0, 2]), "to the phone"));
 }
 
 #[test]
-fn a_post_to_a_group_makes_us_read_the_direct_topic_of_a_known_users_other_device() {
+fn a_known_users_other_device_can_post_directly_after_being_included_in_a_group_post() {
     let mut world = world_with_users(&["owner", "dana", "dana", "carol"]);
     world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
     assert!(world.post(0, &world.membership(&[0, 2, 3]), "hello"));
@@ -130,7 +130,7 @@ fn a_post_to_a_group_makes_us_read_the_direct_topic_of_a_known_users_other_devic
 }
 
 #[test]
-fn a_new_device_does_not_renew_a_quota() {
+fn switching_to_a_new_device_does_not_reset_a_users_quota() {
     for is_known in [true, false] {
         let mut world = world_with_users(&["owner", "eve", "eve", "dana"]);
         world.set_policy(0, |policy| policy.initiator_bytes = SMALL);
@@ -150,7 +150,7 @@ fn a_new_device_does_not_renew_a_quota() {
 }
 
 #[test]
-fn the_quota_of_the_own_user_grows_too() {
+fn the_quota_for_the_local_users_other_devices_grows_over_time() {
     let mut world = world_with_users(&["dana", "dana"]);
     world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
     let certified = fill(&mut world, 1);
@@ -163,7 +163,7 @@ fn the_quota_of_the_own_user_grows_too() {
 }
 
 #[test]
-fn the_devices_of_a_stranger_share_one_limit_on_invitations() {
+fn a_strangers_devices_share_one_invitation_limit() {
     let mut world = world_with_users(&["owner"]);
     world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     for number in 50..70 {
@@ -173,7 +173,7 @@ fn the_devices_of_a_stranger_share_one_limit_on_invitations() {
 }
 
 #[test]
-fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
+fn the_local_users_other_device_is_known_cannot_be_blocked_and_triggers_no_push() {
     let mut world = world_with_users(&["dana", "dana", "carol"]);
     world.set_policy(0, |policy| {
         (policy.accept, policy.contact_bytes) = (AcceptPolicy::Nobody, SMALL)
@@ -195,7 +195,7 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
 }
 
 #[test]
-fn another_users_principal_counts_for_nothing_in_a_card_with_a_chosen_name() {
+fn a_card_that_claims_a_users_principal_without_a_matching_device_name_is_a_stranger() {
     // A Registry that has no user accounts signs whichever principal a caller requests.
     let mut world = World::from_agents(3, |member, number| match member {
         0 => device(number, "dana"),

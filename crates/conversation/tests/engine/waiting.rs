@@ -42,7 +42,7 @@ fn expected_stall(
 }
 
 #[test]
-fn a_post_that_waits_behind_another_members_lock_is_reported_and_so_is_its_end() {
+fn a_stall_behind_another_members_locked_post_is_reported_and_later_cleared() {
     let (mut world, everyone) = world_with_genesis(4);
     world.crash(2);
     world.crash(3);
@@ -80,7 +80,7 @@ fn a_post_that_waits_behind_another_members_lock_is_reported_and_so_is_its_end()
 }
 
 #[test]
-fn a_record_that_waits_for_votes_is_reported_though_nothing_of_it_is_repeated() {
+fn a_staged_record_waiting_for_votes_reports_a_stall_with_the_missing_voters() {
     let (mut world, everyone) = world_with_staged_post(4, &[0]);
     for silent in [1, 2, 3] {
         world.crash(silent);
@@ -107,7 +107,7 @@ fn a_record_that_waits_for_votes_is_reported_though_nothing_of_it_is_repeated() 
 }
 
 #[test]
-fn a_conversation_that_catches_up_tells_who_answered_and_what_is_left() {
+fn catch_up_progress_reports_responses_missing_members_and_remaining_retries() {
     let (mut world, everyone) = world_with_lagging_member(4, 2);
     for silent in [1, 2] {
         world.crash(silent);
@@ -164,7 +164,7 @@ fn a_conversation_that_catches_up_tells_who_answered_and_what_is_left() {
 }
 
 #[test]
-fn each_phase_of_a_recovery_is_reported_with_the_votes_it_has_and_needs() {
+fn each_recovery_phase_reports_how_many_responses_it_has_and_needs() {
     let phase = |world: &World, everyone: &Membership| {
         let state = world.members[0].recovery(everyone).expect("a recovery");
         (state.phase, state.responded, state.needed)
@@ -190,7 +190,7 @@ fn each_phase_of_a_recovery_is_reported_with_the_votes_it_has_and_needs() {
 
 // CONV-N02
 #[test]
-fn a_timer_that_goes_off_hours_late_is_one_attempt_and_the_next_is_set_from_then_on() {
+fn a_catch_up_timer_that_fires_hours_late_uses_one_retry_and_is_rescheduled() {
     let (mut world, everyone) = world_with_lagging_member(4, 1);
     for silent in [0, 1, 2] {
         world.crash(silent);

@@ -1,4 +1,5 @@
-//! Tests that an invitation only makes the engine watch its conversation.
+//! Tests that an invitation makes the engine watch the conversation's topic without creating the
+//! conversation.
 
 use conclave_conversation::binding::{
     Invitation, InvitationError, OutgoingEnvelope, RetentionEpoch, seal_invitation,
@@ -28,7 +29,7 @@ fn is_read(world: &World, membership: &Membership) -> bool {
 }
 
 #[test]
-fn an_invitation_creates_a_watch_and_no_conversation() {
+fn an_invitation_makes_the_engine_watch_the_topic_without_creating_a_conversation() {
     let mut world = World::new(1);
     let membership = invite(&mut world, &[50]);
     assert_eq!(watched_rows(&world, 0).len(), 1);
@@ -36,7 +37,8 @@ fn an_invitation_creates_a_watch_and_no_conversation() {
     assert!(rows::<MembershipRow>(&world, 0).is_empty());
     assert!(rows::<ConversationStateRow>(&world, 0).is_empty());
     assert!(world.members[0].transmits.is_empty());
-    // A repeated invitation is not even verified, and the watch survives a restart.
+    // A duplicate invitation is ignored without any signature check, and the topic is still watched after a
+    // restart.
     let before = (verification_count(), world.members[0].store.snapshot());
     invite(&mut world, &[50]);
     assert_eq!(world.members[0].ignored, [IgnoreReason::InvitationKnown]);
@@ -46,7 +48,7 @@ fn an_invitation_creates_a_watch_and_no_conversation() {
 }
 
 #[test]
-fn invitations_are_bounded_and_the_beginner_with_the_most_loses_its_oldest() {
+fn the_invitation_limit_evicts_the_oldest_invitation_from_the_initiator_that_sent_the_most() {
     let mut world = World::new(1);
     let has = |world: &World, of: &Membership| world.engine(0).membership(of.conversation_id()).is_some();
     world.choose(0, ConsentChoice::MarkKnown(Agent::new(47).card));
@@ -74,7 +76,7 @@ fn invitations_are_bounded_and_the_beginner_with_the_most_loses_its_oldest() {
 }
 
 #[test]
-fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
+fn an_invalid_invitation_is_skipped_without_a_commit() {
     let mut world = World::new(1);
     let card = world.members[0].agent.card.clone();
     let named = conversation_with(&world, &[50]).membership;
@@ -131,7 +133,7 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
 }
 
 #[test]
-fn a_late_envelope_of_the_old_instance_does_not_bring_that_instance_back() {
+fn a_late_envelope_from_the_old_router_instance_does_not_revert_the_current_instance() {
     let mut world = World::new(1);
     world.router.append(junk_invitation(&world, 300), None);
     let late = world.to_input(0, &world.router.log[0]);
@@ -141,7 +143,7 @@ fn a_late_envelope_of_the_old_instance_does_not_bring_that_instance_back() {
 }
 
 #[test]
-fn junk_and_copies_on_a_topic_cost_no_verification_and_no_commit() {
+fn junk_and_duplicate_envelopes_cause_no_signature_checks_or_commits() {
     let mut world = World::new(2);
     let pair = world.everyone();
     assert!(world.post(0, &pair, "first"));
@@ -164,7 +166,7 @@ fn junk_and_copies_on_a_topic_cost_no_verification_and_no_commit() {
 }
 
 #[test]
-fn a_member_that_was_offline_during_genesis_learns_of_the_conversation_from_its_invitation() {
+fn a_member_that_was_offline_for_the_first_post_joins_through_its_invitation() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     world.members[2].online = false;
@@ -181,7 +183,7 @@ fn a_member_that_was_offline_during_genesis_learns_of_the_conversation_from_its_
 
 // CONV-A08
 #[test]
-fn first_posts_of_two_members_at_once_found_one_conversation() {
+fn concurrent_first_posts_from_two_members_create_one_conversation() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     let requests = [

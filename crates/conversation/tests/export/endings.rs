@@ -12,7 +12,7 @@ use sha2::{Digest, Sha256};
 use super::{LINES, expect_rejection, file, verify, verify_under};
 
 const NOW_SECONDS: u64 = 1_792_584_000;
-// Indexes into the result of `signed_lines`.
+// Indexes of the lines that `signed_lines` returns.
 const LAST_RECORD: usize = 5;
 const CONFIRMATION: usize = 6;
 const ENDING: usize = 7;
@@ -84,7 +84,7 @@ pub(super) fn replace(line: &mut Vec<u8>, from: &str, to: &str) {
 }
 
 #[test]
-fn a_signed_export_verifies_and_keeps_its_canonical_bytes() {
+fn a_signed_export_verifies_and_every_line_is_canonical_json() {
     let lines = signed_lines();
     assert_eq!(verify(&file(&lines)), Ok((3, 1)));
     for line in &lines {
@@ -96,7 +96,7 @@ fn a_signed_export_verifies_and_keeps_its_canonical_bytes() {
 }
 
 #[test]
-fn the_states_in_a_timestamp_cannot_be_changed_or_removed() {
+fn agent_states_in_a_timestamp_cannot_be_changed_or_removed() {
     const STATES: &str = r#"{"agt_a":{"since":"2026-10-20T12:00:00Z","state":"retired"}}"#;
     let mut lines = signed_lines();
     lines[TIMESTAMP] = timestamp_with(&lines[..TIMESTAMP], &registry_key(), &[], STATES);
@@ -127,7 +127,7 @@ fn the_states_in_a_timestamp_cannot_be_changed_or_removed() {
 }
 
 #[test]
-fn nobody_can_hide_the_pending_posts_that_a_member_signed() {
+fn changing_or_removing_the_pending_post_summary_in_a_confirmation_is_rejected() {
     for (from, to) in [
         (r#""unfinished":1"#, r#""unfinished":0"#),
         (r#""staged":true"#, r#""staged":false"#),
@@ -143,13 +143,13 @@ fn nobody_can_hide_the_pending_posts_that_a_member_signed() {
 }
 
 #[test]
-fn a_stray_line_after_the_ending_is_not_called_a_moved_post() {
+fn a_stray_line_at_the_end_of_an_export_is_reported_as_malformed() {
     let problem = problem_after(|lines| lines.push(b"Sent from my phone".to_vec()));
     assert_eq!(problem.code(), "malformed");
 }
 
 #[test]
-fn a_cut_after_any_line_is_rejected() {
+fn an_export_truncated_after_any_line_is_rejected() {
     for kept in 1..=TIMESTAMP {
         assert_eq!(
             problem_after(|lines| lines.truncate(kept)),
@@ -159,7 +159,7 @@ fn a_cut_after_any_line_is_rejected() {
 }
 
 #[test]
-fn a_removed_line_is_noticed() {
+fn an_export_with_a_line_removed_is_rejected() {
     for (line, problem) in [
         (0, ExportProblem::OutOfOrder),
         (LAST_RECORD, ExportProblem::RecordsRemoved { signed: 3, found: 2 }),
@@ -171,7 +171,7 @@ fn a_removed_line_is_noticed() {
 }
 
 #[test]
-fn an_ending_of_another_conversation_or_another_head_is_rejected() {
+fn an_ending_signed_for_a_different_conversation_or_head_is_rejected() {
     for (members, head) in [
         (3, head(3)),
         (2, head(2)),
@@ -192,7 +192,7 @@ fn an_ending_of_another_conversation_or_another_head_is_rejected() {
 }
 
 #[test]
-fn a_changed_time_role_or_form_is_rejected() {
+fn a_metadata_line_with_a_changed_time_role_or_format_is_rejected() {
     for (line, from, to, problem) in [
         (CONFIRMATION, "2026-", "2027-", ExportProblem::ForeignEnding),
         (ENDING, "2026-", "2027-", ExportProblem::ForeignEnding),
@@ -210,7 +210,7 @@ fn a_changed_time_role_or_form_is_rejected() {
 }
 
 #[test]
-fn no_member_signs_twice_and_no_record_follows_a_signature() {
+fn duplicate_metadata_lines_and_records_after_a_confirmation_are_rejected() {
     for line in [0, CONFIRMATION, ENDING, TIMESTAMP] {
         assert_eq!(
             problem_after(|lines| lines.insert(line, lines[line].clone())),
@@ -224,7 +224,7 @@ fn no_member_signs_twice_and_no_record_follows_a_signature() {
 }
 
 #[test]
-fn a_timestamp_of_a_newer_key_needs_its_rotation() {
+fn a_timestamp_signed_by_a_newer_registry_key_requires_the_key_rotation() {
     let mut lines = signed_lines();
     let newer = AgentKey::from_seed([7; 32]);
     lines[TIMESTAMP] = timestamp(&lines[..TIMESTAMP], &newer, &[]);
@@ -235,7 +235,7 @@ fn a_timestamp_of_a_newer_key_needs_its_rotation() {
 }
 
 #[test]
-fn the_key_in_the_header_is_not_trusted() {
+fn an_export_is_rejected_if_its_header_names_an_untrusted_registry_key() {
     let trusted = AgentKey::from_seed([7; 32]).public_key();
     let error = verify_under(trusted, ExportStart::Genesis, &file(&signed_lines())).unwrap_err();
     assert_eq!((error.line, error.problem), (1, ExportProblem::OtherRegistry));

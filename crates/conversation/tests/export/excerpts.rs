@@ -1,4 +1,5 @@
-//! Tests excerpts: consecutive records between a header and a timestamp.
+//! Tests the verification of excerpts, which are exports of consecutive records between a header and a
+//! timestamp.
 
 use conclave_conversation::binding::HeadSignerRole;
 use conclave_conversation::export::{ExportError, ExportExtent, ExportProblem, ExportStart, MetadataLine};
@@ -8,13 +9,14 @@ use proptest::prelude::*;
 use super::endings::{head, replace, signed_lines, statement, timestamp};
 use super::{LINES, expect_rejection, file, verify_under};
 
-// Indexes into `LINES`.
+// The positions of the records and the re-anchor in `LINES`.
 const GENESIS: usize = 1;
 const SECOND: usize = 2;
 const REANCHOR: usize = 3;
 const THIRD: usize = 4;
 
-/// Builds the header, the membership and the items at these indexes of `LINES`.
+/// Builds an excerpt without its final timestamp: the header, the membership, and the entries of `LINES` at
+/// the indexes in `items`.
 fn without_timestamp(items: &[usize]) -> Vec<Vec<u8>> {
     let header = MetadataLine::Header {
         registry_key: registry(),
@@ -62,14 +64,14 @@ fn an_excerpt_is_rejected_where_a_whole_history_is_expected() {
 }
 
 #[test]
-fn an_excerpt_needs_at_least_one_record_and_has_no_gaps() {
+fn an_excerpt_without_records_or_with_a_gap_is_rejected() {
     for items in [&[][..], &[REANCHOR], &[GENESIS, THIRD], &[SECOND, THIRD]] {
         assert_eq!(problem(&excerpt(items)), ExportProblem::OutOfOrder, "{items:?}");
     }
 }
 
 #[test]
-fn an_excerpt_needs_its_timestamp() {
+fn an_excerpt_without_a_timestamp_is_rejected() {
     let mut lines = without_timestamp(&[SECOND]);
     assert_eq!(problem(&lines), ExportProblem::Truncated);
     replace(&mut lines[0], r#""timestamped":true"#, r#""timestamped":false"#);
@@ -77,7 +79,7 @@ fn an_excerpt_needs_its_timestamp() {
 }
 
 #[test]
-fn no_line_can_follow_the_timestamp_of_an_excerpt() {
+fn a_line_after_the_timestamp_of_an_excerpt_is_rejected() {
     for (last, next) in [(GENESIS, SECOND), (SECOND, REANCHOR)] {
         let lines = excerpt(&[last]);
         let appended = [lines.clone(), vec![LINES[next].clone()]].concat();
@@ -87,7 +89,7 @@ fn no_line_can_follow_the_timestamp_of_an_excerpt() {
 }
 
 #[test]
-fn an_excerpt_cannot_contain_a_confirmation_or_an_ending() {
+fn an_excerpt_with_a_confirmer_or_exporter_statement_is_rejected() {
     for role in [HeadSignerRole::Confirmer, HeadSignerRole::Exporter] {
         let mut lines = without_timestamp(&[GENESIS]);
         lines.push(statement(2, 0, role, head(1)));
@@ -96,7 +98,7 @@ fn an_excerpt_cannot_contain_a_confirmation_or_an_ending() {
 }
 
 #[test]
-fn changing_the_version_does_not_turn_one_kind_of_file_into_the_other() {
+fn editing_the_header_version_does_not_convert_between_a_full_export_and_an_excerpt() {
     let mut whole = signed_lines();
     replace(&mut whole[0], ":4}", ":5}");
     assert_eq!(problem(&whole), ExportProblem::OutOfOrder);
@@ -107,7 +109,7 @@ fn changing_the_version_does_not_turn_one_kind_of_file_into_the_other() {
 
 proptest! {
     #[test]
-    fn no_byte_of_an_excerpt_can_change(place in any::<prop::sample::Index>(), flipped in 1..=u8::MAX) {
+    fn changing_any_byte_of_an_excerpt_fails_verification(place in any::<prop::sample::Index>(), flipped in 1..=u8::MAX) {
         let mut bytes = file(&excerpt(&[SECOND]));
         let place = place.index(bytes.len());
         bytes[place] ^= flipped;
@@ -115,7 +117,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_can_be_appended_to_an_excerpt(
+    fn appending_bytes_to_an_excerpt_fails_verification(
         appended in prop::collection::vec(any::<u8>(), 0..64),
         last in prop_oneof![Just(b'\n'), any::<u8>()],
     ) {
@@ -124,9 +126,9 @@ proptest! {
     }
 }
 
-/// The timestamp's hash covers every earlier line, so its own line is the one that is checked byte by byte.
+/// Checks every byte of the timestamp line. The earlier lines are already covered by the timestamp's hash.
 #[test]
-fn no_byte_of_the_timestamp_line_can_change() {
+fn changing_any_byte_of_the_timestamp_line_fails_verification() {
     let lines = excerpt(&[SECOND]);
     let original = file(&lines);
     for place in file(&lines[..3]).len()..original.len() {

@@ -1,4 +1,4 @@
-//! Tests the verification of exported histories with only the Registry's key.
+//! Tests the verification of exported histories, which requires only the Registry's public key.
 
 mod endings;
 mod excerpts;
@@ -49,7 +49,7 @@ fn file(lines: &[Vec<u8>]) -> Vec<u8> {
         .collect()
 }
 
-/// Verifies a file and counts its records and re-anchors.
+/// Verifies `file` with `key` as the Registry key, and returns the numbers of records and re-anchors in it.
 fn verify_under(key: PublicKey, start: ExportStart, file: &[u8]) -> Result<(usize, usize), ExportError> {
     let mut verifier = ExportVerifier::new(key, history_versions(), start);
     let mut parts: Vec<&[u8]> = file.split(|byte| *byte == b'\n').collect();
@@ -75,7 +75,7 @@ fn expect_rejection(file: &[u8]) -> (u64, ExportProblem) {
     (error.line, error.problem)
 }
 
-/// Builds a file from the lines at these indexes.
+/// Builds an export file from the entries of `LINES` at the indexes in `places`.
 fn file_from_lines(places: &[usize]) -> Vec<u8> {
     file(
         &places
@@ -86,7 +86,7 @@ fn file_from_lines(places: &[usize]) -> Vec<u8> {
 }
 
 #[test]
-fn a_whole_history_verifies_and_every_line_says_what_it_is() {
+fn verifier_accepts_a_complete_history_and_reports_the_kind_of_each_line() {
     assert_eq!(verify(&file(&LINES)), Ok((3, 1)));
     let mut verifier = ExportVerifier::new(registry(), history_versions(), ExportStart::Genesis);
     for (place, line) in LINES.iter().enumerate() {
@@ -108,7 +108,7 @@ static KEPT: &[u8] = include_bytes!("history.jsonl");
 static KEPT_KEY: &[u8] = include_bytes!("registry.json");
 
 #[test]
-fn the_kept_export_verifies_and_is_what_is_written_now() {
+fn the_export_fixture_verifies_and_matches_the_current_encoding() {
     let key = PublicJwk::from_canonical_bytes(KEPT_KEY.trim_ascii()).unwrap();
     assert_eq!(
         verify_under(key.public_key(), ExportStart::Genesis, KEPT),
@@ -118,12 +118,12 @@ fn the_kept_export_verifies_and_is_what_is_written_now() {
 }
 
 #[test]
-fn an_empty_conversation_is_its_members_alone() {
+fn an_export_with_only_the_membership_line_verifies_as_an_empty_conversation() {
     assert_eq!(verify(&file_from_lines(&[0])), Ok((0, 0)));
 }
 
 #[test]
-fn a_file_cut_between_lines_is_a_beginning_and_one_cut_within_a_line_is_rejected() {
+fn a_truncated_export_verifies_only_if_it_ends_at_a_line_boundary() {
     for (lines, holds) in [(2, (1, 0)), (3, (2, 0)), (4, (2, 1)), (5, (3, 1))] {
         assert_eq!(verify(&file(&LINES[..lines])), Ok(holds));
     }
@@ -140,7 +140,7 @@ fn a_file_cut_between_lines_is_a_beginning_and_one_cut_within_a_line_is_rejected
 }
 
 #[test]
-fn a_line_left_out_repeated_or_moved_is_named() {
+fn a_missing_duplicate_or_reordered_line_is_rejected_with_its_line_number() {
     for (places, line) in [
         (&[0, 2, 3, 4][..], 2),
         (&[0, 1, 3, 4], 3),
@@ -168,7 +168,7 @@ fn a_line_left_out_repeated_or_moved_is_named() {
 
 // CONV-D08
 #[test]
-fn an_author_cannot_use_one_post_id_for_two_different_posts() {
+fn an_export_is_rejected_if_an_author_reuses_a_post_id_for_different_content() {
     let conversation = Conversation::new(2);
     let anchor = conversation.genesis_anchor();
     let genesis = conversation.certified_genesis(0, "hello");
@@ -202,7 +202,7 @@ fn an_author_cannot_use_one_post_id_for_two_different_posts() {
 }
 
 #[test]
-fn nothing_verifies_under_another_registrys_key() {
+fn an_export_is_rejected_under_a_different_registry_key() {
     let stranger = Agent::new(7).key.public_key();
     let error = verify_under(stranger, ExportStart::Genesis, &file(&LINES)).unwrap_err();
     assert_eq!(
@@ -212,7 +212,7 @@ fn nothing_verifies_under_another_registrys_key() {
 }
 
 #[test]
-fn a_record_of_other_members_is_rejected() {
+fn a_record_from_a_different_membership_is_rejected() {
     let others = export_lines(&Conversation::new(3));
     let mixed = file(&[LINES[0].clone(), others[1].clone()]);
     assert!(matches!(
@@ -222,19 +222,19 @@ fn a_record_of_other_members_is_rejected() {
 }
 
 #[test]
-fn an_excerpt_verifies_only_for_whoever_asks_for_one() {
+fn a_history_without_genesis_verifies_only_with_export_start_anywhere() {
     for places in [&[0, 2][..], &[0, 2, 3, 4], &[0, 3, 4], &[0, 4]] {
         let excerpt = file_from_lines(places);
         assert_eq!(expect_rejection(&excerpt), (2, ExportProblem::OutOfOrder));
         assert!(verify_under(registry(), ExportStart::Anywhere, &excerpt).is_ok());
     }
-    // An excerpt must not have gaps either.
+    // Even `ExportStart::Anywhere` does not allow a gap between records.
     let gap = file_from_lines(&[0, 1, 4]);
     assert!(verify_under(registry(), ExportStart::Anywhere, &gap).is_err());
 }
 
 #[test]
-fn after_a_line_that_is_rejected_no_other_is_taken() {
+fn verifier_rejects_all_further_input_after_an_invalid_line() {
     let mut verifier = ExportVerifier::new(registry(), history_versions(), ExportStart::Genesis);
     verifier.verify_line(&LINES[0]).unwrap();
     assert_eq!(
@@ -250,7 +250,7 @@ fn after_a_line_that_is_rejected_no_other_is_taken() {
 }
 
 #[test]
-fn a_line_longer_than_any_value_is_not_looked_into() {
+fn verifier_rejects_a_line_over_the_size_limit() {
     let mut verifier = ExportVerifier::new(registry(), history_versions(), ExportStart::Genesis);
     let long = vec![b'['; EXPORT_LINE_BYTES_MAX + 1];
     assert_eq!(
@@ -263,7 +263,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(768))]
 
     #[test]
-    fn no_byte_of_an_export_can_change(place: prop::sample::Index, other in 1..=255_u8) {
+    fn changing_any_byte_of_an_export_fails_verification(place: prop::sample::Index, other in 1..=255_u8) {
         let mut bytes = file(&LINES);
         let place = place.index(bytes.len());
         bytes[place] ^= other;
@@ -271,7 +271,7 @@ proptest! {
     }
 
     #[test]
-    fn any_line_after_any_beginning_is_taken_or_rejected(after in 0..5_usize, line in prop::collection::vec(any::<u8>(), 0..200)) {
+    fn a_random_line_after_a_valid_prefix_is_rejected(after in 0..5_usize, line in prop::collection::vec(any::<u8>(), 0..200)) {
         let bytes = [file(&LINES[..after]), line, b"\n".to_vec()].concat();
         prop_assert!(verify(&bytes).is_err());
     }

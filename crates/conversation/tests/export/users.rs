@@ -24,8 +24,8 @@ fn header(users: &[&str]) -> String {
     header.encode()
 }
 
-/// Verifies `header` followed by a membership of two: Dana's device, and an impostor with a self-chosen name
-/// and Carol's principal.
+/// Verifies `header` followed by a two-member membership. One member is Dana's device, and the other is an
+/// impostor whose agent card has a self-chosen name and Carol's principal id.
 fn verify(header: &str) -> Result<(), ExportProblem> {
     let device = Agent::new(0).reissued(device_name(Agent::new(0).id()), id(DANA).principal_id());
     let impostor = Agent::new(1).reissued("mallory".parse().unwrap(), id("carol").principal_id());
@@ -41,7 +41,7 @@ fn verify(header: &str) -> Result<(), ExportProblem> {
 }
 
 #[test]
-fn a_header_can_name_only_users_whose_devices_are_members() {
+fn a_header_is_rejected_if_it_lists_a_user_with_no_member_device() {
     assert_eq!(verify(&header(&[DANA])), Ok(()));
     for users in [&["dana@example.org"][..], &["carol"], &[DANA, "carol"]] {
         assert_eq!(verify(&header(users)), Err(ExportProblem::ForeignUser));
@@ -49,7 +49,7 @@ fn a_header_can_name_only_users_whose_devices_are_members() {
 }
 
 #[test]
-fn users_have_one_form() {
+fn a_header_with_a_malformed_or_non_canonical_user_list_is_rejected() {
     let valid = header(&["dana"]);
     for (from, to) in [
         (r#"["dana"]"#, "[]"),

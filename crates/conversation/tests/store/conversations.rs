@@ -1,4 +1,5 @@
-//! Tests the transitions that bind an identity, store a first post, and create or restart a conversation.
+//! Tests the store transitions that bind an identity, store a first post, and create or restart a
+//! conversation.
 
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
@@ -8,7 +9,7 @@ use conclave_conversation::test_support::sample_rows::*;
 use super::{apply, assert_applied, is_conflict, is_invalid, rows};
 
 #[test]
-fn an_identity_is_bound_once() {
+fn binding_an_identity_is_idempotent_and_a_different_identity_conflicts() {
     let store = MemoryStore::new();
     assert_applied(&store, identity(LOCAL));
     assert_eq!(apply(&store, identity(LOCAL)), Ok(TransitionOutcome::Existing));
@@ -17,7 +18,7 @@ fn an_identity_is_bound_once() {
 
 // CONV-G03
 #[test]
-fn a_first_post_and_its_foundation_are_one_transition_and_a_competing_foundation_a_conflict() {
+fn a_first_post_creates_its_conversation_atomically_and_a_competing_genesis_conflicts() {
     let store = MemoryStore::new();
     let first = BindPostIntent {
         genesis_rows: Some(foundation("members")),
@@ -58,7 +59,7 @@ fn a_first_post_and_its_foundation_are_one_transition_and_a_competing_foundation
 
 // CONV-G04
 #[test]
-fn a_genesis_lock_and_its_foundation_are_one_transition_and_a_competing_genesis_a_conflict() {
+fn lock_genesis_is_idempotent_and_a_competing_genesis_conflicts() {
     let store = MemoryStore::new();
     assert_applied(&store, identity(LOCAL));
     let genesis = LockGenesis {
@@ -82,7 +83,7 @@ fn a_genesis_lock_and_its_foundation_are_one_transition_and_a_competing_genesis_
 
 // CONV-G13
 #[test]
-fn an_empty_conversation_is_restarted_with_its_posts_and_one_with_a_record_is_not() {
+fn replacing_the_genesis_anchor_keeps_pending_posts_and_fails_once_a_record_is_certified() {
     let restart = |anchor: &str| ReplaceGenesisAnchor {
         membership: foundation("members").membership,
         expected: foundation("members").anchor,

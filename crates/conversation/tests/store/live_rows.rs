@@ -1,5 +1,5 @@
-//! Tests how commits reach the tables: they need few writes, lose nothing on a restart, and check the fence
-//! (a stored counter that detects a second writer).
+//! Tests how commits are persisted to the tables. A commit must need few writes, survive a restart, and check
+//! the fence (a stored counter that detects a second writer).
 
 use conclave_conversation::store::rows::OutboundRow;
 use conclave_conversation::store::transition::{
@@ -57,7 +57,7 @@ fn complete_transition(number: u64) -> Transition {
 }
 
 #[test]
-fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_table() {
+fn commits_for_a_post_write_only_two_journal_rows_and_the_certified_record() {
     let mut database = Database::new();
     let a = record(HEAD, "a", OTHER, "post 1");
     let merge = |evidence| {
@@ -113,7 +113,7 @@ fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_tab
 }
 
 #[test]
-fn changes_go_to_their_tables_when_they_are_large_or_old() {
+fn journaled_changes_are_flushed_to_their_tables_when_large_or_old() {
     let mut database = Database::new();
     let large = |number| {
         let canonical_signed_message = "x".repeat(40_000);
@@ -141,7 +141,7 @@ fn changes_go_to_their_tables_when_they_are_large_or_old() {
 }
 
 #[test]
-fn a_writer_is_rejected_after_another_has_committed_or_the_store_was_emptied() {
+fn a_stale_writer_is_rejected_after_another_commit_or_after_the_store_is_cleared() {
     let mut database = Database::new();
     let outdated = database.live.clone();
     database.commit(&[lock_transition(HEAD, "a").into()], FlushMode::WhenDue);
@@ -155,7 +155,7 @@ fn a_writer_is_rejected_after_another_has_committed_or_the_store_was_emptied() {
 }
 
 #[test]
-fn a_malformed_journal_is_corruption_and_names_its_line() {
+fn a_malformed_journal_is_reported_as_corruption_with_its_line_number() {
     let open = |name: &str, text: &str| {
         let table = Table::Journal;
         let key = Key::single(name);
@@ -189,7 +189,7 @@ fn a_malformed_journal_is_corruption_and_names_its_line() {
 proptest! {
     // CONV-N01
     #[test]
-    fn restarts_and_flushes_at_any_commit_change_no_row(steps in proptest::collection::vec(any::<(u8, u8, bool)>(), 1..40)) {
+    fn stored_rows_do_not_depend_on_when_restarts_and_flushes_happen(steps in proptest::collection::vec(any::<(u8, u8, bool)>(), 1..40)) {
         let mut lazy = Database::new();
         let mut eager = Database::new();
         let mut pending = Vec::new();

@@ -1,4 +1,4 @@
-//! Tests the transitions that lock an action, store its signatures and supersede the lock.
+//! Tests the store transitions that lock an action, store its signatures and supersede the lock.
 
 use conclave_conversation::store::TransitionOutcome;
 use conclave_conversation::store::rows::*;
@@ -10,7 +10,7 @@ use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 // CONV-D04
 #[test]
-fn a_predecessor_is_locked_by_one_action() {
+fn locking_a_second_action_on_the_same_predecessor_conflicts() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     assert_eq!(
@@ -31,7 +31,7 @@ fn supersede(certificate: Vec<EvidenceRow>) -> SupersedeLock {
 
 // CONV-D20
 #[test]
-fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate() {
+fn superseding_a_lock_replaces_its_signatures_with_the_new_certificate() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     let previous_record_hash = HEAD.map(id);
@@ -81,7 +81,7 @@ fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate()
 
 // CONV-D19, CONV-D22
 #[test]
-fn neither_a_staged_action_nor_a_genesis_loses_its_lock() {
+fn the_lock_of_a_staged_action_or_a_genesis_cannot_be_superseded() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     let staged = record(HEAD, "a", OTHER, "post 1");
@@ -98,7 +98,7 @@ fn neither_a_staged_action_nor_a_genesis_loses_its_lock() {
 }
 
 #[test]
-fn evidence_needs_its_subject_and_keeps_its_first_bytes() {
+fn merge_evidence_requires_a_stored_subject_and_rejects_conflicting_bytes() {
     let store = store();
     let previous_record_hash = HEAD.map(id);
     let merge = |evidence| MergeEvidence {

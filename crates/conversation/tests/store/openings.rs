@@ -36,7 +36,7 @@ fn row(version: u32, migrated_from: Option<u32>) -> Vec<u8> {
     .encode()
 }
 
-/// Describes a previously used store with this schema row.
+/// Returns the state of a previously used store whose schema row is `schema`.
 fn used_store(schema: &[u8]) -> DatabaseState<'_> {
     DatabaseState {
         tables: Some(&Table::ALL),
@@ -51,7 +51,7 @@ fn used_store(schema: &[u8]) -> DatabaseState<'_> {
 
 // CONV-G01
 #[test]
-fn a_store_is_made_reopened_migrated_or_rejected_for_one_of_three_reasons() {
+fn a_store_is_initialized_reopened_migrated_or_rejected_depending_on_its_schema() {
     assert_eq!(decide_opening(&DatabaseState::ABSENT), Ok(OpenAction::Initialize));
     let empty = DatabaseState {
         tables: Some(&Table::ALL),
@@ -107,7 +107,7 @@ fn a_store_is_made_reopened_migrated_or_rejected_for_one_of_three_reasons() {
 
 // CONV-G01
 #[test]
-fn a_newer_release_may_have_other_tables_and_say_more_in_its_schema_row() {
+fn a_newer_schema_is_recognized_despite_different_tables_and_unknown_fields() {
     let row = format!(r#"{{"version":{},"tables":["a"]}}"#, CURRENT + 5);
     let newer = DatabaseState {
         tables: Some(&[Table::SchemaMeta]),
@@ -122,7 +122,7 @@ fn a_newer_release_may_have_other_tables_and_say_more_in_its_schema_row() {
 
 // CONV-G01
 #[test]
-fn a_store_from_before_the_first_release_is_too_old() {
+fn a_store_from_before_the_first_release_is_rejected_as_too_old() {
     for version in 1..=6 {
         assert_eq!(
             opening::decide_open_action(&used_store(&row(version, None)), StoreLayouts::RELEASED),
@@ -144,7 +144,7 @@ fn a_store_that_an_earlier_release_migrated_can_be_migrated_again() {
 
 // CONV-G01
 #[test]
-fn a_store_needs_the_tables_of_its_own_layout() {
+fn a_store_missing_a_table_of_its_own_layout_is_rejected_as_evicted() {
     let judged = |version, missing| {
         let tables: Vec<_> = Table::ALL.into_iter().filter(|table| *table != missing).collect();
         decide_opening(&DatabaseState {
@@ -163,7 +163,7 @@ fn a_store_needs_the_tables_of_its_own_layout() {
 
 // CONV-G14
 #[test]
-fn a_store_with_a_cursor_is_finished_or_restored_and_never_started() {
+fn an_interrupted_migration_can_be_resumed_or_restored_unless_its_layout_is_too_old() {
     let at = |layout| {
         let cursor = Some(MigrationCursor {
             layout,
@@ -206,7 +206,7 @@ fn an_older_store_that_lost_its_history_is_not_migrated() {
 
 // CONV-N04
 #[test]
-fn a_key_beside_another_store_or_none_signs_nothing() {
+fn a_key_whose_store_is_missing_or_mismatched_is_rejected_as_evicted() {
     let schema = row(CURRENT, None);
     let store = used_store(&schema);
     let lost = [
@@ -248,8 +248,7 @@ fn a_key_beside_another_store_or_none_signs_nothing() {
             "{found:?}: {rejected:?}"
         );
     }
-    // A store that has a key but on which no endpoint has ever run has signed nothing, so it is safe to
-    // reopen.
+    // If no endpoint has ever run on the store, its key has signed nothing, so it is safe to reopen.
     let young = DatabaseState {
         was_started: false,
         is_bound: false,
@@ -265,7 +264,7 @@ fn a_key_beside_another_store_or_none_signs_nothing() {
 
 // CONV-G14
 #[test]
-fn a_backup_is_put_back_only_until_the_migrated_store_was_started() {
+fn a_backup_can_be_restored_only_before_the_migrated_store_is_first_started() {
     let old = row(BASELINE, None);
     let migrated = row(CURRENT, Some(BASELINE));
     let unstarted = DatabaseState {

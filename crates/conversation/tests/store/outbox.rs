@@ -1,4 +1,5 @@
-//! Tests the outbox transitions and the obligations to send record copies.
+//! Tests the store transitions for the outbox, and for the obligations to send copies of a record to other
+//! members.
 
 use conclave_conversation::store::TransitionOutcome;
 use conclave_conversation::store::rows::*;
@@ -9,7 +10,7 @@ use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 // CONV-H01
 #[test]
-fn an_envelope_is_begun_once_and_completed_once() {
+fn enqueuing_starting_and_completing_an_outbound_envelope_are_idempotent() {
     let store = store();
     assert_applied(&store, enqueue_transition(0));
     assert_eq!(
@@ -55,7 +56,7 @@ fn an_envelope_is_begun_once_and_completed_once() {
 
 // CONV-H02, CONV-H03
 #[test]
-fn a_set_of_envelopes_is_discarded_whole_and_an_obligation_is_owed_again() {
+fn discarding_outbound_envelopes_is_atomic_and_lets_a_record_copy_be_enqueued_again() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     assert_applied(&store, stage_transition(&record(HEAD, "a", OTHER, "post 1"), 1));

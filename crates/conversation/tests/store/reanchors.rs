@@ -1,4 +1,5 @@
-//! Tests the re-anchor transitions: candidates, local votes, and the rows deleted with the old anchor.
+//! Tests the store transitions for re-anchoring: staging candidates, storing local votes, and deleting the
+//! rows of the old anchor.
 
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
@@ -10,7 +11,7 @@ use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 // CONV-G06
 #[test]
-fn after_a_candidate_away_from_an_anchor_no_own_vote_under_it_is_kept_alone_or_in_a_whole_record() {
+fn a_staged_reanchor_candidate_blocks_local_votes_under_the_old_anchor() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
@@ -34,7 +35,7 @@ fn after_a_candidate_away_from_an_anchor_no_own_vote_under_it_is_kept_alone_or_i
     assert_applied(&store, late_vote("a", 1, "agt_y"));
 }
 
-/// Locks and stages action `a` at the head.
+/// Locks and stages action `a` at the head, and stores the local signature and vote for it.
 fn stage_a(store: &MemoryStore) {
     assert_applied(store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
@@ -52,7 +53,7 @@ fn stage_a(store: &MemoryStore) {
 
 // CONV-G05
 #[test]
-fn a_candidate_is_staged_neither_behind_a_staged_successor_nor_beside_another_of_its_scope() {
+fn staging_a_reanchor_conflicts_with_a_staged_record_or_a_competing_candidate() {
     let store = store();
     let stage = |anchor: &str, instance: &str, locked: Option<HeadLock>| StageReanchor {
         candidate: candidate(anchor, instance),
@@ -93,7 +94,7 @@ fn a_candidate_is_staged_neither_behind_a_staged_successor_nor_beside_another_of
 
 // CONV-G07
 #[test]
-fn a_completed_reanchor_takes_the_lock_at_its_head_and_everything_kept_about_it() {
+fn switching_anchors_deletes_the_lock_at_the_head_and_all_related_rows() {
     // First case: a locally staged re-anchor completes while the store has another candidate that would
     // replace the same anchor.
     let store = store();

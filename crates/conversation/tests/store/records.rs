@@ -1,4 +1,4 @@
-//! Tests the transitions that stage and certify a record and acknowledge its delivery.
+//! Tests the store transitions that stage and certify a record and acknowledge its delivery.
 
 use conclave_conversation::store::rows::*;
 use conclave_conversation::store::transition::*;
@@ -8,7 +8,7 @@ use conclave_conversation::test_support::sample_rows::*;
 use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 #[test]
-fn a_record_is_staged_at_the_head_under_the_current_anchor_by_its_lock_alone() {
+fn staging_a_record_requires_the_current_head_the_current_anchor_and_a_matching_lock() {
     let store = store();
     let a = record(HEAD, "a", OTHER, "post 1");
     let stage = |record: &StagedRecordRow| stage_transition(record, 1);
@@ -33,7 +33,7 @@ fn a_record_is_staged_at_the_head_under_the_current_anchor_by_its_lock_alone() {
 
 // CONV-E14
 #[test]
-fn a_remote_record_is_certified_with_its_delivery_or_not_at_all() {
+fn certifying_a_remote_record_stores_its_delivery_atomically() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
@@ -62,7 +62,7 @@ fn delivery_at(store: &MemoryStore, ordinal: usize) -> DeliveryState {
 }
 
 #[test]
-fn a_certified_record_replaces_its_lock_core_obligation_and_evidence_but_loses_no_statement() {
+fn certifying_a_record_deletes_its_pending_rows_and_must_keep_every_stored_signature() {
     let store = store();
     let a = record(HEAD, "a", OTHER, "post 1");
     assert_applied(&store, lock_transition(HEAD, "a"));
@@ -93,7 +93,7 @@ fn a_certified_record_replaces_its_lock_core_obligation_and_evidence_but_loses_n
 
 // CONV-D04
 #[test]
-fn a_predecessor_with_a_certified_successor_is_never_locked_again() {
+fn a_predecessor_with_a_certified_successor_cannot_be_locked_again() {
     let store = store();
     let genesis = LockGenesis {
         genesis_rows: foundation("members"),
@@ -105,7 +105,7 @@ fn a_predecessor_with_a_certified_successor_is_never_locked_again() {
 
 // CONV-M09, CONV-M02
 #[test]
-fn the_same_record_again_keeps_its_token_and_another_in_its_place_is_a_conflict() {
+fn recertifying_a_record_keeps_its_delivery_token_and_a_different_record_conflicts() {
     let store = store();
     let again = |action| certify_transition(&record(None, action, OTHER, "post 0"), 0, delivery(1));
     assert_eq!(apply(&store, again("genesis")), Ok(TransitionOutcome::Existing));
@@ -114,7 +114,7 @@ fn the_same_record_again_keeps_its_token_and_another_in_its_place_is_a_conflict(
 }
 
 #[test]
-fn a_local_record_finishes_its_post_keeps_its_key_and_is_not_delivered() {
+fn certifying_a_local_record_deletes_its_intent_keeps_its_send_key_and_has_no_delivery() {
     let store = store();
     let a = record(HEAD, "a", LOCAL, "mine");
     let whole = |completion| CertifyRecord {
@@ -153,7 +153,7 @@ fn a_local_record_finishes_its_post_keeps_its_key_and_is_not_delivered() {
 }
 
 #[test]
-fn a_record_takes_the_next_place_of_the_chain_and_no_other() {
+fn certifying_a_record_requires_the_next_ordinal_and_delivery_number() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
@@ -171,7 +171,7 @@ fn a_record_takes_the_next_place_of_the_chain_and_no_other() {
 }
 
 #[test]
-fn a_late_statement_joins_its_record_in_order_and_keeps_its_first_bytes() {
+fn a_late_vote_is_inserted_in_member_order_and_cannot_be_overwritten() {
     let store = store();
     let vote = late_vote("genesis", 0, "agt_x");
     assert!(is_invalid(apply(&store, late_vote("genesis", 1, "agt_x"))));
@@ -188,7 +188,7 @@ fn a_late_statement_joins_its_record_in_order_and_keeps_its_first_bytes() {
 
 // CONV-M03
 #[test]
-fn a_delivery_is_acknowledged_by_its_own_token_once() {
+fn acknowledging_a_delivery_requires_its_token_and_is_idempotent() {
     let store = store();
     let acknowledge = |ordinal, token: &str| AcknowledgeDelivery {
         conversation_id: id(CONVERSATION),

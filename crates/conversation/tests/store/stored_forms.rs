@@ -33,7 +33,7 @@ fn reencode_row(table: Table, key: &Value, text: &str) -> String {
         Table::StagedRecords => round_trip::<StagedRecordRow>,
         Table::ProtocolEvidence => round_trip::<EvidenceRow>,
         Table::CertifiedRecords => round_trip_binary,
-        Table::RecordPages => unreachable!("`a_page_keeps_its_bytes` pins them"),
+        Table::RecordPages => unreachable!("`a_record_page_round_trips_its_pinned_encoding` pins them"),
         Table::Reanchors => round_trip::<ReanchorRow>,
         Table::Journal => unreachable!("`live_rows` pins its text"),
         Table::OutboundMessages => round_trip::<OutboundRow>,
@@ -58,7 +58,7 @@ fn reencode_row(table: Table, key: &Value, text: &str) -> String {
 }
 
 #[test]
-fn every_kind_of_row_keeps_its_key_and_its_text() {
+fn every_row_type_round_trips_its_pinned_key_and_encoding() {
     let mut seen = BTreeSet::from([Table::RecordPages, Table::Journal]);
     for line in include_str!("rows_v9.txt").lines() {
         let (name, rest) = line.split_once(' ').unwrap();
@@ -71,7 +71,7 @@ fn every_kind_of_row_keeps_its_key_and_its_text() {
 }
 
 #[test]
-fn every_row_of_the_recorded_store_is_written_back_unchanged() {
+fn every_row_of_the_store_fixture_reencodes_unchanged() {
     let store: Value = include_str!("../../../../tests/fixtures/store_v9.json")
         .parse()
         .unwrap();
@@ -87,7 +87,7 @@ fn every_row_of_the_recorded_store_is_written_back_unchanged() {
 }
 
 #[test]
-fn a_certified_record_that_is_cut_extended_unordered_or_misfiled_is_corruption() {
+fn decoding_a_certified_record_rejects_a_wrong_length_wrong_key_or_duplicate_vote() {
     let store = super::store();
     let mut row: CertifiedRecordRow = super::rows(&store).remove(0);
     let key = row.key();
@@ -104,7 +104,7 @@ fn a_certified_record_that_is_cut_extended_unordered_or_misfiled_is_corruption()
 }
 
 #[test]
-fn a_malformed_id_or_an_id_of_another_kind_is_corruption() {
+fn decoding_a_row_rejects_a_malformed_id_or_an_id_of_the_wrong_type() {
     let key = IdentityBindingRow::singleton_key();
     let decode = |id: &str| {
         let text = format!(r#"{{"agent_id":"{id}","canonical_agent_card":""}}"#);
@@ -117,7 +117,7 @@ fn a_malformed_id_or_an_id_of_another_kind_is_corruption() {
 }
 
 #[test]
-fn a_page_keeps_its_bytes() {
+fn a_record_page_round_trips_its_pinned_encoding() {
     let facts = [
         &[1; 32][..],
         &[2; 32],

@@ -1,4 +1,4 @@
-//! Tests the transitions for cursors and watched conversations.
+//! Tests the store transitions for transport cursors and watched conversations.
 
 use conclave_conversation::binding::ConversationSecret;
 use conclave_conversation::store::TransitionOutcome;
@@ -9,7 +9,7 @@ use conclave_conversation::test_support::sample_rows::*;
 use super::{apply, assert_applied, is_conflict, rows, store};
 
 #[test]
-fn a_cursor_moves_forward_within_an_instance_and_starts_again_in_another() {
+fn a_cursor_can_move_backwards_only_when_the_router_instance_changes() {
     let store = store();
     let cursor = |instance: &str, position| AdvanceCursor {
         cursor: TransportCursorRow {
@@ -33,7 +33,7 @@ fn watch(conversation: &str) -> WatchConversation {
 }
 
 #[test]
-fn a_secret_can_change_until_a_genesis_is_signed() {
+fn a_conversation_secret_can_change_only_until_genesis_is_signed() {
     let store = store();
     let named = |secret: Option<u8>, has_signed| {
         let mut transition = watch(CONVERSATION);
@@ -49,7 +49,7 @@ fn a_secret_can_change_until_a_genesis_is_signed() {
 }
 
 #[test]
-fn a_request_is_dropped_with_its_cursor_and_a_stored_conversation_never() {
+fn unwatching_deletes_an_invitation_cursor_but_conflicts_for_a_stored_conversation() {
     let store = store();
     assert!(is_conflict(apply(
         &store,

@@ -42,7 +42,7 @@ proptest! {
 
     // CONV-A01, CONV-A02
     #[test]
-    fn any_order_with_or_without_the_local_name_is_one_conversation(
+    fn a_group_address_resolves_the_same_in_any_order_with_or_without_the_local_name(
         order in Just((1..12).collect::<Vec<usize>>()).prop_shuffle(),
         place in proptest::option::of(0..11_usize),
     ) {
@@ -61,7 +61,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_parsed_or_rejected(address in "(agent:|group:)?[a-c0,:-]{0,40}|.{0,40}") {
+    fn any_address_that_parses_round_trips_through_its_canonical_form(address in "(agent:|group:)?[a-c0,:-]{0,40}|.{0,40}") {
         if let Ok(destination) = parse(&address) {
             let canonical = destination.canonical();
             prop_assert_eq!(parse(&canonical).unwrap(), destination);
@@ -71,7 +71,7 @@ proptest! {
 
 // CONV-A03
 #[test]
-fn a_name_given_twice_is_rejected() {
+fn a_group_address_with_a_duplicate_name_is_rejected() {
     for address in [
         "group:agent-1,agent-2,agent-1",
         "group:agent-1,agent-1",
@@ -87,7 +87,7 @@ fn a_name_given_twice_is_rejected() {
 
 // CONV-A04
 #[test]
-fn an_agent_does_not_address_itself() {
+fn an_address_that_names_only_the_local_agent_is_rejected() {
     assert_eq!(parse("agent:agent-0"), Err(AddressError::OwnAddress));
     assert_eq!(rejection("agent:agent-0"), AddressRejection::InvalidAddress);
     assert_eq!(rejection("group:agent-0"), AddressRejection::MembershipInvalid);
@@ -95,7 +95,7 @@ fn an_agent_does_not_address_itself() {
 
 // CONV-A05, CONV-A06
 #[test]
-fn a_group_of_one_other_agent_is_its_direct_conversation() {
+fn a_group_address_with_one_other_agent_resolves_to_the_direct_conversation() {
     let direct = resolve("agent:agent-1").unwrap();
     for address in ["group:agent-1", "group:agent-0,agent-1", "group:agent-1,agent-0"] {
         assert_eq!(resolve(address).unwrap(), direct);
@@ -114,7 +114,7 @@ fn a_group_of_one_other_agent_is_its_direct_conversation() {
 
 // CONV-A06
 #[test]
-fn a_group_has_three_to_thirty_two_members() {
+fn a_group_address_accepts_3_to_32_members_and_rejects_more() {
     for members in [3, 32] {
         assert_eq!(resolve(&group(1..members)).unwrap().len(), members);
         assert_eq!(resolve(&group(0..members)).unwrap().len(), members);
@@ -127,7 +127,7 @@ fn a_group_has_three_to_thirty_two_members() {
 
 // CONV-A07
 #[test]
-fn a_name_without_a_card_is_an_unknown_agent() {
+fn resolving_a_name_without_an_agent_card_fails_with_unknown_agent() {
     for address in ["agent:nobody", "group:agent-1,nobody"] {
         let error = resolve(address).expect_err("unknown");
         assert_eq!(error, AddressError::UnknownAgent(name("nobody")));
@@ -136,7 +136,7 @@ fn a_name_without_a_card_is_an_unknown_agent() {
 }
 
 #[test]
-fn a_card_of_another_name_is_no_card() {
+fn resolve_fails_with_unknown_agent_if_the_card_has_a_different_name() {
     let other = Agent::new(2).card;
     let error = parse("agent:agent-1")
         .unwrap()
@@ -145,7 +145,7 @@ fn a_card_of_another_name_is_no_card() {
 }
 
 #[test]
-fn a_misspelled_address_is_invalid() {
+fn a_malformed_address_is_rejected() {
     for address in [
         "",
         "agent",

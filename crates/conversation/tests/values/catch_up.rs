@@ -71,7 +71,7 @@ impl History {
 
 // CONV-I01
 #[test]
-fn before_genesis_only_genesis_comes_next() {
+fn a_genesis_page_is_valid_only_as_the_reply_to_an_empty_history() {
     let history = sample_history();
     let nothing = history.conversation.catch_up_request(1, None);
     let page = history
@@ -99,7 +99,7 @@ fn before_genesis_only_genesis_comes_next() {
 }
 
 #[test]
-fn each_item_of_a_history_follows_its_own_position_only() {
+fn a_catch_up_page_verifies_only_if_its_item_follows_the_requested_position() {
     let history = sample_history();
     let at_anchor = history.conversation.catch_up_request(
         1,
@@ -126,7 +126,7 @@ fn each_item_of_a_history_follows_its_own_position_only() {
 
 // CONV-F15
 #[test]
-fn a_page_is_attested_by_its_sender() {
+fn a_catch_up_page_is_rejected_unless_its_sender_signed_the_attestation() {
     let history = sample_history();
     let page = history.page(history.request_after(&history.genesis), history.second.to_value());
     let rejected = history.verify_from(2, page);
@@ -134,7 +134,7 @@ fn a_page_is_attested_by_its_sender() {
 }
 
 #[test]
-fn an_attestation_is_about_this_request_item_and_hint() {
+fn a_page_attestation_must_match_the_request_the_item_and_the_has_more_flag() {
     let history = sample_history();
     let page = history.page(history.request_after(&history.genesis), history.second.to_value());
     assert!(history.verify(page.clone()).is_ok());
@@ -176,7 +176,7 @@ fn an_attestation_is_about_this_request_item_and_hint() {
 }
 
 #[test]
-fn an_incomplete_answer_attests_that_nothing_is_there() {
+fn an_incomplete_catch_up_reply_requires_its_sender_to_attest_that_it_has_no_item() {
     let history = sample_history();
     let conversation = &history.conversation;
     let request = history.request_after(&history.third);
@@ -205,7 +205,7 @@ fn an_incomplete_answer_attests_that_nothing_is_there() {
 }
 
 #[test]
-fn a_request_is_its_senders_own_and_about_this_membership() {
+fn a_catch_up_request_with_a_wrong_sender_wrong_membership_or_partial_position_is_rejected() {
     let history = sample_history();
     let membership = &history.conversation.membership;
     let request = history.request_after(&history.genesis);

@@ -36,7 +36,7 @@ fn verify(
     )
 }
 
-/// Verifies these entries as an action certificate under `rule`.
+/// Verifies `entries` as a certificate for `ACTION` under `rule`.
 fn verify_action(
     conversation: &Conversation,
     entries: Vec<EncodedSignedMessage>,
@@ -92,7 +92,7 @@ fn a_durability_certificate_needs_a_quorum_of_votes() {
 
 // CONV-C02
 #[test]
-fn every_certificate_completes_from_its_threshold_to_all_members_for_every_size() {
+fn every_certificate_rule_accepts_only_signer_counts_from_its_threshold_to_the_group_size() {
     let conversation = Conversation::new(32);
     let body = conversation.reanchor(AnchorHash::from_bytes([1; 32]), RECORD, 1);
     let author = conversation.agent(0).id();
@@ -136,7 +136,7 @@ fn every_certificate_completes_from_its_threshold_to_all_members_for_every_size(
 
 // CONV-C03
 #[test]
-fn genesis_needs_every_member() {
+fn a_genesis_certificate_needs_a_signature_from_every_member() {
     let conversation = Conversation::new(4);
     let rule = CertificateRule::GenesisAction;
     let three = encoded_messages(&conversation.action_signatures(0..3, ACTION));
@@ -156,7 +156,7 @@ fn genesis_needs_every_member() {
 
 // CONV-C04
 #[test]
-fn a_post_needs_its_author_among_the_quorum() {
+fn a_post_certificate_needs_a_quorum_that_includes_the_author() {
     let conversation = Conversation::new(4);
     let three = encoded_messages(&conversation.action_signatures(0..3, ACTION));
     assert!(verify_action(&conversation, three.clone(), &post_rule(&conversation, 2)).is_ok());
@@ -168,7 +168,7 @@ fn a_post_needs_its_author_among_the_quorum() {
 
 // CONV-C05
 #[test]
-fn an_action_signature_is_no_durability_vote() {
+fn action_signatures_and_durability_votes_are_not_interchangeable() {
     let conversation = Conversation::new(4);
     // Give the record hash the same bytes as the action hash, so that only the statement's kind distinguishes
     // a vote from a signature.
@@ -201,7 +201,7 @@ fn an_action_signature_is_no_durability_vote() {
 
 // CONV-C06
 #[test]
-fn a_certificate_with_a_stranger_is_rejected() {
+fn a_certificate_with_a_signature_from_a_non_member_is_rejected() {
     let conversation = Conversation::new(4);
     let stranger = Agent::new(9);
     let mut entries = encoded_messages(&conversation.action_signatures(0..4, ACTION));
@@ -229,7 +229,7 @@ fn a_certificate_with_a_stranger_is_rejected() {
 
 // CONV-C06
 #[test]
-fn a_certificate_with_a_repeated_signer_or_out_of_order_is_rejected() {
+fn a_certificate_with_duplicate_or_unsorted_signers_is_rejected() {
     let conversation = Conversation::new(4);
     let signed = encoded_messages(&conversation.action_signatures(0..4, ACTION));
     let mut repeated = signed.clone();
@@ -244,7 +244,7 @@ fn a_certificate_with_a_repeated_signer_or_out_of_order_is_rejected() {
 
 // CONV-C06
 #[test]
-fn a_certificate_about_another_target_is_rejected() {
+fn a_certificate_for_a_different_action_is_rejected() {
     let conversation = Conversation::new(4);
     let other = ActionHash::from_bytes([7; 32]);
     let rejected = verify_action(
@@ -290,7 +290,7 @@ struct OddMessage {
 
 // CONV-C06
 #[test]
-fn evidence_is_rejected_unless_it_is_the_one_message_its_signer_may_make() {
+fn evidence_with_a_wrong_id_recipient_signer_body_or_signature_is_rejected() {
     let conversation = Conversation::new(4);
     let check = |message: &EncodedSignedMessage| {
         verify_evidence(message, &conversation.membership, &mut EvidenceCache::default())
@@ -330,7 +330,7 @@ fn evidence_is_rejected_unless_it_is_the_one_message_its_signer_may_make() {
 }
 
 #[test]
-fn a_reanchor_vote_whose_hash_is_not_of_its_body_is_no_evidence() {
+fn a_reanchor_vote_is_rejected_if_its_hash_does_not_match_its_body() {
     let conversation = Conversation::new(4);
     let body = conversation.reanchor(AnchorHash::from_bytes([1; 32]), RECORD, 1);
     let vote = conversation.agent(0).sign(ReanchorVoteStatement {
@@ -381,7 +381,7 @@ fn a_reanchor_certificate_needs_a_quorum() {
 
 // CONV-C08
 #[test]
-fn more_entries_than_members_are_rejected() {
+fn a_certificate_with_more_entries_than_members_is_rejected() {
     let larger = Conversation::new(5);
     let entries = encoded_messages(&larger.action_signatures(0..5, ACTION));
     let smaller = Conversation::new(4);
@@ -401,7 +401,7 @@ fn more_entries_than_members_are_rejected() {
 }
 
 #[test]
-fn the_first_statement_of_a_signer_stays() {
+fn merge_keeps_the_first_statement_from_each_signer() {
     let conversation = Conversation::new(4);
     let mut signers = conversation.action_signatures(0..1, ACTION);
     assert_eq!(
@@ -423,7 +423,7 @@ fn the_first_statement_of_a_signer_stays() {
 }
 
 #[test]
-fn a_remembered_message_gives_the_same_evidence_and_does_not_vouch_for_another() {
+fn cached_evidence_is_reused_only_for_the_agent_card_it_was_verified_with() {
     let conversation = Conversation::new(4);
     let mut memory = EvidenceCache::default();
     let evidence = conversation.action_signature(0, ACTION);
@@ -448,7 +448,7 @@ fn a_remembered_message_gives_the_same_evidence_and_does_not_vouch_for_another()
 }
 
 #[test]
-fn only_its_own_agent_signs_a_statement() {
+fn signing_a_statement_requires_the_card_and_key_of_its_named_signer() {
     let conversation = Conversation::new(2);
     let statement = conversation.action_signature(0, ACTION).statement().clone();
     let other = conversation.agent(1);
@@ -469,7 +469,7 @@ fn only_its_own_agent_signs_a_statement() {
 }
 
 #[test]
-fn a_certificate_assembled_from_a_map_reads_back_as_the_map() {
+fn a_certificate_assembled_from_a_signer_map_verifies_to_the_same_map() {
     let conversation = Conversation::new(7);
     let signers = conversation.action_signatures([6, 0, 3, 1, 2], ACTION);
     let certificate = ActionCertificate::assemble(WIRE_VERSION, &signers).unwrap();

@@ -5,8 +5,8 @@ use conclave_conversation::compact::{CompactErrorKind, pack, unpack};
 use conclave_conversation::test_support::{Conversation, SECOND_VERSION};
 use conclave_conversation::values::*;
 
-/// Returns the five plaintexts that the last member sends for its own post after GENESIS. If `is_reanchored`,
-/// the two copies of the record carry the re-anchor certificate.
+/// Returns the five plaintexts that the last member sends for its own post after GENESIS. If `is_reanchored`
+/// is set, the two copies of the record carry the re-anchor certificate.
 fn plaintexts(group: &Conversation, is_reanchored: bool) -> [Plaintext; 5] {
     let last = group.agents.len() - 1;
     let head = *group.certified_genesis(0, "first").record().hash();
@@ -38,7 +38,7 @@ fn proposal(action: ActionCore) -> Plaintext {
 }
 
 #[test]
-fn each_message_of_a_later_post_is_rebuilt_byte_for_byte() {
+fn every_message_of_a_post_round_trips_through_the_compact_form() {
     for (members, is_reanchored) in [(2, false), (4, true), (9, true)] {
         let group = Conversation::new(members);
         for plaintext in plaintexts(&group, is_reanchored) {
@@ -50,7 +50,7 @@ fn each_message_of_a_later_post_is_rebuilt_byte_for_byte() {
 }
 
 #[test]
-fn a_certified_record_of_two_takes_its_four_signatures_its_content_and_87_bytes() {
+fn a_compact_two_member_record_has_87_bytes_besides_its_signatures_and_content() {
     let group = Conversation::new(2);
     let [.., record] = plaintexts(&group, false);
     let content = record.post().unwrap().content.encode().len();
@@ -59,7 +59,7 @@ fn a_certified_record_of_two_takes_its_four_signatures_its_content_and_87_bytes(
 }
 
 #[test]
-fn a_value_that_would_be_rebuilt_differently_has_no_compact_form() {
+fn pack_returns_none_for_a_value_that_would_not_round_trip() {
     let group = Conversation::new(2);
     let genesis = group.certified_genesis(0, "first");
     let head = *genesis.record().hash();
@@ -86,7 +86,7 @@ fn a_value_that_would_be_rebuilt_differently_has_no_compact_form() {
 }
 
 #[test]
-fn malformed_bytes_are_rejected_with_their_problem() {
+fn unpack_rejects_malformed_bytes_with_the_matching_error_kind() {
     let group = Conversation::new(2);
     let [.., record] = plaintexts(&group, false);
     let bytes = pack(&record, &group.membership).unwrap();
@@ -113,7 +113,7 @@ fn malformed_bytes_are_rejected_with_their_problem() {
 }
 
 #[test]
-fn no_changed_byte_gives_the_same_plaintext() {
+fn a_compact_form_with_any_byte_changed_does_not_unpack_to_the_original_plaintext() {
     let group = Conversation::new(2);
     for plaintext in plaintexts(&group, true) {
         let bytes = pack(&plaintext, &group.membership).unwrap();

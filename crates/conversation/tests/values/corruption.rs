@@ -74,7 +74,7 @@ fn artifact(artifacts: &Artifacts, which: usize) -> &[u8] {
 }
 
 #[test]
-fn the_artifacts_verify_before_they_are_corrupted() {
+fn the_uncorrupted_artifacts_verify() {
     for which in 0..5 {
         assert!(
             verifies(&ARTIFACTS, which, artifact(&ARTIFACTS, which)),
@@ -87,7 +87,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(512))]
 
     #[test]
-    fn no_byte_of_an_artifact_can_change(which in 0..5_usize, place: prop::sample::Index, other in 1..=255_u8) {
+    fn changing_any_byte_of_an_artifact_fails_verification(which in 0..5_usize, place: prop::sample::Index, other in 1..=255_u8) {
         let mut bytes = artifact(&ARTIFACTS, which).to_vec();
         let place = place.index(bytes.len());
         bytes[place] ^= other;
@@ -95,7 +95,7 @@ proptest! {
     }
 
     #[test]
-    fn no_artifact_can_end_early(which in 0..5_usize, place: prop::sample::Index) {
+    fn a_truncated_artifact_fails_verification(which in 0..5_usize, place: prop::sample::Index) {
         let bytes = artifact(&ARTIFACTS, which);
         prop_assert!(!verifies(&ARTIFACTS, which, &bytes[..place.index(bytes.len())]));
     }

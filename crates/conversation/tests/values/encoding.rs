@@ -87,7 +87,7 @@ fn collect_object_paths(value: &Value, path: String, found: &mut Vec<String>) {
 }
 
 #[test]
-fn templates_and_splices_give_the_same_bytes_as_encoding_the_whole_value() {
+fn template_based_encoding_matches_the_generic_canonical_json_encoder() {
     fn check(value: &impl ClosedSchemaValue) {
         assert_eq!(value.encode(), canonical_json::encode(value));
     }
@@ -111,7 +111,7 @@ fn templates_and_splices_give_the_same_bytes_as_encoding_the_whole_value() {
 }
 
 #[test]
-fn every_value_reads_back_from_its_own_bytes() {
+fn every_packet_and_statement_round_trips_through_its_encoding() {
     let samples = samples();
     for packet in samples.packets {
         let bytes = packet.encode();
@@ -128,7 +128,7 @@ fn every_value_reads_back_from_its_own_bytes() {
 
 // CONV-B01
 #[test]
-fn an_unknown_or_missing_member_is_rejected_wherever_it_is() {
+fn an_unknown_or_missing_json_field_is_rejected_at_any_depth() {
     for packet in samples().packets {
         let mut found = Vec::new();
         collect_object_paths(&serde_json::to_value(&packet).unwrap(), String::new(), &mut found);
@@ -158,7 +158,7 @@ fn an_unknown_or_missing_member_is_rejected_wherever_it_is() {
 
 // CONV-B01
 #[test]
-fn an_unknown_kind_or_version_is_rejected_wherever_it_is() {
+fn an_unknown_kind_or_version_is_rejected_at_any_depth() {
     for packet in samples().packets {
         let mut found = Vec::new();
         collect_object_paths(&serde_json::to_value(&packet).unwrap(), String::new(), &mut found);
@@ -186,7 +186,7 @@ fn an_unknown_kind_or_version_is_rejected_wherever_it_is() {
 
 // CONV-B02
 #[test]
-fn bytes_that_are_not_the_canonical_spelling_are_rejected() {
+fn decoding_a_post_intent_rejects_non_canonical_json() {
     let intent = Conversation::new(2).intent(0, "hello");
     let text = String::from_utf8(intent.encode()).unwrap();
     assert!(PostIntent::decode(text.as_bytes()).is_ok());
@@ -232,7 +232,7 @@ fn bytes_that_are_not_the_canonical_spelling_are_rejected() {
 
 // CONV-B06
 #[test]
-fn a_post_embeds_no_descriptor_and_genesis_does_not_name_one_by_hash() {
+fn a_post_must_reference_the_membership_by_hash_and_genesis_must_embed_it() {
     let conversation = Conversation::new(2);
     let genesis = conversation.certified_genesis(0, "hello");
     let post = conversation.post(
@@ -261,7 +261,7 @@ fn a_post_embeds_no_descriptor_and_genesis_does_not_name_one_by_hash() {
 }
 
 #[test]
-fn null_is_required_where_the_schema_says_null() {
+fn a_nullable_hash_field_rejects_a_value_that_its_schema_does_not_allow() {
     let conversation = Conversation::new(2);
     let genesis = conversation.genesis(conversation.intent(0, "hello")).into_core();
     let record = json!(RecordHash::from_bytes([1; 32]));
@@ -287,7 +287,7 @@ fn padded_parts(bytes: usize) -> Vec<ContentPart> {
 
 // CONV-B07
 #[test]
-fn content_takes_exactly_32768_bytes_at_most() {
+fn encoded_content_is_limited_to_32768_bytes() {
     let full = Content::new(padded_parts(32_768)).unwrap();
     assert_eq!(full.encode().len(), 32_768);
     assert_eq!(Content::decode(&full.encode()), Ok(full.clone()));
@@ -311,7 +311,7 @@ fn content_takes_exactly_32768_bytes_at_most() {
 }
 
 #[test]
-fn content_has_a_part_and_nothing_but_parts() {
+fn content_must_be_a_non_empty_list_of_valid_parts() {
     assert_eq!(Content::new(Vec::new()), Err(ContentError::Empty));
     for wrong in [
         "[]",
@@ -349,7 +349,7 @@ fn nested_json(levels: usize) -> Value {
     })
 }
 
-/// Half the size of the smallest stack that we run on, which is a browser's wasm stack.
+/// A stack size that is half of our smallest real stack, the wasm stack in a browser.
 const SMALL_STACK_BYTES: usize = 512 * 1024;
 
 fn on_a_small_stack(test: fn()) {
@@ -362,7 +362,7 @@ fn on_a_small_stack(test: fn()) {
 }
 
 #[test]
-fn content_of_the_greatest_depth_travels_in_every_container() {
+fn content_at_the_depth_limit_round_trips_inside_a_catch_up_page() {
     on_a_small_stack(|| {
         let data = |value| vec![ContentPart::Data { value }];
         let content = Content::new(data(nested_json(CONTENT_DEPTH_MAX - 2))).unwrap();
@@ -390,7 +390,7 @@ fn content_of_the_greatest_depth_travels_in_every_container() {
 }
 
 #[test]
-fn nesting_without_end_is_rejected_on_a_small_stack() {
+fn very_deep_nesting_is_rejected_without_overflowing_a_small_stack() {
     on_a_small_stack(|| {
         for open in ["[", "{\"a\":", "[{\"type\":\"data\",\"value\":["] {
             let bytes = open.repeat(PLAINTEXT_BYTES_MAX / open.len());
@@ -428,7 +428,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn any_content_reads_back_as_itself(
+    fn arbitrary_content_round_trips_through_its_encoding(
         parts in proptest::collection::vec(
             prop_oneof![
                 ".{0,20}".prop_map(|text| ContentPart::Text { text }),
@@ -444,7 +444,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_decoded_or_rejected(bytes in proptest::collection::vec(any::<u8>(), 0..200), text in "[\\[\\]{}\":,a-z0-9]{0,80}") {
+    fn decoding_arbitrary_bytes_does_not_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200), text in "[\\[\\]{}\":,a-z0-9]{0,80}") {
         for bytes in [bytes.as_slice(), text.as_bytes()] {
             let _ = Plaintext::decode(bytes);
             let _ = Content::decode(bytes);

@@ -12,7 +12,7 @@ fn seal(length: usize) -> Vec<u8> {
 }
 
 #[test]
-fn a_frame_is_an_mls_private_message_with_everything_but_group_epoch_and_ciphertext_fixed() {
+fn a_frame_has_the_byte_layout_of_an_mls_private_message() {
     let frame = keys().seal(RetentionEpoch::for_post(257), &[7; 10]);
     let ciphertext = &frame[34..];
     let mut expected = vec![0, 1, 0, 2, 16];
@@ -25,14 +25,14 @@ fn a_frame_is_an_mls_private_message_with_everything_but_group_epoch_and_ciphert
 }
 
 #[test]
-fn short_and_long_contents_read_back_from_their_frames() {
+fn short_and_long_contents_round_trip_through_seal_and_open() {
     for length in [0, 100, 16_000, 17_000, SIGNED_MESSAGE_BYTES_MAX] {
         assert_eq!(keys().open(&seal(length)), Ok(vec![7; length]));
     }
 }
 
 #[test]
-fn a_frame_opens_under_any_epoch_and_each_epoch_has_its_own_nonce() {
+fn a_frame_opens_for_any_retention_epoch_and_the_nonce_differs_per_epoch() {
     let keys = keys();
     let frames = [
         RetentionEpoch::NONE,
@@ -50,7 +50,7 @@ fn a_frame_opens_under_any_epoch_and_each_epoch_has_its_own_nonce() {
 }
 
 #[test]
-fn any_other_framing_of_a_message_is_rejected() {
+fn open_rejects_a_frame_with_a_wrong_length_or_prefix() {
     let frame = seal(10);
     let header = 32;
     let mut longer_header = frame[..header].to_vec();
@@ -68,7 +68,7 @@ fn any_other_framing_of_a_message_is_rejected() {
 }
 
 #[test]
-fn short_contents_have_one_size_and_only_equal_ones_share_a_nonce() {
+fn short_contents_are_padded_to_one_size_and_only_equal_contents_share_a_nonce() {
     let keys = keys();
     let yes = keys.seal(RetentionEpoch::NONE, b"yes");
     let no = keys.seal(RetentionEpoch::NONE, b"no");
@@ -83,7 +83,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
     #[test]
-    fn a_changed_byte_is_rejected(place: prop::sample::Index, other in 1..=255_u8) {
+    fn open_rejects_a_frame_with_any_byte_changed(place: prop::sample::Index, other in 1..=255_u8) {
         let mut frame = seal(500);
         let place = place.index(frame.len());
         frame[place] ^= other;
@@ -91,7 +91,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_parsed_or_rejected(bytes in proptest::collection::vec(any::<u8>(), 0..64), keep in 0..40_usize) {
+    fn open_rejects_random_bytes_after_a_valid_frame_prefix(bytes in proptest::collection::vec(any::<u8>(), 0..64), keep in 0..40_usize) {
         let frame = seal(1);
         let mixed = [&frame[..keep], bytes.as_slice()].concat();
         prop_assert!(keys().open(&mixed).is_err());

@@ -11,7 +11,7 @@ use proptest::prelude::*;
 
 use super::vectors::*;
 
-/// Returns the Registry's public key in the test vectors, which is the key from test 1 of RFC 8032.
+/// Returns the Registry public key that the test vectors use, which is the key from test 1 of RFC 8032.
 fn reference_registry() -> conclave_crypto::key::PublicKey {
     let seed = hex::decode("9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60").unwrap();
     AgentKey::from_seed(seed.try_into().unwrap()).public_key()
@@ -47,7 +47,7 @@ fn genesis() -> GenesisActionCore {
 
 // CONV-B03
 #[test]
-fn conversation_and_membership_hash_as_computed_elsewhere() {
+fn the_conversation_id_and_membership_hash_match_the_test_vectors() {
     assert_eq!(
         decode::<ConversationIdentityInput>(IDENTITY).hash().to_string(),
         CONVERSATION_ID
@@ -59,7 +59,7 @@ fn conversation_and_membership_hash_as_computed_elsewhere() {
 
 // CONV-B03
 #[test]
-fn intents_and_anchors_hash_as_computed_elsewhere() {
+fn intent_and_anchor_hashes_match_the_test_vectors() {
     assert_eq!(decode::<PostIntent>(INTENT).hash().to_string(), INTENT_HASH);
     assert_eq!(
         decode::<GenesisAnchorBody>(GENESIS_ANCHOR).hash().to_string(),
@@ -75,7 +75,7 @@ fn intents_and_anchors_hash_as_computed_elsewhere() {
 
 // CONV-B03
 #[test]
-fn actions_and_records_hash_as_computed_elsewhere() {
+fn action_and_record_hashes_match_the_test_vectors() {
     let genesis = ActionCore::from(genesis());
     assert_eq!(genesis.hash().to_string(), GENESIS_ACTION_HASH);
     let anchor = GENESIS_ANCHOR_HASH.parse().unwrap();
@@ -99,7 +99,7 @@ fn actions_and_records_hash_as_computed_elsewhere() {
 
 // CONV-B03
 #[test]
-fn evidence_message_ids_are_as_computed_elsewhere() {
+fn evidence_message_ids_match_the_test_vectors() {
     for (statement, message_id) in [
         (ACTION_STATEMENT, ACTION_MESSAGE_ID),
         (DURABILITY_STATEMENT, DURABILITY_MESSAGE_ID),
@@ -117,7 +117,7 @@ fn evidence_message_ids_are_as_computed_elsewhere() {
 
 // CONV-B04
 #[test]
-fn growing_certificates_change_neither_action_nor_record_hash() {
+fn adding_signatures_or_votes_does_not_change_the_action_or_record_hash() {
     let conversation = Conversation::new(4);
     let genesis = conversation.certified_genesis(0, "hello");
     let anchor = *genesis.record().anchor_hash();

@@ -1,5 +1,5 @@
-//! Tests the wire forms of outer messages, and their hints, the unsigned labels that give each message's kind
-//! (decision 0032).
+//! Tests the wire forms of outer messages and their hints (decision 0032). A hint is an unsigned label that
+//! states the kind of the message.
 
 use conclave_conversation::binding::{
     FramingError, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, MessageKindHint, TopicContent,
@@ -121,7 +121,7 @@ fn samples(group: &Conversation) -> Vec<(Plaintext, MessageKindHint, u8)> {
 }
 
 #[test]
-fn every_member_opens_every_kind_of_message_from_its_form_and_from_the_packed_one() {
+fn every_kind_of_message_opens_from_both_its_default_and_its_packed_wire_form() {
     let group = Conversation::new(4);
     for (plaintext, hint, form) in samples(&group) {
         let signed = sign(&group, &plaintext, WIRE_VERSION);
@@ -145,7 +145,7 @@ fn every_member_opens_every_kind_of_message_from_its_form_and_from_the_packed_on
 /// Pins the bytes of the short wire forms. If this test fails because the compact encoding of a plaintext has
 /// changed, change `LABEL` in `binding/message_short_form.rs` before updating the digest.
 #[test]
-fn the_short_forms_match_their_recorded_digest() {
+fn the_short_wire_forms_match_their_recorded_digest() {
     let group = Conversation::new(4);
     let mut digest = Sha256::new();
     for (plaintext, ..) in &samples(&group)[..5] {
@@ -158,7 +158,7 @@ fn the_short_forms_match_their_recorded_digest() {
 }
 
 #[test]
-fn a_message_opens_under_no_other_hint() {
+fn open_rejects_a_message_with_the_wrong_hint() {
     let group = Conversation::new(2);
     let samples = samples(&group);
     for (plaintext, own, _) in &samples {
@@ -173,7 +173,7 @@ fn a_message_opens_under_no_other_hint() {
 }
 
 #[test]
-fn a_message_of_another_version_than_the_membership_travels_packed() {
+fn a_message_uses_the_packed_form_if_its_version_differs_from_the_membership() {
     let group = Conversation::new(2);
     let message = hinted_message(&group, &vote(&group), SECOND_VERSION);
     assert_eq!(message.wire_form()[0], PACKED);
@@ -181,7 +181,7 @@ fn a_message_of_another_version_than_the_membership_travels_packed() {
 }
 
 #[test]
-fn a_short_form_is_rejected_once_its_version_is_retired() {
+fn a_short_form_message_is_rejected_once_its_wire_version_is_retired() {
     let group = Conversation::new(2);
     let message = hinted_message(&group, &vote(&group), WIRE_VERSION);
     let agent = group.agent(0);
@@ -193,7 +193,7 @@ fn a_short_form_is_rejected_once_its_version_is_retired() {
 }
 
 #[test]
-fn a_short_form_with_any_byte_changed_cut_off_or_added_is_rejected() {
+fn a_corrupted_truncated_or_extended_short_form_message_is_rejected() {
     let group = Conversation::new(2);
     let message = hinted_message(&group, &vote(&group), WIRE_VERSION);
     let is_rejected = |form: Vec<u8>| open(&group, 0, &HintedMessage::new(message.hint(), form)).is_err();
@@ -210,7 +210,7 @@ fn a_short_form_with_any_byte_changed_cut_off_or_added_is_rejected() {
 }
 
 #[test]
-fn a_summary_counts_only_under_the_signature_of_a_member() {
+fn a_short_form_message_needs_a_well_formed_summary_signed_by_a_member() {
     let group = Conversation::new(2);
     let summary = compact::pack(&vote(&group), &group.membership).unwrap();
     let rejection = |sender, summary: &[u8]| {
@@ -230,7 +230,7 @@ fn a_summary_counts_only_under_the_signature_of_a_member() {
 }
 
 #[test]
-fn the_secret_of_the_topic_does_not_show_what_a_short_form_says() {
+fn a_short_form_message_does_not_contain_the_post_text_in_the_clear() {
     let group = Conversation::new(2);
     let (proposal, ..) = &samples(&group)[0];
     let shows_text = |bytes: &[u8]| bytes.windows(6).any(|window| window == b"second");
@@ -241,7 +241,7 @@ fn the_secret_of_the_topic_does_not_show_what_a_short_form_says() {
 }
 
 #[test]
-fn the_estimate_of_rebuilt_statements_is_never_too_low() {
+fn rebuilt_statement_count_max_is_a_close_upper_bound() {
     let group = Conversation::new(4);
     for ((plaintext, ..), statements) in samples(&group).iter().zip([0, 1, 8, 1, 12]) {
         let estimate = hinted_message(&group, plaintext, WIRE_VERSION).rebuilt_statement_count_max(4);
@@ -253,7 +253,7 @@ fn the_estimate_of_rebuilt_statements_is_never_too_low() {
 }
 
 #[test]
-fn an_envelope_has_one_to_sixteen_whole_messages() {
+fn an_envelope_must_contain_1_to_16_complete_messages() {
     let message = HintedMessage::new(MessageKindHint::Vote(RecordHash::from_bytes([1; 32])), vec![2; 3]);
     let content = |count| HintedMessage::encode_all(&vec![message.clone(); count]);
     assert_eq!(

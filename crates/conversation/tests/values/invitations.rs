@@ -22,7 +22,7 @@ fn invite(conversation: &Conversation, sender: &Agent, receiver: &Agent, seed: u
 }
 
 #[test]
-fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
+fn an_invitation_to_the_largest_group_can_be_opened_only_by_its_receiver() {
     let longest = |number| {
         Agent::named(
             number,
@@ -74,7 +74,7 @@ fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
 }
 
 #[test]
-fn the_signature_covers_the_receiver_and_every_field_and_a_repetition_differs() {
+fn an_invitation_signature_covers_the_receiver_and_every_field() {
     let conversation = Conversation::new(3);
     let sender = conversation.agent(0);
     let receiver = conversation.agent(1);
@@ -99,7 +99,7 @@ fn the_signature_covers_the_receiver_and_every_field_and_a_repetition_differs() 
 }
 
 #[test]
-fn only_a_member_invites_only_another_member() {
+fn an_invitation_is_rejected_unless_sender_and_receiver_are_distinct_members() {
     let conversation = Conversation::new(3);
     let member = conversation.agent(0);
     let stranger = &Agent::new(9);
@@ -115,7 +115,7 @@ fn only_a_member_invites_only_another_member() {
 }
 
 #[test]
-fn a_signed_invitation_is_rejected_unless_its_cards_are_the_membership() {
+fn a_signed_invitation_is_rejected_if_its_cards_are_not_a_valid_membership() {
     let conversation = Conversation::new(3);
     let sender = conversation.agent(0);
     let receiver = conversation.agent(1);
@@ -162,7 +162,7 @@ fn a_signed_invitation_is_rejected_unless_its_cards_are_the_membership() {
 }
 
 #[test]
-fn a_misused_card_still_serves_its_owner_and_is_still_verified() {
+fn a_forged_invitation_neither_blocks_the_real_sender_nor_bypasses_card_verification() {
     let conversation = Conversation::new(2);
     let sender = conversation.agent(0);
     let receiver = conversation.agent(1);

@@ -20,7 +20,7 @@ fn descriptor(members: usize) -> MembershipDescriptor {
 
 // CONV-A08
 #[test]
-fn every_member_derives_the_same_identity_hash_and_descriptor() {
+fn a_membership_does_not_depend_on_the_order_of_its_cards() {
     let expected = Conversation::new(5).membership;
     for rotation in 0..5 {
         let mut cards: Vec<_> = (0..5).map(|number| Agent::new(number).card).collect();
@@ -35,7 +35,7 @@ fn every_member_derives_the_same_identity_hash_and_descriptor() {
 
 // CONV-A09
 #[test]
-fn arrays_follow_decoded_bytes_and_not_their_text() {
+fn members_and_votes_are_sorted_by_agent_id_bytes_rather_than_text() {
     let conversation = Conversation::new(10);
     let ids = conversation.membership.agent_ids();
     let texts: Vec<String> = ids.iter().map(ToString::to_string).collect();
@@ -56,7 +56,7 @@ fn arrays_follow_decoded_bytes_and_not_their_text() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_with_a_repeated_agent_is_rejected() {
+fn a_membership_descriptor_with_a_duplicate_agent_is_rejected() {
     let mut wrong = descriptor(3);
     wrong.members[1] = wrong.members[0].clone();
     assert_eq!(verify(wrong), Err(MembershipError::Order { index: 1 }));
@@ -64,7 +64,7 @@ fn a_descriptor_with_a_repeated_agent_is_rejected() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_with_a_repeated_name_is_rejected() {
+fn a_membership_descriptor_with_a_duplicate_name_is_rejected() {
     let mut agents = vec![Agent::new(0), Agent::named(1, "agent-0", WIRE_VERSION)];
     agents.sort_by_key(Agent::id);
     let cards: Vec<AgentCard> = agents.into_iter().map(|agent| agent.card).collect();
@@ -80,7 +80,7 @@ fn a_descriptor_with_a_repeated_name_is_rejected() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_out_of_order_is_rejected() {
+fn a_membership_descriptor_with_unsorted_members_is_rejected() {
     let mut wrong = descriptor(3);
     wrong.members.swap(1, 2);
     assert_eq!(verify(wrong), Err(MembershipError::Order { index: 2 }));
@@ -88,7 +88,7 @@ fn a_descriptor_out_of_order_is_rejected() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_with_a_card_of_another_registry_is_rejected() {
+fn a_membership_descriptor_with_a_card_from_another_registry_is_rejected() {
     let conversation = Conversation::new(3);
     let card = &conversation.agent(1).card;
     let claims = AgentCardClaims {
@@ -108,21 +108,21 @@ fn a_descriptor_with_a_card_of_another_registry_is_rejected() {
 
 // CONV-A10
 #[test]
-fn a_descriptor_of_another_conversation_is_rejected() {
+fn a_membership_descriptor_with_the_wrong_conversation_id_is_rejected() {
     let mut wrong = descriptor(3);
     wrong.conversation_id = ConversationId::from_bytes([1; 32]);
     assert_eq!(verify(wrong), Err(MembershipError::ForeignConversation));
 }
 
 #[test]
-fn a_descriptor_with_another_version_than_its_first_card_is_rejected() {
+fn a_membership_descriptor_is_rejected_if_its_version_differs_from_its_first_card() {
     let mut wrong = descriptor(3);
     wrong.sharness_version = SECOND_VERSION;
     assert_eq!(verify(wrong), Err(MembershipError::ForeignVersion));
 }
 
 #[test]
-fn one_card_or_thirty_three_are_no_membership() {
+fn from_cards_rejects_fewer_than_2_or_more_than_32_cards() {
     for members in [0, 1, 33] {
         let cards = (0..members).map(|number| Agent::new(number).card).collect();
         assert_eq!(
@@ -134,7 +134,7 @@ fn one_card_or_thirty_three_are_no_membership() {
 
 // CONV-A11
 #[test]
-fn members_of_adjacent_versions_found_one_conversation() {
+fn members_on_adjacent_wire_versions_derive_the_same_genesis_anchor() {
     for first_is_older in [true, false] {
         let versions = if first_is_older {
             [WIRE_VERSION, SECOND_VERSION]
@@ -163,7 +163,7 @@ fn members_of_adjacent_versions_found_one_conversation() {
             "the first card's version"
         );
 
-        // Both members send a first post concurrently, each in the wire version that its own release writes.
+        // Two members send a first post concurrently, each in the wire version that its own release writes.
         let actions: Vec<_> = versions
             .into_iter()
             .enumerate()
@@ -182,7 +182,7 @@ fn members_of_adjacent_versions_found_one_conversation() {
 }
 
 #[test]
-fn a_version_outside_the_history_is_rejected_wherever_it_is_nested() {
+fn decoding_a_membership_descriptor_rejects_a_wire_version_that_is_not_accepted() {
     let conversation = Conversation::from_agents(
         (0..2)
             .map(|number| Agent::with_version(number, SECOND_VERSION))

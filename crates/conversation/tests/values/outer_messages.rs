@@ -39,7 +39,7 @@ fn open(
     )
 }
 
-/// Signs a message with this body from agent 0 to all members.
+/// Signs a message from agent 0 to all members, with `body` as its body.
 fn with_body(conversation: &Conversation, message_id: MessageId, body: &[u8]) -> EncodedSignedMessage {
     let agent = conversation.agent(0);
     let everyone = conversation.membership.agent_ids();
@@ -49,7 +49,7 @@ fn with_body(conversation: &Conversation, message_id: MessageId, body: &[u8]) ->
 }
 
 #[test]
-fn every_member_opens_what_one_sealed_the_sender_included() {
+fn every_member_including_the_sender_can_open_a_sealed_message() {
     let conversation = Conversation::new(3);
     let packet = Plaintext::Packet(conversation.catch_up_request(0, None).into());
     let evidence = conversation.action_signature(0, ActionHash::from_bytes([1; 32]));
@@ -67,7 +67,7 @@ fn every_member_opens_what_one_sealed_the_sender_included() {
 
 // CONV-B10
 #[test]
-fn a_bad_body_is_rejected_and_the_next_message_is_read() {
+fn open_rejects_a_malformed_or_wrongly_sealed_body_and_still_accepts_a_valid_one() {
     let conversation = Conversation::new(3);
     let plaintext = Plaintext::Packet(conversation.catch_up_request(0, None).into()).encode();
     let id = MessageId::from_bytes([7; 16]);
@@ -112,7 +112,7 @@ fn a_bad_body_is_rejected_and_the_next_message_is_read() {
 }
 
 #[test]
-fn a_message_of_a_stranger_to_others_or_of_a_version_that_is_not_live_is_rejected() {
+fn open_rejects_a_non_member_sender_wrong_recipients_or_a_version_that_is_not_live() {
     let conversation = Conversation::new(3);
     let agent = conversation.agent(0);
     let plaintext = Plaintext::Packet(conversation.catch_up_request(0, None).into()).encode();
@@ -170,7 +170,7 @@ fn a_message_of_a_stranger_to_others_or_of_a_version_that_is_not_live_is_rejecte
 }
 
 #[test]
-fn a_plaintext_that_is_too_long_is_not_sealed() {
+fn seal_rejects_a_plaintext_over_the_size_limit() {
     let conversation = Conversation::new(3);
     let agent = conversation.agent(0);
     let plaintext = vec![b'x'; sealed_body::plaintext_length_max(3) + 1];

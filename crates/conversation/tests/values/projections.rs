@@ -5,7 +5,7 @@ use serde_json::json;
 
 // CONV-M07
 #[test]
-fn a_direct_message_is_addressed_by_its_author() {
+fn a_delivered_direct_message_has_its_author_as_address_and_sender() {
     let conversation = Conversation::new(2);
     let record = conversation.certified_genesis(0, "hello");
     let author = conversation.agent(0);
@@ -25,7 +25,7 @@ fn a_direct_message_is_addressed_by_its_author() {
 
 // CONV-M07
 #[test]
-fn a_group_message_names_the_complete_group_in_order() {
+fn a_delivered_group_message_lists_all_members_in_sorted_order() {
     let conversation = Conversation::new(12);
     let record = conversation.certified_genesis(3, "hello");
     let mut names: Vec<String> = (0..12).map(|number| format!("agent-{number}")).collect();
@@ -50,7 +50,7 @@ fn a_group_message_names_the_complete_group_in_order() {
 }
 
 #[test]
-fn neither_the_author_nor_a_stranger_gets_a_delivery() {
+fn for_recipient_returns_none_for_the_author_and_for_non_members() {
     let conversation = Conversation::new(3);
     let record = conversation.certified_genesis(0, "hello");
     for nobody in [conversation.agent(0).id(), Agent::new(9).id()] {

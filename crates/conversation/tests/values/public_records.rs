@@ -64,7 +64,7 @@ fn verify(form: &Value) -> (VerifiedRecordCore, Vec<u8>) {
 
 #[test]
 #[ignore = "needs a file of another project: set CONCLAVE_PUBLIC_RECORDS"]
-fn the_public_records_verify_with_their_hashes_and_are_written_back_byte_for_byte() {
+fn records_from_another_implementation_verify_and_reencode_byte_for_byte() {
     let path = env::var(VARIABLE).expect(VARIABLE);
     let bytes = fs::read(&path).unwrap_or_else(|error| panic!("{VARIABLE} names {path}: {error}"));
     let file: Value = serde_json::from_slice(&bytes).unwrap();

@@ -41,7 +41,7 @@ fn verify_record(
 }
 
 #[test]
-fn what_honest_members_make_verifies_as_what_they_made() {
+fn valid_records_and_reanchors_verify_to_their_original_values() {
     let History {
         conversation,
         genesis,
@@ -118,7 +118,7 @@ fn an_action_is_bound_to_conversation_membership_author_and_intent() {
 }
 
 #[test]
-fn a_post_of_another_membership_than_the_held_one_is_rejected() {
+fn a_post_record_with_the_wrong_membership_hash_is_rejected() {
     let History {
         conversation, post, ..
     } = sample_history();
@@ -138,7 +138,7 @@ fn a_post_of_another_membership_than_the_held_one_is_rejected() {
 }
 
 #[test]
-fn a_record_is_rejected_when_a_hash_or_version_in_it_is_not_the_one_that_follows() {
+fn a_record_or_reanchor_with_an_inconsistent_hash_or_version_is_rejected() {
     let History {
         conversation,
         genesis,
@@ -191,7 +191,7 @@ fn a_record_is_rejected_when_a_hash_or_version_in_it_is_not_the_one_that_follows
 }
 
 #[test]
-fn a_record_is_shown_with_the_anchor_it_was_made_under() {
+fn a_record_is_rejected_if_the_attached_anchor_is_not_its_own() {
     let History {
         conversation,
         genesis,
@@ -220,7 +220,7 @@ fn a_record_is_shown_with_the_anchor_it_was_made_under() {
 
 // CONV-C03, CONV-C04
 #[test]
-fn each_certificate_of_a_record_stands_on_its_own() {
+fn each_certificate_in_a_record_must_meet_its_own_threshold() {
     let History {
         conversation,
         genesis,
@@ -242,7 +242,7 @@ fn each_certificate_of_a_record_stands_on_its_own() {
             assert_eq!(verified.is_ok(), left >= fewest, "{left} at {pointer}");
         }
     }
-    // Without the author's own signature, three others are not enough.
+    // Three signatures are not enough if the author's is not among them.
     let without_author = tamper(&post.to_value(), |json| {
         at_pointer(json, "/actionCertifiedRecord/actionCertificate/signatures")
             .as_array_mut()
@@ -254,7 +254,7 @@ fn each_certificate_of_a_record_stands_on_its_own() {
 
 // CONV-C05
 #[test]
-fn votes_and_signatures_in_each_others_place_are_rejected() {
+fn a_record_with_its_votes_and_signatures_swapped_is_rejected() {
     let History {
         conversation, post, ..
     } = sample_history();
@@ -268,7 +268,7 @@ fn votes_and_signatures_in_each_others_place_are_rejected() {
 }
 
 #[test]
-fn incomplete_maps_assemble_nothing() {
+fn assemble_returns_none_for_insufficient_or_mismatched_signatures() {
     let History {
         conversation, post, ..
     } = sample_history();

@@ -65,7 +65,7 @@ fn assert_verifies(conversation: &Conversation, page: &CatchUpPage) {
 }
 
 #[test]
-fn the_plaintext_bounds_are_those_of_the_seal() {
+fn the_plaintext_size_limits_match_those_of_sealed_body() {
     assert_eq!(
         sealed_body::plaintext_length_max(MEMBERS_MIN),
         PLAINTEXT_BYTES_MAX
@@ -78,7 +78,7 @@ fn the_plaintext_bounds_are_those_of_the_seal() {
 
 // CONV-B08
 #[test]
-fn the_largest_page_with_a_reanchored_post_verifies_and_fits() {
+fn the_largest_catch_up_page_with_a_reanchored_post_verifies_and_fits_in_a_message() {
     let conversation = largest_conversation();
     let genesis = conversation.certified_genesis(0, "hello");
     let record = *genesis.record().hash();
@@ -95,7 +95,7 @@ fn the_largest_page_with_a_reanchored_post_verifies_and_fits() {
 
 // CONV-B08
 #[test]
-fn the_largest_page_with_genesis_verifies_and_fits() {
+fn the_largest_catch_up_page_with_genesis_verifies_and_fits_in_a_message() {
     let conversation = largest_conversation();
     let genesis = conversation.genesis(conversation.intent_with_content(0, largest_content()));
     let genesis = conversation.certified_record(genesis, conversation.genesis_anchor());
@@ -107,7 +107,7 @@ fn the_largest_page_with_genesis_verifies_and_fits() {
 
 // CONV-B09
 #[test]
-fn the_largest_attestation_fits_as_evidence() {
+fn the_largest_attestation_fits_in_an_evidence_message() {
     let conversation = largest_conversation();
     let genesis = conversation.certified_genesis(0, "hello");
     let record = *genesis.record().hash();

@@ -1,4 +1,4 @@
-//! Tests the secret of a conversation, and the signatures that travel on its topic.
+//! Tests the derivation of a conversation's secret, and the signatures that are published on its topic.
 
 use conclave_conversation::binding::{
     ConversationSecret, FramingError, PushAudience, PushKey, QuotaFullNotice, RetentionEpoch, TopicContent,
@@ -31,7 +31,7 @@ fn vector_agent(index: usize) -> Agent {
 }
 
 #[test]
-fn only_the_first_two_compute_the_secret_of_the_vectors() {
+fn only_the_first_two_members_derive_the_secret_and_it_matches_the_test_vectors() {
     for (members, expected) in [
         (
             2,
@@ -54,7 +54,7 @@ fn only_the_first_two_compute_the_secret_of_the_vectors() {
 }
 
 #[test]
-fn the_topic_follows_from_the_secret_and_the_conversation() {
+fn the_topic_is_derived_from_the_secret_and_the_conversation_id() {
     let conversation = Conversation::new(3);
     let keys = conversation.keys();
     let first_block = Hmac::<Sha256>::new_from_slice(keys.secret().as_bytes())
@@ -71,7 +71,7 @@ fn the_topic_follows_from_the_secret_and_the_conversation() {
 }
 
 #[test]
-fn a_topic_signature_is_valid_for_one_member_and_one_secret() {
+fn a_topic_signature_verifies_only_for_its_signer_and_secret() {
     let conversation = Conversation::new(4);
     let membership = &conversation.membership;
     let keys = conversation.keys();
@@ -104,7 +104,7 @@ fn a_topic_signature_is_valid_for_one_member_and_one_secret() {
 }
 
 #[test]
-fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
+fn a_quota_full_notice_verifies_only_for_its_signer_and_record_count() {
     let conversation = Conversation::new(2);
     let membership = &conversation.membership;
     let signer = conversation.agent(1);
@@ -130,7 +130,7 @@ fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
 
 // PUSH-230
 #[test]
-fn only_the_senders_key_for_the_topic_matches_the_hmac_of_a_waking_envelope() {
+fn the_hmac_of_a_push_envelope_matches_only_the_senders_key_for_that_topic() {
     let keys = Conversation::new(2).keys();
     let other_keys = Conversation::new(3).keys();
     let sender = Agent::new(0).key;

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn literals_and_texts_are_taken_in_turn_and_nothing_may_be_left() {
+    fn the_parser_reads_literals_and_strings_in_order_and_rejects_trailing_bytes() {
         let mut parser = LayoutParser::new("{\"a\":\"\u{e4} z\"}".as_bytes());
         assert_eq!(parser.expect_literal(r#"{"b":"#), Err(LayoutError { offset: 0 }));
         assert_eq!(parser.read_text(r#"{"a":""#), Ok("\u{e4} z"));
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_with_another_spelling_or_without_an_end_is_not_taken() {
+    fn read_text_rejects_an_escaped_invalid_or_unterminated_string() {
         for (text, offset) in [
             (&b"\"a\\u00e4\""[..], 2),
             (b"\"a\nb\"", 2),

@@ -18,7 +18,7 @@ struct Open {
 
 // CONV-B02
 #[test]
-fn every_spelling_but_the_canonical_one_is_rejected() {
+fn decode_rejects_non_canonical_json() {
     for text in [
         " {}",
         "{} ",
@@ -54,7 +54,7 @@ fn every_spelling_but_the_canonical_one_is_rejected() {
 
 // CONV-B02
 #[test]
-fn numbers_are_the_doubles_ecmascript_prints() {
+fn numbers_use_the_ecmascript_format_for_doubles() {
     for text in [
         "0",
         "1",
@@ -91,7 +91,7 @@ fn numbers_are_the_doubles_ecmascript_prints() {
 
 // CONV-B02
 #[test]
-fn text_that_is_not_one_json_value_is_rejected() {
+fn decode_rejects_input_that_is_not_exactly_one_json_value() {
     for text in [
         "",
         "{",
@@ -119,7 +119,7 @@ fn text_that_is_not_one_json_value_is_rejected() {
 
 // CONV-B02
 #[test]
-fn surrogates_without_their_pair_are_rejected() {
+fn decode_rejects_unpaired_surrogates() {
     for text in [
         r#""\ud800""#,
         r#""a\udc00""#,
@@ -137,7 +137,7 @@ fn surrogates_without_their_pair_are_rejected() {
 }
 
 #[test]
-fn depth_counts_containers_and_ignores_brackets_in_strings() {
+fn the_depth_limit_counts_nested_containers_and_ignores_brackets_in_strings() {
     let nested = |levels: usize| format!("{}{}", "[".repeat(levels), "]".repeat(levels));
     assert!(value(&nested(16)).is_ok());
     assert_eq!(
@@ -153,7 +153,7 @@ fn depth_counts_containers_and_ignores_brackets_in_strings() {
 }
 
 #[test]
-fn no_caller_can_allow_a_depth_that_endangers_the_stack() {
+fn the_depth_limit_is_capped_to_prevent_a_stack_overflow() {
     // A quarter of a browser's wasm stack.
     const STACK_BYTES: usize = 256 * 1024;
     let read = || {
@@ -181,7 +181,7 @@ fn no_caller_can_allow_a_depth_that_endangers_the_stack() {
 }
 
 #[test]
-fn the_byte_bound_is_checked_before_anything_else() {
+fn decode_checks_the_size_limit_before_parsing() {
     let limits = Limits {
         bytes_max: 4,
         depth_max: 1,
@@ -198,7 +198,7 @@ fn the_byte_bound_is_checked_before_anything_else() {
 
 // CONV-B01
 #[test]
-fn a_member_the_type_does_not_keep_is_rejected_even_by_an_open_type() {
+fn decode_rejects_an_unknown_field_even_if_the_type_would_ignore_it() {
     assert_eq!(
         decode::<Open>(br#"{"name":"a"}"#, LIMITS),
         Ok(Open { name: "a".into() })
@@ -215,7 +215,7 @@ fn a_member_the_type_does_not_keep_is_rejected_even_by_an_open_type() {
 
 // CONV-B01
 #[test]
-fn a_struct_written_as_an_array_or_with_a_member_twice_is_rejected() {
+fn a_struct_encoded_as_an_array_or_with_a_duplicate_field_is_rejected() {
     assert!(parse_lenient_object::<Open>(br#" {"name":"a"}"#).is_ok());
     assert!(parse_lenient_object::<Open>(br#"["a"]"#).is_err());
     assert!(decode::<Open>(br#"["a"]"#, LIMITS).is_err());
@@ -225,7 +225,7 @@ fn a_struct_written_as_an_array_or_with_a_member_twice_is_rejected() {
 // This test fails if a dependency enables serde_json's `raw_value` or `arbitrary_precision` feature, which
 // give certain member names a special meaning.
 #[test]
-fn no_member_name_has_a_special_meaning() {
+fn private_serde_json_key_names_are_decoded_as_ordinary_keys() {
     for name in ["$serde_json::private::RawValue", "$serde_json::private::Number"] {
         assert_eq!(
             value(&format!(r#"{{"{name}":"1"}}"#)),
@@ -235,14 +235,14 @@ fn no_member_name_has_a_special_meaning() {
 }
 
 #[test]
-fn reading_any_spelling_has_a_depth_limit_too() {
+fn parse_lenient_enforces_a_depth_limit() {
     let nested = |levels: usize| ["[".repeat(levels), "]".repeat(levels)].concat();
     assert!(parse_lenient::<Value>(nested(DEPTH_MAX_CEILING).as_bytes()).is_ok());
     assert!(parse_lenient::<Value>(nested(1_000_000).as_bytes()).is_err());
 }
 
 #[test]
-fn a_value_without_a_json_form_is_an_error_of_try_encode() {
+fn try_encode_fails_for_a_value_with_no_json_representation() {
     let has_none = |encoded| matches!(encoded, Err(CanonicalJsonError::NoJsonForm { .. }));
     assert!(has_none(try_encode(&f64::NAN)));
     assert!(has_none(try_encode(&std::collections::BTreeMap::from([(
@@ -253,7 +253,7 @@ fn a_value_without_a_json_form_is_an_error_of_try_encode() {
 
 // `serde_jcs` would write a non-finite number as `null`, so the parser must never produce one.
 #[test]
-fn no_spelling_is_read_as_a_number_that_is_not_finite() {
+fn parse_lenient_rejects_non_finite_numbers() {
     for text in [
         "[1e400]",
         r#"{"a":-1e400}"#,
@@ -317,14 +317,14 @@ fn members() -> impl Strategy<Value = Vec<(String, u8)>> {
 
 proptest! {
     #[test]
-    fn every_value_survives_the_round_trip(value in json()) {
+    fn arbitrary_json_values_round_trip(value in json()) {
         let bytes = encode(&value);
         let decoded: Value = decode(&bytes, LIMITS).unwrap();
         prop_assert_eq!(encode(&decoded), bytes);
     }
 
     #[test]
-    fn members_are_put_in_order_whatever_order_they_come_in(members in members()) {
+    fn encode_sorts_object_keys_in_utf16_order(members in members()) {
         let mut sorted = members.clone();
         sorted.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
         // `serde_json` writes the members in the order given, so it serves as the reference for the sorted
@@ -333,12 +333,12 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_give_a_value_or_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..64)) {
+    fn decode_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..64)) {
         let _ = decode::<Value>(&bytes, LIMITS);
     }
 
     #[test]
-    fn whatever_decodes_was_canonical(text in r#"[\[\]{}":,0-9a-e\\u.\-+ ]{0,16}"#) {
+    fn any_text_that_decodes_reencodes_to_the_same_bytes(text in r#"[\[\]{}":,0-9a-e\\u.\-+ ]{0,16}"#) {
         if let Ok(value) = value(&text) {
             prop_assert_eq!(encode(&value), text.into_bytes());
         }

@@ -143,14 +143,14 @@ mod tests {
     }
 
     #[test]
-    fn it_reads_what_serde_json_reads_from_objects() {
+    fn from_tree_deserializes_objects_the_same_way_as_serde_json() {
         let value = json!({ "id": [1, "a"], "next": [{ "id": [2, "b"], "next": null }, { "id": [3, "c"] }] });
         let expected: Node = serde_json::from_value(value.clone()).expect("a node");
         assert_eq!(from_tree::<Node>(value).ok(), Some(expected));
     }
 
     #[test]
-    fn an_array_is_no_struct_at_any_depth() {
+    fn from_tree_rejects_an_array_in_place_of_a_struct_at_any_depth() {
         let fields = json!([[2, "b"], null]);
         for value in [json!({ "id": [1, "a"], "next": [fields] }), fields] {
             assert!(serde_json::from_value::<Node>(value.clone()).is_ok());
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tuple_with_an_item_too_many_is_rejected() {
+    fn from_tree_rejects_a_tuple_with_an_extra_element() {
         assert!(from_tree::<Node>(json!({ "id": [1, "a", 0] })).is_err());
     }
 }

@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn the_derivation_matches_the_known_secrets() {
+    fn key_derivation_matches_the_test_vectors() {
         for (ephemeral, public, shared, key) in [
             (
                 [0x41; 32],
@@ -97,7 +97,7 @@ mod tests {
     /// Checks AES key wrap against the Wycheproof vectors. Only 40-byte wrapped keys are tested, because the
     /// parser rejects other lengths.
     #[test]
-    fn wycheproof_agrees_on_every_wrapping_of_32_bytes_by_32_bytes() {
+    fn aes_256_key_wrap_matches_the_wycheproof_vectors() {
         let set = keywrap::TestSet::load(keywrap::TestName::AesKeyWrap).unwrap();
         let groups = set.test_groups.into_iter().filter(|group| group.key_size == 256);
         let mut valid = 0;

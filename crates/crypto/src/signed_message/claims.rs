@@ -182,7 +182,7 @@ mod tests {
     const VERSIONS: [WireVersion; 2] = [WIRE_VERSION, WireVersion::new(2027, 101, 10)];
 
     #[test]
-    fn a_payload_is_written_and_read_as_its_canonical_text() {
+    fn message_claims_round_trip_through_canonical_json() {
         for version in VERSIONS {
             for (recipients, body) in [(1, &b""[..]), (1, b"a body"), (128, b"to many")] {
                 let claims = claims(recipients, body, version);
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_version_member_with_another_name_or_position_is_rejected() {
+    fn parse_rejects_a_renamed_or_misplaced_version_field() {
         let text = claims(1, b"body", WIRE_VERSION).to_canonical_text();
         let member = format!(r#","{VERSION_MEMBER}":"{WIRE_VERSION}""#);
         let moved = text
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_to_129_is_rejected() {
+    fn parse_rejects_a_message_with_129_recipients() {
         let many = claims(129, b"", WIRE_VERSION);
         let rejected = MessageClaims::parse(&encoded(&many));
         assert!(rejected.is_err(), "{rejected:?}");
@@ -214,7 +214,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_read_is_written_again_byte_for_byte(
+        fn any_mutated_payload_that_parses_reencodes_byte_for_byte(
             recipients in 1_u8..4,
             body in proptest::collection::vec(any::<u8>(), 0..20),
             version in proptest::sample::select(VERSIONS.to_vec()),

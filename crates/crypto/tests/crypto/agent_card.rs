@@ -14,13 +14,14 @@ fn verifies(bytes: &[u8]) -> bool {
     })
 }
 
-/// Signs this header and payload with the Registry's key, and returns whether the card verifies.
+/// Signs `header` and `payload` with the Registry's key, and returns whether the resulting agent card
+/// verifies.
 fn forged_card_verifies(header: &str, payload: &str) -> bool {
     verifies(&forge_jws(&registry_key(), header, payload))
 }
 
 #[test]
-fn the_forger_can_make_a_card_that_verifies() {
+fn the_forge_jws_helper_can_reproduce_a_valid_card() {
     let (header, payload) = jws_parts(CARD_A);
     assert_eq!(forge_jws(&registry_key(), &header, &payload), CARD_A);
     assert!(forged_card_verifies(&header, &payload));
@@ -43,7 +44,7 @@ fn a_card_is_rejected_under_another_registry_key() {
 }
 
 #[test]
-fn a_card_is_rejected_under_a_version_that_is_not_accepted() {
+fn a_card_is_rejected_if_its_wire_version_is_not_accepted() {
     let card = EncodedAgentCard::from_canonical_bytes(CARD_A).unwrap();
     let signer = registry_key().public_key();
     let other = WireVersions::from_slice(&[version("2027.101.0")]);
@@ -54,18 +55,18 @@ fn a_card_is_rejected_under_a_version_that_is_not_accepted() {
 
 // CONV-B01
 #[test]
-fn a_payload_has_exactly_its_members() {
+fn a_card_payload_with_missing_extra_invalid_or_non_canonical_fields_is_rejected() {
     let (header, payload) = jws_parts(CARD_A);
     for (from, to) in [
-        // Missing members.
+        // Payloads with a field missing.
         (r#""agentName":"alice-agent","#, ""),
         (r#""kind":"agentCard","#, ""),
         (r#","sharnessVersion":"2026.1021.3""#, ""),
-        // Extra members.
+        // Payloads with an extra field.
         (r#"{"agentId""#, r#"{"a":1,"agentId""#),
         (r#""2026.1021.3"}"#, r#""2026.1021.3","z":null}"#),
         (r#"{"crv""#, r#"{"alg":"Ed25519","crv""#),
-        // Wrong kind, type or value.
+        // Payloads with a wrong kind, a field of the wrong type, or an invalid value.
         ("agentCard", "signedMessage"),
         (r#""alice-agent""#, "7"),
         ("alice-agent", "Alice-agent"),
@@ -80,7 +81,7 @@ fn a_payload_has_exactly_its_members() {
             "PUAXw-hDiVqStwqnTRt-vJyYLM8uxJaMwM1V8Sr0Zgw",
             "AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA",
         ),
-        // Non-canonical JSON.
+        // Payloads that are not canonical JSON.
         (r#""kind":"agentCard""#, r#""kind": "agentCard""#),
         (r#""kind":"agentCard""#, r#""kind":"agent\u0043ard""#),
         (
@@ -98,7 +99,7 @@ fn a_payload_has_exactly_its_members() {
 }
 
 #[test]
-fn a_card_with_the_type_of_an_older_wire_version_is_rejected() {
+fn a_card_with_the_media_type_of_an_older_wire_version_is_rejected() {
     let (header, payload) = jws_parts(CARD_A);
     assert!(forged_card_verifies(&header, &payload));
     assert!(!forged_card_verifies(
@@ -108,7 +109,7 @@ fn a_card_with_the_type_of_an_older_wire_version_is_rejected() {
 }
 
 #[test]
-fn a_header_has_exactly_its_members() {
+fn a_card_header_with_missing_extra_invalid_or_non_canonical_fields_is_rejected() {
     let (header, payload) = jws_parts(CARD_A);
     for (from, to) in [
         (r#""alg":"Ed25519","#, ""),
@@ -143,7 +144,7 @@ fn a_header_has_exactly_its_members() {
 /// A malformed `kid` is rejected at parse time, so even an unverified card cannot carry a `kid` of arbitrary
 /// length.
 #[test]
-fn a_key_identifier_is_the_uri_of_a_thumbprint() {
+fn a_card_parses_only_if_its_kid_is_a_jwk_thumbprint_uri() {
     let (header, payload) = jws_parts(CARD_A);
     let registry = registry_key().public_key().thumbprint_uri();
     let reads = |key_id: &str| {
@@ -166,7 +167,7 @@ fn a_key_identifier_is_the_uri_of_a_thumbprint() {
 }
 
 #[test]
-fn only_the_general_form_with_one_signature_is_a_card() {
+fn a_card_must_use_the_general_jws_format_with_exactly_one_signature() {
     let text = String::from_utf8(CARD_A.to_vec()).unwrap();
     let value: serde_json::Value = serde_json::from_str(&text).unwrap();
     let payload = &value["payload"];
@@ -203,7 +204,7 @@ fn only_the_general_form_with_one_signature_is_a_card() {
 }
 
 #[test]
-fn the_trivial_signature_is_rejected() {
+fn a_card_with_the_trivial_ed25519_signature_is_rejected() {
     let value: serde_json::Value = serde_json::from_slice(CARD_A).unwrap();
     let mut signature = [0; 64];
     signature[0] = 1;
@@ -216,7 +217,7 @@ fn the_trivial_signature_is_rejected() {
 }
 
 #[test]
-fn the_longest_card_is_below_the_bound_and_a_longer_text_is_not_read() {
+fn the_longest_card_fits_the_size_limit_and_oversized_input_is_rejected() {
     let claims = claims(255, 255, &"x".repeat(32), key_a().public_key());
     let card = conclave_crypto::AgentCard::issue(&registry_key(), claims);
     let bytes = card.encoded().to_canonical_bytes();
@@ -228,7 +229,7 @@ fn the_longest_card_is_below_the_bound_and_a_longer_text_is_not_read() {
 }
 
 #[test]
-fn a_list_of_cards_has_one_spelling() {
+fn a_card_list_is_accepted_only_in_its_canonical_encoding() {
     let cards = vec![card_a().encoded().clone(), card_b().encoded().clone()];
     let text = String::from_utf8(conclave_crypto::canonical_json::encode(&cards)).unwrap();
     let decode = |text: &str| EncodedAgentCard::list_from_canonical_bytes(text.as_bytes());
@@ -247,7 +248,7 @@ fn a_list_of_cards_has_one_spelling() {
 }
 
 #[test]
-fn a_card_survives_inside_another_value() {
+fn cards_round_trip_when_nested_in_a_json_array() {
     let cards = vec![card_a().encoded().clone(), card_b().encoded().clone()];
     let bytes = conclave_crypto::canonical_json::encode(&cards);
     let limits = conclave_crypto::canonical_json::Limits::for_identity_artifact(bytes.len());
@@ -272,7 +273,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn any_other_byte_anywhere_is_rejected(position in 0..CARD_A.len(), byte: u8) {
+    fn a_card_with_any_byte_replaced_is_rejected(position in 0..CARD_A.len(), byte: u8) {
         prop_assume!(CARD_A[position] != byte);
         let mut damaged = CARD_A.to_vec();
         damaged[position] = byte;
@@ -280,7 +281,7 @@ proptest! {
     }
 
     #[test]
-    fn whatever_is_issued_reads_back_and_verifies(
+    fn any_issued_card_round_trips_and_verifies(
         id: u8, principal: u8, name in "[a-z0-9]{1,10}(-[a-z0-9]{2,6}){1,3}", seed: [u8; 32],
     ) {
         let key = conclave_crypto::AgentKey::from_seed(seed).public_key();
@@ -293,7 +294,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_give_a_card_or_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
+    fn arbitrary_bytes_do_not_verify_as_a_card(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
         prop_assert!(!verifies(&bytes));
     }
 }

@@ -1,4 +1,5 @@
-//! Tests the strict Ed25519 profile with RFC 8032, Wycheproof and the profile's edge cases.
+//! Tests strict Ed25519 validation against the RFC 8032 and Wycheproof vectors, and with edge cases such as
+//! small-order points.
 
 use crate::support::{self, bytes};
 use conclave_crypto::{
@@ -11,7 +12,7 @@ use sha2::{Digest, Sha512};
 use wycheproof::{TestResult, eddsa};
 
 #[test]
-fn signatures_are_those_of_rfc_8032_section_7_1() {
+fn signatures_match_the_vectors_in_rfc_8032_section_7_1() {
     for (seed, public, message, signature) in [
         (
             "9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60",
@@ -42,7 +43,7 @@ fn signatures_are_those_of_rfc_8032_section_7_1() {
 
 /// Wycheproof uses only ordinary keys, so strict validation agrees with all of its expected results.
 #[test]
-fn wycheproof_agrees_on_every_signature() {
+fn signature_verification_matches_the_wycheproof_vectors() {
     let set = eddsa::TestSet::load(eddsa::TestName::Ed25519).unwrap();
     let mut tests = 0;
     for group in set.test_groups {
@@ -66,7 +67,7 @@ fn wycheproof_agrees_on_every_signature() {
 }
 
 #[test]
-fn small_order_and_unreduced_keys_are_rejected_in_every_spelling() {
+fn small_order_and_unreduced_public_keys_are_rejected_with_either_sign_bit() {
     let small = [
         "0000000000000000000000000000000000000000000000000000000000000000",
         "0100000000000000000000000000000000000000000000000000000000000000",
@@ -85,7 +86,7 @@ fn small_order_and_unreduced_keys_are_rejected_in_every_spelling() {
                 Err(PublicKeyError::SmallOrder),
                 "{text}"
             );
-            // Check the list itself: every entry that is a point has an order that divides 8.
+            // Check the test data itself: every entry that decodes to a point has an order that divides 8.
             if let Some(point) = CompressedEdwardsY(key).decompress() {
                 assert!(point.is_small_order());
             }
@@ -101,7 +102,7 @@ fn small_order_and_unreduced_keys_are_rejected_in_every_spelling() {
 }
 
 #[test]
-fn a_key_that_is_no_point_decodes_and_verifies_nothing() {
+fn a_public_key_that_is_not_on_the_curve_parses_but_fails_verification() {
     let key = (2..=255)
         .map(|y| {
             let mut bytes = [0; 32];
@@ -116,7 +117,7 @@ fn a_key_that_is_no_point_decodes_and_verifies_nothing() {
 }
 
 #[test]
-fn unreduced_signatures_are_rejected_before_any_cryptography() {
+fn signatures_with_an_unreduced_r_or_s_are_rejected_when_parsed() {
     let order: [u8; 32] = bytes("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010");
     let mut signature = [0; 64];
     signature[..32].copy_from_slice(support::key_a().public_key().as_bytes());
@@ -138,7 +139,7 @@ fn unreduced_signatures_are_rejected_before_any_cryptography() {
 }
 
 #[test]
-fn adding_the_group_order_to_s_is_rejected() {
+fn a_signature_with_the_group_order_added_to_s_is_rejected() {
     let order: [u8; 32] = bytes("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010");
     let mut signature = *support::key_a().sign(b"message").as_bytes();
     let mut carry = 0;
@@ -169,7 +170,7 @@ fn signature_with_point(point: [u8; 32], message: &[u8]) -> Signature {
 }
 
 #[test]
-fn a_small_order_r_is_accepted_where_the_equation_without_cofactor_holds() {
+fn a_small_order_r_is_accepted_only_if_the_cofactorless_equation_holds() {
     for _ in 0..16 {
         check_small_order_points();
     }
@@ -201,7 +202,7 @@ fn check_small_order_points() {
 }
 
 #[test]
-fn the_identity_and_zero_sign_nothing() {
+fn a_signature_with_identity_r_and_zero_s_is_rejected() {
     let mut signature = [0; 64];
     signature[0] = 1;
     let signature = Signature::from_bytes(signature).unwrap();
@@ -209,7 +210,7 @@ fn the_identity_and_zero_sign_nothing() {
 }
 
 #[test]
-fn a_jwk_has_exactly_its_three_members() {
+fn a_public_jwk_must_be_canonical_json_with_exactly_crv_kty_and_x() {
     let key = support::registry_key().public_key();
     let text = r#"{"crv":"Ed25519","kty":"OKP","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}"#;
     assert_eq!(key.jwk().to_canonical_bytes(), text.as_bytes());
@@ -238,7 +239,7 @@ fn a_jwk_has_exactly_its_three_members() {
 }
 
 #[test]
-fn a_key_shows_nothing_secret() {
+fn debug_output_of_an_agent_key_shows_only_the_public_key() {
     assert_eq!(
         format!("{:?}", support::registry_key()),
         "AgentKey(11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo)"
@@ -249,7 +250,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn what_a_key_signs_verifies_and_nothing_else_does(seed: [u8; 32], message: Vec<u8>, bit in 0_usize..512) {
+    fn a_signature_verifies_unless_it_or_the_message_is_modified(seed: [u8; 32], message: Vec<u8>, bit in 0_usize..512) {
         let key = AgentKey::from_seed(seed);
         let signature = key.sign(&message);
         prop_assert!(key.public_key().verify(&message, &signature).is_ok());

@@ -9,7 +9,7 @@ use conclave_crypto::{
 };
 
 #[test]
-fn cards_are_the_known_bytes() {
+fn agent_cards_match_the_test_vectors() {
     for (card, bytes, digest) in [
         (
             card_a(),
@@ -33,7 +33,7 @@ fn cards_are_the_known_bytes() {
 }
 
 #[test]
-fn identities_are_the_known_texts() {
+fn agent_card_fields_match_the_test_vectors() {
     for (card, id, principal, x, thumbprint) in [
         (
             card_a(),
@@ -60,7 +60,7 @@ fn identities_are_the_known_texts() {
 }
 
 #[test]
-fn a_message_is_the_known_bytes() {
+fn a_signed_message_matches_the_test_vector() {
     let message = message_from_a(&[card_a().agent_id()], 4, b"{}");
     assert_eq!(message.encoded().to_canonical_bytes(), MESSAGE_A_TO_A);
     assert_eq!(
@@ -75,7 +75,7 @@ fn a_message_is_the_known_bytes() {
 }
 
 #[test]
-fn a_card_of_a_mixed_order_key_verifies_and_its_cofactored_signature_does_not() {
+fn a_card_with_a_mixed_order_key_verifies_but_its_cofactored_signature_does_not() {
     // The key is the base point B plus the point of order 2. The signature is R = B, S = 1 + k, for an odd
     // challenge k.
     let versions = WireVersions::for_stored_history();
@@ -106,7 +106,7 @@ fn a_card_of_a_mixed_order_key_verifies_and_its_cofactored_signature_does_not() 
 }
 
 #[test]
-fn sealed_bodies_are_the_known_bytes() {
+fn sealed_bodies_match_the_test_vectors() {
     let a = card_a();
     let b = card_b();
     let plaintext = b"sealed outer body";
@@ -132,7 +132,7 @@ fn sealed_bodies_are_the_known_bytes() {
 }
 
 #[test]
-fn sealed_bodies_open_in_their_messages() {
+fn the_sealed_body_vectors_open_to_the_expected_plaintext() {
     let a = card_a();
     let b = card_b();
     let message = message_from_a(&[b.agent_id(), a.agent_id()], 3, SEALED_BODY_A_B);
@@ -161,7 +161,7 @@ fn sealed_bodies_open_in_their_messages() {
 }
 
 #[test]
-fn lengths_follow_the_formula() {
+fn sealed_body_lengths_match_the_expected_formula() {
     for (recipients, constant, plaintext_max) in [
         (1, 605, 196_122),
         (2, 759, 196_006),
@@ -187,7 +187,7 @@ fn lengths_follow_the_formula() {
 }
 
 #[test]
-fn the_longest_message_has_the_known_length() {
+fn the_longest_signed_message_is_exactly_at_the_size_limit_and_verifies() {
     let recipients: Vec<AgentId> = (0..RECIPIENTS_MAX as u8)
         .map(|id| AgentId::from_bytes([id; 16]))
         .collect();

@@ -14,7 +14,7 @@ fn request() -> RegistrationRequest {
 }
 
 #[test]
-fn the_preimage_is_the_domain_and_the_canonical_request() {
+fn the_registration_preimage_is_the_domain_separator_plus_the_canonical_request() {
     let wanted = concat!(
         "conclave/v1/register\0",
         r#"{"agentName":"alice-agent","operationId":"opn_BQUFBQUFBQUFBQUFBQUFBQ","#,
@@ -25,7 +25,7 @@ fn the_preimage_is_the_domain_and_the_canonical_request() {
 }
 
 #[test]
-fn a_proof_holds_for_its_key_and_its_request_alone() {
+fn a_registration_proof_is_valid_only_for_its_own_key_and_request() {
     let proof = request().prove(&key_a());
     assert!(request().is_proven_by(&proof));
     assert!(!request().is_proven_by(&request().prove(&key_b())));

@@ -35,7 +35,7 @@ fn canonical(text: &str) -> String {
 }
 
 #[test]
-fn numbers_print_and_read_as_in_appendix_b() {
+fn numbers_encode_and_decode_as_in_rfc_8785_appendix_b() {
     for (bits, text) in NUMBERS {
         let number = f64::from_bits(*bits);
         assert_eq!(encode(&number), text.as_bytes(), "{bits:016x}");
@@ -54,7 +54,7 @@ fn numbers_print_and_read_as_in_appendix_b() {
 }
 
 #[test]
-fn the_sample_of_section_3_2_2_is_reproduced() {
+fn encode_matches_the_example_in_rfc_8785_section_3_2_2() {
     let input = r#"{
         "numbers": [333333333.33333329, 1E30, 4.50, 2e-3, 0.000000000000000000000000001],
         "string": "\u20ac$\u000F\u000aA'\u0042\u0022\u005c\\\"\/",
@@ -70,7 +70,7 @@ fn the_sample_of_section_3_2_2_is_reproduced() {
 }
 
 #[test]
-fn members_stand_in_the_order_of_their_utf16_code_units() {
+fn object_keys_are_sorted_by_utf16_code_units() {
     let input = r#"{
         "\u20ac": "Euro Sign", "\r": "Carriage Return", "\ufb33": "Hebrew Letter Dalet With Dagesh",
         "1": "One", "\ud83d\ude00": "Emoji: Grinning Face", "\u0080": "Control",
@@ -85,7 +85,7 @@ fn members_stand_in_the_order_of_their_utf16_code_units() {
 }
 
 #[test]
-fn only_the_escapes_of_section_3_2_2_2_are_written() {
+fn strings_use_only_the_escapes_that_rfc_8785_requires() {
     let every_control: String = (0..=0x1f_u8)
         .map(char::from)
         .chain("\u{7f}\"\\/\u{2028}".chars())
@@ -100,7 +100,7 @@ fn only_the_escapes_of_section_3_2_2_2_are_written() {
 
 // CONV-B02
 #[test]
-fn integers_beyond_the_doubles_are_printed_as_the_double_they_become() {
+fn large_integers_are_rounded_to_the_nearest_double_when_encoded() {
     assert_eq!(encode(&u64::MAX), b"18446744073709552000");
     assert_eq!(encode(&i64::MIN), b"-9223372036854776000");
     assert_eq!(encode(&9_007_199_254_740_993_u64), b"9007199254740992");

@@ -15,13 +15,13 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 #[test]
-fn the_naive_construction_makes_the_known_bodies() {
+fn the_test_helper_for_sealing_reproduces_the_known_answer_vectors() {
     assert_eq!(honest_sealing(vec![card_a()]).seal(), SEALED_BODY_A);
     assert_eq!(honest_sealing(vec![card_a(), card_b()]).seal(), SEALED_BODY_A_B);
 }
 
 #[test]
-fn a_change_of_what_both_read_stops_both() {
+fn a_corrupt_ciphertext_iv_or_tag_makes_open_fail_for_both_recipients() {
     assert!(
         opens_for_a(&message_to_a_and_b(SEALED_BODY_A_B))
             && opens_for_b(&message_to_a_and_b(SEALED_BODY_A_B))
@@ -33,7 +33,7 @@ fn a_change_of_what_both_read_stops_both() {
 }
 
 #[test]
-fn a_change_of_ones_own_entry_stops_one_and_not_the_other() {
+fn a_corrupt_recipient_entry_makes_open_fail_only_for_that_recipient() {
     let key = message_to_a_and_b(&edited_body(|body| {
         body["recipients"][0]["encrypted_key"] = corrupt_string(&body["recipients"][0]["encrypted_key"]);
     }));
@@ -47,7 +47,7 @@ fn a_change_of_ones_own_entry_stops_one_and_not_the_other() {
 
 // CONV-B10
 #[test]
-fn a_body_opens_under_its_own_sender_and_message_id_alone() {
+fn open_rejects_a_body_reused_with_a_different_sender_or_message_id() {
     let recipients = [card_a().agent_id(), card_b().agent_id()];
     // The unchanged body, re-signed by another member.
     let resigned = SignedMessage::sign(
@@ -84,7 +84,7 @@ fn a_body_opens_under_its_own_sender_and_message_id_alone() {
 }
 
 #[test]
-fn entries_stand_in_the_order_of_the_recipients() {
+fn open_rejects_reordered_recipient_entries() {
     let swapped = message_to_a_and_b(&edited_body(|body| {
         body["recipients"].as_array_mut().unwrap().swap(0, 1)
     }));
@@ -92,7 +92,7 @@ fn entries_stand_in_the_order_of_the_recipients() {
 }
 
 #[test]
-fn there_are_as_many_entries_as_recipients() {
+fn open_requires_exactly_one_entry_per_message_recipient() {
     let (third_key, third) = agent(3);
     let three = [card_a().agent_id(), card_b().agent_id(), third.agent_id()];
     let fewer = message_from_a(&three, 3, SEALED_BODY_A_B);
@@ -103,7 +103,7 @@ fn there_are_as_many_entries_as_recipients() {
 }
 
 #[test]
-fn an_outsider_opens_nothing() {
+fn open_fails_for_an_agent_that_the_body_was_not_sealed_to() {
     let (key, card) = agent(3);
     assert_eq!(
         open(&card, &key, &message_to_a_and_b(SEALED_BODY_A_B)),
@@ -115,7 +115,7 @@ fn an_outsider_opens_nothing() {
 }
 
 #[test]
-fn there_are_1_to_128_entries() {
+fn a_sealed_body_must_have_between_1_and_128_recipients() {
     let cards: Vec<AgentCard> = (1..=129).map(|id| agent(id).1).collect();
     let sealed = |cards: &[AgentCard]| {
         seal(
@@ -142,7 +142,7 @@ fn there_are_1_to_128_entries() {
 }
 
 #[test]
-fn recipients_are_distinct_and_their_keys_are_points() {
+fn seal_rejects_duplicate_recipients_and_keys_that_are_not_on_the_curve() {
     let sealed = |cards: &[AgentCard]| {
         seal(
             b"",
@@ -169,7 +169,7 @@ fn recipients_are_distinct_and_their_keys_are_points() {
 }
 
 #[test]
-fn a_plaintext_has_the_bound_its_recipients_leave() {
+fn seal_enforces_the_maximum_plaintext_length_for_the_recipient_count() {
     let cards = [card_a(), card_b()];
     let sealed = |length: usize| {
         seal(
@@ -191,7 +191,7 @@ fn a_plaintext_has_the_bound_its_recipients_leave() {
 }
 
 #[test]
-fn a_plaintext_that_is_not_the_committed_one_is_rejected() {
+fn open_rejects_a_plaintext_that_does_not_match_the_commitment() {
     let hand = HandSealed {
         commitment: [0; 32],
         ..honest_sealing(vec![card_a()])
@@ -200,7 +200,7 @@ fn a_plaintext_that_is_not_the_committed_one_is_rejected() {
 }
 
 #[test]
-fn a_salted_plaintext_shorter_than_its_salt_is_rejected() {
+fn open_rejects_a_salted_plaintext_shorter_than_the_salt() {
     use sha2::{Digest, Sha256};
     for (length, opened) in [(0, false), (31, false), (32, true)] {
         let salted = vec![0x5a; length];
@@ -215,7 +215,7 @@ fn a_salted_plaintext_shorter_than_its_salt_is_rejected() {
 }
 
 #[test]
-fn a_card_of_the_negated_key_opens_nothing() {
+fn open_rejects_an_agent_card_with_the_negated_public_key() {
     let mut negated = *key_a().public_key().as_bytes();
     negated[31] ^= 0x80;
     let negated = PublicKey::from_bytes(negated).unwrap();
@@ -238,7 +238,7 @@ fn a_card_of_the_negated_key_opens_nothing() {
 }
 
 #[test]
-fn an_ephemeral_key_of_small_order_is_rejected() {
+fn open_rejects_an_ephemeral_key_of_small_order() {
     // The shared secret would be all zeros, so anyone could create a valid wrapped key.
     let wrapped =
         conclave_crypto::base64url::encode(&wrap(&[0; 32], &honest_sealing(vec![card_a()]).content_keys[0]));
@@ -254,7 +254,7 @@ fn an_ephemeral_key_of_small_order_is_rejected() {
 
 // CONV-B10
 #[test]
-fn a_body_that_is_not_sealed_is_rejected() {
+fn open_rejects_a_body_that_is_unsealed_or_not_canonical_json() {
     let signed = message_from_a(&[card_a().agent_id()], 4, b"{}")
         .encoded()
         .to_canonical_bytes();
@@ -283,7 +283,7 @@ fn a_body_that_is_not_sealed_is_rejected() {
 /// Uses a ciphertext that authenticates under two different keys. With GCM alone, a sender could use it to
 /// show two members different plaintexts.
 #[test]
-fn one_ciphertext_for_two_content_keys_opens_for_neither() {
+fn open_rejects_a_ciphertext_that_authenticates_under_two_content_keys() {
     let keys = [[0x11; 32], [0x22; 32]];
     let hand = HandSealed {
         content_keys: keys.to_vec(),
@@ -313,7 +313,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn every_recipient_opens_what_was_sealed(
+    fn seal_and_open_round_trip_for_every_recipient(
         plaintext in proptest::collection::vec(any::<u8>(), 0..400), recipients in 1_u8..8, seed: u64, id: u8,
     ) {
         let agents: Vec<(AgentKey, AgentCard)> = (1..=recipients).map(agent).collect();
@@ -330,7 +330,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_open_or_give_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
+    fn open_rejects_arbitrary_bytes_without_panicking(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
         prop_assert!(!opens_for_a(&message_to_a(&bytes)));
     }
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 /// The sender authenticates the correct header but sends a different encoding of it, which the recipient must
 /// not normalise.
 #[test]
-fn the_header_that_is_sent_is_the_one_that_is_authenticated() {
+fn open_rejects_a_protected_header_that_was_re_encoded_after_sealing() {
     let respellings: [fn(&str) -> String; 4] = [
         |header| header.replace("\":\"A256GCM", "\": \"A256GCM"),
         |header| header.replace("A256GCM", "A256\\u0047CM"),
@@ -33,7 +33,7 @@ fn the_header_that_is_sent_is_the_one_that_is_authenticated() {
 
 /// The sender authenticates and sends the same misencoded header, so only the encoding is wrong.
 #[test]
-fn the_header_has_exactly_one_spelling() {
+fn open_rejects_a_non_canonical_or_invalid_header_even_if_it_is_authenticated() {
     let spellings: [fn(&str) -> Vec<u8>; 12] = [
         |header| {
             header
@@ -77,7 +77,7 @@ fn the_header_has_exactly_one_spelling() {
 }
 
 #[test]
-fn the_ephemeral_key_of_a_sole_recipient_has_its_own_member_order() {
+fn open_rejects_reordered_ephemeral_key_fields_in_a_single_recipient_header() {
     let spell_header: fn(&str) -> Vec<u8> = |header| {
         let (head, x) = header.split_once(r#""epk":{"#).unwrap();
         let x = x.split_once(',').unwrap().0;
@@ -93,7 +93,7 @@ fn the_ephemeral_key_of_a_sole_recipient_has_its_own_member_order() {
 }
 
 #[test]
-fn members_beside_the_five_are_rejected() {
+fn open_rejects_extra_missing_or_malformed_json_fields() {
     for member in ["aad", "unprotected", "header", "encrypted_key"] {
         let body = edited_body(|body| body[member] = json!("AAAA"));
         assert!(!opens_for_a(&message_to_a_and_b(&body)), "{member}");
@@ -123,7 +123,7 @@ fn members_beside_the_five_are_rejected() {
 }
 
 #[test]
-fn the_ephemeral_key_stands_where_the_number_of_recipients_puts_it() {
+fn open_rejects_the_wrong_ephemeral_key_layout_for_the_recipient_count() {
     let shared = HandSealed {
         layout: Layout::InHeader,
         ..honest_sealing(vec![card_a(), card_b()])
@@ -139,7 +139,7 @@ fn the_ephemeral_key_stands_where_the_number_of_recipients_puts_it() {
 }
 
 #[test]
-fn every_single_byte_corruption_of_a_body_to_one_is_rejected() {
+fn open_rejects_a_bit_flip_in_any_byte_of_a_single_recipient_body() {
     for position in 0..SEALED_BODY_A.len() {
         for flip in [0x01, 0x20, 0x80] {
             let mut damaged = SEALED_BODY_A.to_vec();
@@ -159,7 +159,7 @@ mod thorough {
     /// places: another recipient's entry, which cannot be checked, and a coordinate's top bit, which X25519
     /// ignores (RFC 7748).
     #[test]
-    fn a_corruption_of_a_body_to_two_is_rejected_or_leaves_the_plaintext_alone() {
+    fn a_bit_flip_in_a_two_recipient_body_is_rejected_or_leaves_the_plaintext_unchanged() {
         let text = std::str::from_utf8(SEALED_BODY_A_B).unwrap();
         let second_entry = text.find(r#"},{"encrypted_key""#).unwrap();
         let unchecked = second_entry..text.find(r#"],"tag""#).unwrap();

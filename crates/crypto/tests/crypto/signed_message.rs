@@ -25,7 +25,7 @@ fn two_recipients() -> Vec<u8> {
 }
 
 #[test]
-fn recipients_are_sorted_by_the_signer_and_never_by_the_verifier() {
+fn sign_sorts_the_recipients_and_verification_rejects_an_unsorted_or_invalid_list() {
     let a = card_a().agent_id();
     let b = card_b().agent_id();
     assert_eq!(message_from_a(&[b, a], 4, b"").recipients(), [a, b]);
@@ -49,7 +49,7 @@ fn recipients_are_sorted_by_the_signer_and_never_by_the_verifier() {
 }
 
 #[test]
-fn one_to_128_recipients_can_be_addressed() {
+fn a_message_must_have_between_1_and_128_distinct_recipients() {
     let ids: Vec<AgentId> = (0..=RECIPIENTS_MAX as u8)
         .map(|id| AgentId::from_bytes([id; 16]))
         .collect();
@@ -75,7 +75,7 @@ fn one_to_128_recipients_can_be_addressed() {
 }
 
 #[test]
-fn a_body_may_be_empty_and_has_a_bound() {
+fn a_message_body_may_be_empty_but_must_not_exceed_the_size_limit() {
     let recipients = [card_a().agent_id()];
     let sign = |body: &[u8]| {
         SignedMessage::sign(
@@ -103,7 +103,7 @@ fn a_body_may_be_empty_and_has_a_bound() {
 }
 
 #[test]
-fn a_message_is_signed_with_the_key_of_the_card() {
+fn sign_rejects_a_key_that_does_not_match_the_agent_card() {
     let recipients = [card_a().agent_id()];
     assert_eq!(
         SignedMessage::sign(&card_a(), &key_b(), &recipients, message_id(1), b"", WIRE_VERSION),
@@ -112,12 +112,13 @@ fn a_message_is_signed_with_the_key_of_the_card() {
 }
 
 #[test]
-fn a_message_verifies_under_its_senders_very_card_alone() {
+fn verify_accepts_only_the_exact_agent_card_that_the_sender_signed_with() {
     let message = EncodedSignedMessage::from_canonical_bytes(MESSAGE_A_TO_A).unwrap();
     let live = WireVersions::for_live_messages();
     assert!(message.verify(&card_a(), &live).is_ok());
     assert!(message.verify(&card_b(), &live).is_err());
-    // Try a different card for the same agent and key, then the same claims issued by a different Registry.
+    // Verify against a different card for the same agent and key, and then against a card with the same
+    // claims that was issued by a different Registry.
     let mut claims = claims_a();
     claims.agent_name = "alice-other".parse().unwrap();
     assert!(
@@ -133,7 +134,7 @@ fn a_message_verifies_under_its_senders_very_card_alone() {
 }
 
 #[test]
-fn a_message_is_rebuilt_from_its_parts_and_verifies_only_with_its_own_signature() {
+fn a_message_rebuilt_from_parts_verifies_only_with_its_original_signature() {
     let card = card_a();
     let recipients = [card_a().agent_id()];
     let version = WIRE_VERSION;
@@ -163,7 +164,7 @@ fn a_message_is_rebuilt_from_its_parts_and_verifies_only_with_its_own_signature(
 }
 
 #[test]
-fn a_message_of_a_version_that_is_not_accepted_is_rejected() {
+fn verify_rejects_a_wire_version_that_is_not_in_the_accepted_set() {
     let coming = version("2027.101.0");
     let recipients = [card_a().agent_id()];
     let message = SignedMessage::sign(&card_a(), &key_a(), &recipients, message_id(1), b"", coming).unwrap();
@@ -184,10 +185,10 @@ fn a_message_of_a_version_that_is_not_accepted_is_rejected() {
     );
 }
 
-/// Checks that any single modification of a message is rejected. Each is tried twice: once with the sender's
-/// original signature, and once signed with another agent's key.
+/// Changes one payload or header field at a time while keeping the original signature. Also tries a changed
+/// header that the sender has re-signed, a signature by another agent's key, and a trivial signature.
 #[test]
-fn any_single_change_is_rejected() {
+fn verification_fails_if_a_payload_field_header_field_or_the_signature_changes() {
     let bytes = two_recipients();
     let (header, payload) = jws_parts(&bytes);
     let value: serde_json::Value = serde_json::from_slice(&bytes).unwrap();
@@ -253,7 +254,7 @@ fn any_single_change_is_rejected() {
 
 // CONV-B01
 #[test]
-fn a_payload_has_exactly_its_members() {
+fn a_payload_with_a_missing_extra_or_malformed_field_is_rejected() {
     let (header, payload) = jws_parts(&two_recipients());
     assert!(verifies(&forge_jws(&key_a(), &header, &payload)));
     for (from, to) in [
@@ -274,7 +275,7 @@ fn a_payload_has_exactly_its_members() {
 }
 
 #[test]
-fn every_single_byte_corruption_of_a_message_is_rejected() {
+fn a_message_with_a_bit_flip_in_any_byte_is_rejected() {
     for position in 0..MESSAGE_A_TO_A.len() {
         for flip in [0x01, 0x20, 0x80] {
             let mut damaged = MESSAGE_A_TO_A.to_vec();
@@ -288,7 +289,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn whatever_is_signed_reads_back_and_verifies(
+    fn any_signed_message_round_trips_and_verifies(
         body in proptest::collection::vec(any::<u8>(), 0..300),
         recipients in proptest::collection::btree_set(any::<[u8; 16]>(), 1..20),
         id: [u8; 16],
@@ -306,7 +307,7 @@ proptest! {
     }
 
     #[test]
-    fn any_other_byte_anywhere_is_rejected(position in 0..MESSAGE_A_TO_A.len(), byte: u8) {
+    fn a_message_with_any_one_byte_replaced_is_rejected(position in 0..MESSAGE_A_TO_A.len(), byte: u8) {
         prop_assume!(MESSAGE_A_TO_A[position] != byte);
         let mut damaged = MESSAGE_A_TO_A.to_vec();
         damaged[position] = byte;
@@ -314,7 +315,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_give_a_message_or_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
+    fn arbitrary_bytes_are_rejected_without_panicking(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
         prop_assert!(!verifies(&bytes));
     }
 }

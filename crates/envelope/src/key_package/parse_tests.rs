@@ -16,7 +16,7 @@ pub(super) fn sample_key_package() -> Vec<u8> {
 
 // API-230
 #[test]
-fn a_package_by_another_implementation_parses_and_gives_the_topic_of_its_signature_key() {
+fn a_package_from_another_mls_library_parses_and_its_topic_is_its_signature_key() {
     let bytes = sample_key_package();
     assert_eq!(bytes.len(), 360);
     let parsed = ParsedKeyPackage::parse(&bytes).expect("sound");
@@ -31,7 +31,7 @@ fn a_package_by_another_implementation_parses_and_gives_the_topic_of_its_signatu
 
 // API-230
 #[test]
-fn a_package_takes_every_byte() {
+fn parse_rejects_truncated_input_and_trailing_bytes() {
     for bytes in [sample_key_package(), TestKeyPackage::valid().sign_and_encode()] {
         for length in 0..bytes.len() {
             assert!(
@@ -47,14 +47,14 @@ fn a_package_takes_every_byte() {
 
 // API-230
 #[test]
-fn a_package_in_an_mls_message_is_not_a_key_package() {
+fn parse_rejects_a_key_package_wrapped_in_an_mls_message() {
     let framed = [&[0, 1, 0, 5][..], &sample_key_package()].concat();
     assert!(ParsedKeyPackage::parse(&framed).is_err());
 }
 
 // API-230
 #[test]
-fn a_signature_key_of_another_length_gives_no_topic_before_any_cryptography() {
+fn parse_rejects_a_signature_key_that_is_not_32_bytes() {
     for length in [0, 31, 33, 65, 97] {
         let bytes = TestKeyPackage {
             signature_key: Some(vec![4; length]),
@@ -73,7 +73,7 @@ fn a_signature_key_of_another_length_gives_no_topic_before_any_cryptography() {
 
 // API-230
 #[test]
-fn an_extension_type_twice_in_one_list_does_not_parse() {
+fn parse_rejects_a_duplicate_extension_type_within_one_list() {
     let twice = vec![(0xff03, vec![1]), (0x0001, vec![0]), (0xff03, vec![2])];
     let in_leaf = TestKeyPackage {
         leaf_extensions: twice.clone(),
@@ -99,7 +99,7 @@ fn an_extension_type_twice_in_one_list_does_not_parse() {
 
 // API-230
 #[test]
-fn only_known_sources_of_a_leaf_node_parse() {
+fn parse_rejects_an_unknown_leaf_node_source() {
     let parses = |source: Vec<u8>| {
         ParsedKeyPackage::parse(
             &TestKeyPackage {
@@ -124,7 +124,7 @@ fn only_known_sources_of_a_leaf_node_parse() {
 
 // API-230
 #[test]
-fn vectors_have_one_encoding_and_numbers_are_whole() {
+fn parse_rejects_non_minimal_length_headers_and_odd_length_u16_vectors() {
     let bytes = sample_key_package();
     // Replace the init key's length header with its two-byte form, its four-byte form and a prefix that is
     // never valid.
@@ -148,7 +148,7 @@ fn vectors_have_one_encoding_and_numbers_are_whole() {
 
 // API-230, API-235
 #[test]
-fn any_version_and_any_cipher_suite_parse() {
+fn parse_accepts_any_version_and_cipher_suite() {
     for number in [0, 2, 0x0a0a, 0xeaea, 0xffff] {
         let package = TestKeyPackage {
             version: number,
@@ -161,13 +161,13 @@ fn any_version_and_any_cipher_suite_parse() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_a_package_or_rejected(bytes in proptest::collection::vec(0u8.., 0..300)) {
+    fn parse_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(0u8.., 0..300)) {
         let _ = ParsedKeyPackage::parse(&bytes);
     }
 
     // API-230
     #[test]
-    fn no_damage_to_a_sound_package_leaves_it_valid(at in 0usize..360, flip in 1u8..) {
+    fn corrupting_any_byte_of_a_valid_key_package_makes_it_invalid(at in 0usize..360, flip in 1u8..) {
         let mut bytes = sample_key_package();
         bytes[at] ^= flip;
         let valid = ParsedKeyPackage::parse(&bytes).ok().and_then(|parsed| parsed.validate(NOW).ok());

@@ -1,5 +1,5 @@
-//! Tests key package validation by breaking one rule at a time, and confirms that forbidden extra checks are
-//! not performed.
+//! Tests key package validation by breaking one rule at a time. Also confirms that validation does not add
+//! checks that the API contract forbids.
 
 use super::{
     InvalidKeyPackage, ParsedKeyPackage,
@@ -25,13 +25,13 @@ fn validate_package(package: &TestKeyPackage) -> Result<String, InvalidKeyPackag
 
 // API-230, API-235
 #[test]
-fn a_package_in_the_shape_installations_publish_is_accepted() {
+fn validate_accepts_a_typical_key_package() {
     assert_eq!(validate_package(&TestKeyPackage::valid()), Ok("ab".repeat(32)));
 }
 
 // API-235
 #[test]
-fn any_inbox_id_is_accepted() {
+fn validate_accepts_any_inbox_id() {
     for inbox_id in ["", "not-a-hex-inbox", "Zoë", &"x".repeat(20_000)] {
         let package = TestKeyPackage {
             credential: encode_credential(inbox_id),
@@ -48,7 +48,7 @@ fn any_inbox_id_is_accepted() {
 
 // API-235
 #[test]
-fn every_suite_with_ed25519_signatures_is_accepted_and_no_other() {
+fn validate_accepts_only_cipher_suites_with_ed25519_signatures() {
     for cipher_suite in ED25519_SUITES {
         let package = TestKeyPackage {
             cipher_suite,
@@ -74,7 +74,7 @@ fn every_suite_with_ed25519_signatures_is_accepted_and_no_other() {
 
 // API-235
 #[test]
-fn capabilities_may_list_nothing() {
+fn validate_accepts_capabilities_that_list_no_extensions() {
     let package = TestKeyPackage {
         capable_extensions: vec![],
         ..TestKeyPackage::valid()
@@ -84,7 +84,7 @@ fn capabilities_may_list_nothing() {
 
 // API-235
 #[test]
-fn no_lifetime_is_too_long() {
+fn validate_accepts_an_arbitrarily_long_lifetime() {
     for not_after in [NOW + 630_720_000, u64::MAX] {
         let package = TestKeyPackage {
             source: encode_lifetime(0, not_after),
@@ -96,7 +96,7 @@ fn no_lifetime_is_too_long() {
 
 // API-230
 #[test]
-fn a_lifetime_holds_its_first_second_and_not_its_last() {
+fn a_lifetime_includes_not_before_and_excludes_not_after() {
     let package = TestKeyPackage {
         source: encode_lifetime(NOW, NOW + 10),
         ..TestKeyPackage::valid()
@@ -124,7 +124,7 @@ fn a_lifetime_holds_its_first_second_and_not_its_last() {
 
 // API-230
 #[test]
-fn each_rule_that_one_package_can_break_makes_it_invalid() {
+fn validate_returns_the_matching_error_for_each_violated_rule() {
     let sound = TestKeyPackage::valid;
     let second_key = [vec![3], encode_vector(&[9; 32])].concat();
     // A valid public key that is not the signer's.
@@ -230,7 +230,7 @@ fn each_rule_that_one_package_can_break_makes_it_invalid() {
 
 // API-230
 #[test]
-fn a_key_of_small_order_signs_nothing() {
+fn validate_rejects_a_signature_forged_with_a_small_order_key() {
     let identity = [&[1][..], &[0; 31]].concat();
     let package = TestKeyPackage {
         signature_key: Some(identity.clone()),
@@ -254,7 +254,7 @@ fn a_key_of_small_order_signs_nothing() {
 
 // API-230
 #[test]
-fn a_signature_has_64_bytes() {
+fn validate_rejects_a_signature_that_is_not_64_bytes() {
     let bytes = TestKeyPackage::valid().sign_and_encode();
     let end = bytes.len();
     // Replace the package signature with one that is a byte too short or a byte too long.
@@ -268,7 +268,7 @@ fn a_signature_has_64_bytes() {
 
 // API-230, API-235
 #[test]
-fn a_leaf_lists_its_own_extensions_and_the_package_need_not() {
+fn only_non_default_leaf_extensions_must_be_listed_in_the_capabilities() {
     let unlisted_in_leaf = TestKeyPackage {
         leaf_extensions: vec![(0xfabc, vec![])],
         ..TestKeyPackage::valid()
@@ -309,7 +309,7 @@ fn a_leaf_lists_its_own_extensions_and_the_package_need_not() {
 
 // API-230, API-235
 #[test]
-fn bodies_and_places_of_extensions_are_not_judged() {
+fn validate_ignores_the_content_and_placement_of_extensions() {
     let odd_bodies = TestKeyPackage {
         leaf_extensions: vec![(0x0001, vec![0xff, 0xff]), (0x000a, vec![1, 2, 3])],
         package_extensions: vec![(0x000a, vec![9]), (0x0001, vec![]), (0x0002, vec![0xc0])],
@@ -320,7 +320,7 @@ fn bodies_and_places_of_extensions_are_not_judged() {
 
 // API-230
 #[test]
-fn keys_for_encryption_are_not_judged() {
+fn validate_ignores_the_format_of_the_init_and_encryption_keys() {
     for (init_key, encryption_key) in [
         (vec![], vec![1]),
         (vec![0; 32], vec![]),

@@ -63,7 +63,7 @@ fn vector(content: &str) -> String {
 
 // API-230
 #[test]
-fn the_minimal_messages_are_accepted() {
+fn parse_accepts_minimal_private_and_public_messages() {
     let private = |content_type: &str| decode_hex_parts(&[HEAD_PRIVATE, content_type, "00 00 00"]);
     assert_eq!(private("01").len(), 33);
     assert_is_whole(&private("01"), ContentType::Application);
@@ -82,7 +82,7 @@ fn the_minimal_messages_are_accepted() {
 
 // API-230
 #[test]
-fn every_sender_type_has_its_own_shape() {
+fn parse_accepts_each_known_sender_type_and_rejects_unknown_ones() {
     let group = "00010001 10 11111111111111111111111111111111 0000000000000000";
     // Members and external senders have an index, and only members have a membership tag.
     for (sender, tags) in [("01 00000007", "00"), ("02 00000007", ""), ("03", ""), ("04", "")] {
@@ -100,7 +100,7 @@ fn every_sender_type_has_its_own_shape() {
 
 // API-230
 #[test]
-fn every_proposal_is_walked_to_its_end() {
+fn parse_finds_the_exact_length_of_every_proposal_type() {
     let key_package = format!("0001 0003 01ff {LEAF} 05f00102aaaa 02bbbb");
     let update = LEAF.replace("01 0000000000000001 00000000000000ff", "02");
     let proposals = [
@@ -129,7 +129,7 @@ fn every_proposal_is_walked_to_its_end() {
 
 // API-230
 #[test]
-fn a_commit_with_a_path_is_walked_to_its_end() {
+fn parse_finds_the_exact_length_of_a_commit_with_an_update_path() {
     let leaf = LEAF.replace("01 0000000000000001 00000000000000ff", "03 02abcd");
     let ciphertexts = vector("01aa 02bbbb 00 00");
     let nodes = vector(&format!("01cc {ciphertexts} 00 00"));
@@ -141,7 +141,7 @@ fn a_commit_with_a_path_is_walked_to_its_end() {
 
 // API-230
 #[test]
-fn what_no_structure_allows_is_rejected() {
+fn parse_rejects_unknown_type_tags_and_overlong_vectors() {
     let problem = |bytes: &[u8]| MessageFraming::parse(bytes).expect_err("malformed").problem;
     assert_eq!(
         problem(&with_proposal("0004 03 00 00")),
@@ -173,7 +173,7 @@ fn what_no_structure_allows_is_rejected() {
 
 // API-230
 #[test]
-fn only_public_and_private_messages_of_mls_1_0_are_group_messages() {
+fn parse_accepts_only_mls_1_0_public_and_private_messages() {
     let message = decode_hex_parts(&[HEAD_PRIVATE, "01 00 00 00"]);
     for wire_format in [0u8, 3, 4, 5, 6, 0xff] {
         let mut other = message.clone();
@@ -196,12 +196,12 @@ fn only_public_and_private_messages_of_mls_1_0_are_group_messages() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_read_or_rejected(bytes in proptest::collection::vec(0u8.., 0..200)) {
+    fn parse_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(0u8.., 0..200)) {
         let _ = MessageFraming::parse(&bytes);
     }
 
     #[test]
-    fn any_damage_is_read_or_rejected(
+    fn parsing_a_corrupt_message_never_panics_or_reports_a_length_beyond_the_input(
         edits in proptest::collection::vec((0usize..200, 0u8..), 1..4),
         which in 0usize..3,
     ) {

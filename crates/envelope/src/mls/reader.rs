@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn each_length_has_one_header() {
+    fn vec_reads_one_two_and_four_byte_length_headers() {
         for (header, length) in [
             (&[0x25][..], 37),
             (&[0x3f], 63),
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_declared_length_allocates_nothing() {
+    fn vec_rejects_a_huge_declared_length_that_exceeds_the_input() {
         assert_eq!(
             vec_length(&[0x9d, 0x7f, 0x3e, 0x7d], 4),
             Err("a vector longer than its container")
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_longer_than_needed_is_rejected() {
+    fn vec_rejects_non_minimal_and_invalid_length_headers() {
         for header in [
             &[0x40, 0x10][..],
             &[0x40, 0x3f],
@@ -228,14 +228,14 @@ mod tests {
     }
 
     #[test]
-    fn elements_end_where_their_vector_ends() {
+    fn an_element_cannot_extend_past_the_end_of_its_vector() {
         let pairs = |bytes: &[u8]| Reader::new(bytes).for_each_in_vec(|element| element.u16().map(drop));
         assert_eq!(pairs(&[4, 0, 1, 0, 2]), Ok(()));
         assert_eq!(pairs(&[3, 0, 1, 0, 2]).expect_err("odd").offset, 3);
     }
 
     #[test]
-    fn presence_is_0_or_1() {
+    fn read_optional_requires_a_presence_byte_of_0_or_1() {
         let read = |bytes: &[u8]| Reader::new(bytes).read_optional(|present| present.u8().map(drop));
         assert_eq!((read(&[0]), read(&[1, 9])), (Ok(()), Ok(())));
         assert_eq!(read(&[2, 9]).expect_err("neither").offset, 0);

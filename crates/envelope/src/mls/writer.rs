@@ -32,7 +32,7 @@ mod tests {
     /// The reader rejects any header that is longer than necessary, so a round trip shows that the writer
     /// uses the shortest form.
     #[test]
-    fn the_reader_accepts_the_header_on_both_sides_of_each_boundary() {
+    fn written_vectors_round_trip_at_each_header_size_boundary() {
         for length in [0, 63, 64, 16_383, 16_384] {
             let content = vec![7; length];
             let written = encode_vectors(&[&content], &[9]);

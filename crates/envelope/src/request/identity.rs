@@ -53,7 +53,7 @@ mod tests {
 
     // API-281
     #[test]
-    fn each_request_has_as_many_entries_as_its_limit_and_no_more() {
+    fn inbox_lookups_and_wallet_verifications_enforce_their_entry_limits() {
         let limits = Limits {
             max_lookup_identifiers: 3,
             max_scw_signatures: 2,
@@ -83,7 +83,7 @@ mod tests {
     /// Checks that the entry limit is enforced before decoding, because decoding a huge number of entries
     /// just to count them could exhaust the Worker's memory.
     #[test]
-    fn entries_are_counted_before_they_are_decoded() {
+    fn the_entry_limit_rejects_a_request_with_a_million_empty_entries() {
         let encoded = Bytes::from([0x0a, 0].repeat(1_000_000));
         for failure in [
             decode_inbox_id_lookup(encoded.clone(), &Limits::default()).map(drop),
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_request_are_rejected() {
+    fn an_undecodable_request_is_rejected() {
         let broken = Bytes::from_static(&[0x0a, 9]);
         assert!(matches!(
             decode_inbox_id_lookup(broken.clone(), &Limits::default()),

@@ -61,7 +61,7 @@ fn index_and_reason(failure: &PublishFailure) -> (Option<u32>, Reason) {
 
 // API-221, API-222
 #[test]
-fn duplicates_within_a_request_keep_their_place_and_name_their_first_copy() {
+fn duplicate_envelopes_keep_their_position_and_refer_to_their_first_occurrence() {
     let a = welcome(1, b"a");
     let b = welcome(1, b"b");
     let elsewhere = welcome(2, b"a");
@@ -88,7 +88,7 @@ fn duplicates_within_a_request_keep_their_place_and_name_their_first_copy() {
 }
 
 #[test]
-fn an_empty_publish_is_admitted() {
+fn an_empty_publish_request_is_admitted() {
     assert_eq!(
         admit(&[], &Limits::default())
             .expect("admitted")
@@ -100,7 +100,7 @@ fn an_empty_publish_is_admitted() {
 
 // API-223
 #[test]
-fn a_failure_names_the_lowest_failing_index() {
+fn a_publish_failure_reports_the_index_of_the_first_invalid_envelope() {
     let limits = Limits {
         max_envelope_bytes: 60,
         ..Limits::default()
@@ -129,7 +129,7 @@ fn a_failure_names_the_lowest_failing_index() {
 
 // API-223
 #[test]
-fn an_envelope_that_does_not_decode_is_named_by_its_index() {
+fn an_undecodable_envelope_is_reported_with_its_index() {
     let fine = PublishRequest {
         envelopes: vec![welcome(1, b"")],
     }
@@ -141,7 +141,7 @@ fn an_envelope_that_does_not_decode_is_named_by_its_index() {
 
 // API-223
 #[test]
-fn a_request_that_does_not_decode_has_no_index() {
+fn an_undecodable_request_is_reported_without_an_envelope_index() {
     for encoded in [&[0xff][..], &[0x0a], &[0x0a, 5, 1], &[0x08, 1]] {
         let failure = AdmittedPublish::decode(Bytes::copy_from_slice(encoded), &Limits::default());
         assert_eq!(
@@ -153,7 +153,7 @@ fn a_request_that_does_not_decode_has_no_index() {
 
 // API-223
 #[test]
-fn each_bound_of_a_publish_holds_exactly() {
+fn publish_limits_on_envelope_size_and_topic_count_are_inclusive() {
     let envelopes = [welcome(1, b"x"), welcome(2, b"x"), welcome(2, b"y")];
     let request_bytes = PublishRequest {
         envelopes: envelopes.to_vec(),
@@ -186,7 +186,7 @@ fn each_bound_of_a_publish_holds_exactly() {
 /// number of actions could exhaust the Worker's memory.
 // API-223
 #[test]
-fn more_actions_than_an_envelope_can_hold_are_counted_and_not_decoded() {
+fn an_identity_update_with_too_many_actions_is_rejected_before_decoding() {
     let update = |actions: usize| {
         let update = [0x0a, 0].repeat(actions);
         let envelope = [&[0x22][..], &length(update.len()), &update].concat();
@@ -209,7 +209,7 @@ fn more_actions_than_an_envelope_can_hold_are_counted_and_not_decoded() {
 
 // API-223, API-281
 #[test]
-fn an_update_longer_than_an_envelope_may_be_is_too_large_however_many_actions_it_has() {
+fn an_oversized_identity_update_is_reported_as_too_large_regardless_of_action_count() {
     let limits = Limits {
         max_envelope_bytes: 2_000,
         ..Limits::default()
@@ -250,7 +250,7 @@ fn length(bytes: usize) -> Vec<u8> {
 
 // API-281
 #[test]
-fn a_request_too_long_on_the_wire_is_not_an_invalid_argument() {
+fn an_oversized_request_fails_with_wire_too_long_instead_of_a_publish_error() {
     let envelopes = [welcome(1, b"x")];
     let limits = Limits {
         max_request_bytes: 40,
@@ -263,7 +263,7 @@ fn a_request_too_long_on_the_wire_is_not_an_invalid_argument() {
 
 // API-281
 #[test]
-fn the_re_encoded_length_counts_the_framing_of_every_envelope() {
+fn the_re_encoded_request_size_includes_the_framing_of_every_envelope() {
     let request = PublishRequest {
         envelopes: vec![welcome(1, b"x"), welcome(2, &[0; 200])],
     };
@@ -282,7 +282,7 @@ fn the_re_encoded_length_counts_the_framing_of_every_envelope() {
 
 // API-281
 #[test]
-fn a_wire_form_shorter_than_ours_is_measured_as_ours() {
+fn a_request_is_rejected_if_it_exceeds_the_size_limit_once_re_encoded() {
     // We encode a negative enum value in ten bytes, but a client may send only the low five.
     let head = &[0x0a, 32][..];
     let short = [0x20, 0xff, 0xff, 0xff, 0xff, 0x0f];
@@ -300,7 +300,7 @@ fn a_wire_form_shorter_than_ours_is_measured_as_ours() {
 
 // API-223
 #[test]
-fn the_envelopes_before_a_failing_one_are_kept_for_what_only_storage_knows() {
+fn decode_prefix_returns_the_envelopes_before_the_first_invalid_one() {
     let request = PublishRequest {
         envelopes: vec![
             welcome(1, b"a"),
@@ -372,7 +372,7 @@ fn wallet_update(pairs: usize) -> ClientEnvelope {
 
 // API-223, API-222
 #[test]
-fn wallet_signatures_are_counted_in_every_position() {
+fn the_wallet_signature_limit_counts_signatures_in_every_kind_of_action() {
     // An update has `2 * pairs + 5` wallet signatures.
     let limits = Limits {
         max_scw_signatures: 9,
@@ -391,7 +391,7 @@ fn wallet_signatures_are_counted_in_every_position() {
 
 // API-222
 #[test]
-fn the_bounds_apply_to_duplicates_too() {
+fn duplicate_envelopes_count_towards_the_request_size_limit() {
     let envelope = welcome(1, b"x");
     let one = PublishRequest {
         envelopes: vec![envelope.clone()],
@@ -407,12 +407,12 @@ fn the_bounds_apply_to_duplicates_too() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_admitted_or_rejected(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
+    fn decode_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
         let _ = AdmittedPublish::decode(bytes.into(), &Limits::default());
     }
 
     #[test]
-    fn a_first_copy_is_the_first_equal_envelope(picks in proptest::collection::vec((0u8..3, 0u8..3), 0..20)) {
+    fn first_occurrence_indexes_point_to_the_first_identical_envelope(picks in proptest::collection::vec((0u8..3, 0u8..3), 0..20)) {
         let envelopes: Vec<_> = picks.iter().map(|(key, data)| welcome(*key, &[*data])).collect();
         let publish = admit(&envelopes, &Limits::default()).expect("admitted");
         let expected: Vec<_> =

@@ -46,7 +46,7 @@ fn newest(topics: &[WireTopic], full: bool, limits: &Limits) -> Result<QueryNewe
 
 // API-241
 #[test]
-fn a_page_has_the_default_limit_or_the_ceiling() {
+fn the_query_limit_uses_the_default_when_zero_and_is_capped_at_the_maximum() {
     let limits = Limits {
         default_query_limit: 5,
         max_query_limit: 9,
@@ -87,7 +87,7 @@ fn a_repeated_topic_is_read_from_its_lowest_cursor() {
 
 // API-243
 #[test]
-fn a_key_package_topic_is_not_paged() {
+fn query_rejects_key_package_topics() {
     for kind in TopicKind::ALL {
         let plan = query(
             &[entry(group(9), None), entry(topic(kind, 1), None)],
@@ -104,7 +104,7 @@ fn a_key_package_topic_is_not_paged() {
 
 // API-281
 #[test]
-fn a_query_has_bounded_entries_before_they_are_merged() {
+fn duplicate_topics_count_towards_the_query_topic_limit() {
     let limits = Limits {
         max_query_topics: 2,
         ..Limits::default()
@@ -125,7 +125,7 @@ fn a_query_has_bounded_entries_before_they_are_merged() {
 
 // API-281
 #[test]
-fn a_cursor_is_at_most_the_greatest_sequence_id() {
+fn query_rejects_a_cursor_above_the_maximum_sequence_id() {
     let read = |cursor| query(&[entry(group(1), Some(cursor))], 0, &Limits::default());
     assert!(read(MAX_SEQUENCE_ID).is_ok());
     assert_eq!(
@@ -140,7 +140,7 @@ fn a_cursor_is_at_most_the_greatest_sequence_id() {
 
 // API-281
 #[test]
-fn a_named_topic_must_be_one() {
+fn a_malformed_or_missing_topic_is_rejected_with_its_index() {
     for bytes in [vec![], vec![9; 33], vec![0; 16], vec![1; 17]] {
         let wire = WireTopic { topic: bytes.into() };
         let bad = TopicQuery {
@@ -182,7 +182,7 @@ fn a_named_topic_must_be_one() {
 }
 
 #[test]
-fn newest_asks_each_distinct_topic_of_any_kind_once() {
+fn query_newest_accepts_every_topic_kind_and_removes_duplicates() {
     let topics: Vec<_> = TopicKind::ALL.into_iter().map(|kind| topic(kind, 1)).collect();
     let twice: Vec<_> = topics.iter().chain(&topics).map(Topic::to_wire).collect();
     let plan = newest(&twice, true, &Limits::default()).expect("a plan");
@@ -197,7 +197,7 @@ fn newest_asks_each_distinct_topic_of_any_kind_once() {
 
 // API-281
 #[test]
-fn newest_has_a_bound_for_envelopes_and_one_for_metadata() {
+fn query_newest_has_separate_topic_limits_for_full_envelopes_and_metadata() {
     for (full, metadata) in [(1, 2), (2, 1)] {
         let limits = Limits {
             max_newest_full_topics: full,
@@ -223,7 +223,7 @@ fn newest_has_a_bound_for_envelopes_and_one_for_metadata() {
 }
 
 #[test]
-fn what_is_no_request_is_rejected() {
+fn an_undecodable_request_is_rejected() {
     let broken = Bytes::from_static(&[0x0a, 9]);
     let limits = Limits::default();
     assert!(matches!(
@@ -237,7 +237,7 @@ fn what_is_no_request_is_rejected() {
 }
 
 #[test]
-fn entries_are_counted_before_they_are_decoded() {
+fn the_topic_limit_rejects_a_query_with_a_million_empty_entries() {
     let empty_entries = Bytes::from([0x0a, 0].repeat(1_000_000));
     let failure = ReadPlan::decode(empty_entries, &Limits::default()).expect_err("too many");
     assert!(matches!(
@@ -248,7 +248,7 @@ fn entries_are_counted_before_they_are_decoded() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_a_plan_or_rejected(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
+    fn decode_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
         let bytes = Bytes::from(bytes);
         let _ = ReadPlan::decode(bytes.clone(), &Limits::default());
         let _ = QueryNewestPlan::decode(bytes, &Limits::default());
@@ -256,7 +256,7 @@ proptest! {
 
     // API-242
     #[test]
-    fn every_topic_is_planned_once_from_its_lowest_cursor(picks in proptest::collection::vec((0u8..4, 0u64..9), 0..20)) {
+    fn a_read_plan_contains_each_topic_once_with_its_lowest_cursor(picks in proptest::collection::vec((0u8..4, 0u64..9), 0..20)) {
         let queries: Vec<_> = picks.iter().map(|(fill, cursor)| entry(group(*fill), Some(*cursor))).collect();
         let plan = query(&queries, 0, &Limits::default()).expect("a plan");
         for (fill, _) in &picks {

@@ -86,14 +86,14 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn as_many_entries_are_counted_as_are_decoded(bytes in proptest::collection::vec(0u8..32, 0..40)) {
+        fn count_entries_matches_the_number_of_decoded_entries(bytes in proptest::collection::vec(0u8..32, 0..40)) {
             if let Ok(request) = QueryRequest::decode(&bytes[..]) {
                 proptest::prop_assert_eq!(count_entries(&bytes.into(), 1), request.queries.len());
             }
         }
 
         #[test]
-        fn entries_come_one_by_one_as_they_were_encoded(cursors in proptest::collection::vec(0u64.., 0..6)) {
+        fn repeated_field_entries_yields_each_encoded_entry_in_order(cursors in proptest::collection::vec(0u64.., 0..6)) {
             let queries: Vec<_> = cursors
                 .iter()
                 .map(|cursor| TopicQuery { topic: None, cursor: Some(Cursor { sequence_id: *cursor }) })
@@ -107,7 +107,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn every_decoded_action_is_counted_even_if_a_later_payload_replaces_it(
+        fn count_identity_actions_includes_payloads_that_a_later_payload_replaces(
             parts in proptest::collection::vec(proptest::sample::select(vec![
                 // Updates with two, one and no actions; a group message, a key package and an unknown field.
                 &[0x22, 4, 0x0a, 0, 0x0a, 0][..], &[0x22, 4, 0x0a, 0, 0x10, 7], &[0x22, 0],
@@ -122,13 +122,13 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_have_a_number_of_actions(bytes in proptest::collection::vec(0u8..48, 0..60)) {
+        fn count_identity_actions_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(0u8..48, 0..60)) {
             let _ = count_identity_actions(&bytes.into());
         }
     }
 
     #[test]
-    fn a_broken_message_ends_its_entries() {
+    fn iteration_stops_after_the_error_for_a_truncated_entry() {
         let mut entries = RepeatedFieldEntries::new(Bytes::from_static(&[0x0a, 0, 0x0a, 9]), 1);
         assert!(matches!(entries.next(), Some(Ok(_))));
         assert!(matches!(entries.next(), Some(Err(_))));

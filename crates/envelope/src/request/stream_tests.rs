@@ -47,7 +47,7 @@ fn update(id: u64, adds: &[Topic], removes: &[Topic]) -> Update {
 
 // API-260
 #[test]
-fn a_static_stream_names_each_topic_once_and_at_least_one() {
+fn subscribe_static_rejects_an_empty_list_and_duplicate_topics() {
     let limits = Limits::default();
     assert_eq!(open(&[], &limits), Err(RequestFailure::NoTopics));
     let twice = [entry(group(1), 1), entry(group(2), 1), entry(group(1), 2)];
@@ -73,7 +73,7 @@ fn a_static_stream_names_each_topic_once_and_at_least_one() {
 }
 
 #[test]
-fn a_static_stream_takes_topics_of_every_kind() {
+fn subscribe_static_accepts_topics_of_every_kind() {
     let topics: Vec<_> = TopicKind::ALL
         .into_iter()
         .map(|kind| entry(topic(kind, 1), 0))
@@ -86,7 +86,7 @@ fn a_static_stream_takes_topics_of_every_kind() {
 
 // API-281
 #[test]
-fn a_static_stream_is_bounded_and_its_entries_well_formed() {
+fn subscribe_static_rejects_too_many_topics_and_malformed_entries() {
     let limits = Limits {
         max_static_topics: 1,
         ..Limits::default()
@@ -130,7 +130,7 @@ fn a_static_stream_is_bounded_and_its_entries_well_formed() {
 
 // API-251
 #[test]
-fn the_ids_of_updates_rise() {
+fn update_ids_must_be_strictly_increasing() {
     let limits = Limits::default();
     for (previous, id, accepted) in [
         (0, 0, false),
@@ -149,7 +149,7 @@ fn the_ids_of_updates_rise() {
 
 // API-251
 #[test]
-fn an_update_names_each_topic_once_across_adds_and_removes() {
+fn an_update_must_not_repeat_a_topic_within_or_across_adds_and_removes() {
     let read =
         |adds: &[Topic], removes: &[Topic]| parse_update(&update(1, adds, removes), 0, &Limits::default());
     let plan = read(&[group(1), group(2)], &[group(3)]).expect("a plan");
@@ -162,7 +162,7 @@ fn an_update_names_each_topic_once_across_adds_and_removes() {
 
 // API-251, API-281
 #[test]
-fn an_update_is_bounded_and_its_entries_well_formed() {
+fn an_update_with_too_many_or_malformed_entries_is_rejected() {
     let limits = Limits {
         max_update_adds: 1,
         max_update_removes: 1,
@@ -217,7 +217,7 @@ fn an_update_is_bounded_and_its_entries_well_formed() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_a_plan_or_rejected(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
+    fn stream_request_parsing_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {
         let _ = SubscribeStaticPlan::decode(bytes.clone().into(), &Limits::default());
         let _ = decode_frame(bytes.clone().into(), &Limits::default());
         if let Ok(update) = Update::decode(&bytes[..]) {

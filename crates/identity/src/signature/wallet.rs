@@ -136,7 +136,7 @@ mod tests {
 
     // API-230
     #[test]
-    fn an_account_id_has_a_chain_and_an_address() {
+    fn account_id_parse_requires_a_canonical_eip155_chain_id_and_a_valid_address() {
         let upper = "0xABCDEFabcdef1111111111111111111111111111";
         for (text, chain_id, address) in [
             (format!("eip155:1:{ADDRESS}"), 1, ADDRESS.to_owned()),
@@ -180,7 +180,7 @@ mod tests {
 
     // API-230
     #[test]
-    fn a_block_is_fresh_for_half_an_hour() {
+    fn a_block_is_recent_if_it_is_at_most_30_minutes_behind_the_chain_head() {
         let block = |number, timestamp_seconds| ChainBlock {
             number,
             timestamp_seconds,

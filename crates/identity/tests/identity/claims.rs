@@ -28,7 +28,7 @@ fn handles(log: &mut Log) -> Vec<String> {
 
 // API-296, API-298, IDENT-081, IDENT-082, IDENT-083
 #[test]
-fn any_member_claims_and_the_inbox_keeps_every_handle() {
+fn any_member_can_claim_a_handle_and_the_inbox_keeps_every_claim() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let installation = Installation::new(2);
@@ -65,7 +65,7 @@ fn any_member_claims_and_the_inbox_keeps_every_handle() {
 
 // API-230, IDENT-081
 #[test]
-fn only_members_claim() {
+fn a_handle_claim_by_a_non_member_is_rejected() {
     let owner = EthereumAccountSigner::new(1);
     let recovery = EthereumAccountSigner::new(2);
     let (mut log, inbox) = open_inbox(&owner);
@@ -91,7 +91,7 @@ fn only_members_claim() {
 
 // API-230, IDENT-078, IDENT-079
 #[test]
-fn a_claim_has_a_well_formed_handle_and_is_alone_in_its_update() {
+fn a_claim_must_have_a_valid_handle_and_be_the_only_action_in_its_update() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let mut upper = build_update(&inbox, 2, &[ActionSpec::Claim("alice", &owner)]);
@@ -123,7 +123,7 @@ fn a_claim_has_a_well_formed_handle_and_is_alone_in_its_update() {
 
 // API-296, API-297, API-298
 #[test]
-fn each_check_of_a_claim_has_its_reason() {
+fn taken_disallowed_and_too_frequent_claims_are_rejected_with_distinct_reasons() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let claim = |time, handle| build_update(&inbox, time, &[ActionSpec::Claim(handle, &owner)]);
@@ -137,7 +137,7 @@ fn each_check_of_a_claim_has_its_reason() {
     assert_eq!(reason(log.publish(&claim(4, "al"))), Reason::HandleNotAllowed);
     log.publish(&claim(5, "alice")).expect("it claims");
     let claimed_ns = log.now_ns;
-    // Updates without a claim do not restart the waiting period.
+    // An update without a handle claim does not restart the waiting period between claims.
     log.now_ns = claimed_ns + WEEK_NS - 1;
     log.publish(&build_update(
         &inbox,
@@ -152,7 +152,7 @@ fn each_check_of_a_claim_has_its_reason() {
 
 // API-297, API-299
 #[test]
-fn a_policy_that_became_stricter_leaves_stored_claims_alone() {
+fn a_stricter_handle_policy_does_not_invalidate_stored_claims() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     log.publish(&build_update(&inbox, 2, &[ActionSpec::Claim("alice", &owner)]))
@@ -175,7 +175,7 @@ fn a_policy_that_became_stricter_leaves_stored_claims_alone() {
 
 // API-296
 #[test]
-fn a_claim_that_also_breaks_a_rule_of_the_state_is_rejected_for_that_rule() {
+fn a_claim_by_a_non_member_is_reported_as_invalid_even_if_the_handle_is_taken() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let claim = build_update(
@@ -189,7 +189,7 @@ fn a_claim_that_also_breaks_a_rule_of_the_state_is_rejected_for_that_rule() {
 
 // API-296
 #[test]
-fn an_invalid_signature_or_a_stale_block_is_reported_before_a_taken_handle() {
+fn an_invalid_signature_or_a_stale_block_takes_precedence_over_a_taken_handle() {
     let wallet = Wallet::new(1, 0x11);
     let (mut log, inbox) = open_inbox(&wallet);
     let claim = build_update(&inbox, 2, &[ActionSpec::Claim("alice", &wallet)]);
@@ -202,7 +202,7 @@ fn an_invalid_signature_or_a_stale_block_is_reported_before_a_taken_handle() {
 
 // API-230, IDENT-080
 #[test]
-fn an_inbox_has_64_claims() {
+fn an_inbox_accepts_at_most_64_handle_claims() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     for time in 0..64 {

@@ -1,4 +1,5 @@
-//! Compares signature checks and timestamps with other implementations; see tests/oracles/identity.
+//! Compares signature verification and timestamp formatting with other implementations. See
+//! tests/oracles/identity.
 
 use conclave_identity::{
     MemberIdentifier,
@@ -69,7 +70,7 @@ fn signer(text: &str, signature: &Signature) -> Option<MemberIdentifier> {
 
 // API-230
 #[test]
-fn accounts_are_recovered_as_another_implementation_recovers_them() {
+fn ethereum_signer_recovery_matches_an_independent_implementation() {
     let Vectors { texts, ethereum, .. } = vectors();
     assert!(ethereum.len() > 400 && ethereum.iter().any(|case| case.signer.is_none()));
     for case in ethereum {
@@ -90,7 +91,7 @@ fn accounts_are_recovered_as_another_implementation_recovers_them() {
 
 // API-230
 #[test]
-fn installations_verify_as_another_implementation_verifies_them() {
+fn installation_signature_verification_matches_an_independent_implementation() {
     let Vectors {
         texts, installations, ..
     } = vectors();
@@ -109,7 +110,7 @@ fn installations_verify_as_another_implementation_verifies_them() {
 
 // API-230
 #[test]
-fn passkeys_verify_as_another_implementation_verifies_them() {
+fn passkey_signature_verification_matches_an_independent_implementation() {
     let Vectors { texts, passkeys, .. } = vectors();
     assert!(passkeys.iter().any(|case| case.valid) && passkeys.iter().any(|case| !case.valid));
     for case in passkeys {
@@ -128,7 +129,7 @@ fn passkeys_verify_as_another_implementation_verifies_them() {
 
 // API-230
 #[test]
-fn times_read_as_another_implementation_writes_them() {
+fn timestamp_formatting_matches_an_independent_implementation() {
     for time in vectors().times {
         let ns = time.ns.parse().expect("a number");
         assert_eq!(timestamp::to_text(ns), time.text, "{ns}");

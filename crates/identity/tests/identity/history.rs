@@ -36,7 +36,7 @@ fn replay_state(history: &[HistoryEntry], cache: &mut StateCache) -> Association
 
 // API-232
 #[test]
-fn a_history_is_judged_from_what_was_verified_before() {
+fn replay_resumes_from_the_cached_state_of_a_log_prefix() {
     let (log, _, _) = log_with_entries(6);
     let mut cache = StateCache::new(1 << 20);
     let expected = replay_state(&log.history, &mut StateCache::new(0));
@@ -57,7 +57,7 @@ fn a_history_is_judged_from_what_was_verified_before() {
 
 // API-232
 #[test]
-fn a_history_read_in_pages_is_the_same_history_wherever_they_end() {
+fn replaying_a_log_in_pages_gives_the_same_state_for_any_page_boundaries() {
     let (log, _, _) = log_with_entries(5);
     let whole = replay(&log.history, &mut StateCache::new(0)).expect("sound");
     for budget in [0, 1 << 20] {
@@ -94,7 +94,7 @@ fn a_history_read_in_pages_is_the_same_history_wherever_they_end() {
 
 // API-232
 #[test]
-fn another_history_has_another_memory() {
+fn replay_does_not_reuse_the_cached_state_of_a_different_log() {
     let (log, _, _) = log_with_entries(3);
     let mut cache = StateCache::new(1 << 20);
     replay_state(&log.history, &mut cache);
@@ -116,7 +116,7 @@ fn another_history_has_another_memory() {
 /// A cached state outlives the request that produced it, so it must hold its own copies of the members'
 /// public keys, and their size must count towards the cache's budget.
 #[test]
-fn what_is_remembered_of_updates_is_a_copy_and_is_counted() {
+fn a_cached_state_copies_member_keys_and_counts_them_in_its_size() {
     let (mut log, owner, inbox) = log_with_entries(1);
     let steps = [
         ActionSpec::Add(&Installation::new(2), &owner),
@@ -158,7 +158,7 @@ fn an_admitted_update_is_not_verified_again_once_it_is_stored() {
 }
 
 #[test]
-fn a_damaged_history_is_neither_a_rejection_nor_passed_over() {
+fn a_corrupt_log_entry_is_reported_as_damaged_history() {
     let (log, owner, inbox) = log_with_entries(3);
     for (damage, name) in [
         (bytes::Bytes::from_static(&[0xff]), "failed to decode it"),
@@ -183,7 +183,7 @@ fn a_damaged_history_is_neither_a_rejection_nor_passed_over() {
 }
 
 #[test]
-fn a_cache_keeps_within_its_budget_and_forgets_the_least_used() {
+fn the_state_cache_evicts_the_least_recently_used_entry_to_stay_within_budget() {
     let (log, _, _) = log_with_entries(4);
     let prefix_hashes: Vec<LogPrefixHash> = log
         .history
@@ -195,7 +195,7 @@ fn a_cache_keeps_within_its_budget_and_forgets_the_least_used() {
         .collect();
     let one = replay_state(&log.history[..1], &mut StateCache::new(0));
     let state = std::sync::Arc::new(one);
-    // The budget fits exactly two entries.
+    // The cache's memory budget fits exactly two states.
     let mut cache = StateCache::new(2 * (state.approximate_bytes() + 256));
     cache.put(prefix_hashes[0], state.clone());
     cache.put(prefix_hashes[1], state.clone());
@@ -213,7 +213,7 @@ proptest! {
 
     // API-230
     #[test]
-    fn no_damage_to_a_sound_update_is_admitted_or_panics(at in 0usize..400, flip in 1u8..) {
+    fn a_corrupted_update_is_admitted_only_if_its_signed_text_is_unchanged(at in 0usize..400, flip in 1u8..) {
         use prost::Message as _;
         let sound = crate::sequences::named_update("U2");
         let mut bytes = sound.encode_to_vec();

@@ -1,4 +1,4 @@
-//! Tests the limits on the length of a log and of an update.
+//! Tests the limits on the number of entries in an identity log and the number of actions in an update.
 
 use conclave_identity::{Rejection, inbox_id, update::StructureError};
 use conclave_proto::xmtp::backend::v1::publish_error::Reason;
@@ -7,7 +7,7 @@ use crate::support::{ActionSpec, EthereumAccountSigner, Log, Signer, build_updat
 
 // API-234
 #[test]
-fn a_full_log_takes_no_update_whatever_it_is() {
+fn a_full_identity_log_rejects_further_updates() {
     let owner = EthereumAccountSigner::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
     let mut log = Log {
@@ -36,7 +36,7 @@ fn a_full_log_takes_no_update_whatever_it_is() {
 
 // API-230, IDENT-094
 #[test]
-fn an_update_has_at_most_100_actions() {
+fn an_update_with_more_than_100_actions_is_rejected() {
     let owner = EthereumAccountSigner::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
     let stranger = EthereumAccountSigner::new(2).identifier();

@@ -1,4 +1,5 @@
-//! Property tests: invariants that hold after random valid and invalid updates over a few identifiers.
+//! Property tests that check invariants after applying random valid and invalid updates to a small set of
+//! identifiers.
 
 use std::collections::BTreeSet;
 
@@ -99,7 +100,7 @@ proptest! {
 
     // API-270
     #[test]
-    fn following_the_changes_finds_exactly_the_members(updates in plans()) {
+    fn applying_the_reported_changes_keeps_the_lookup_keys_in_sync_with_the_members(updates in plans()) {
         let mut state = initial_state();
         let mut found = resolvable_keys(&state);
         for (time, plans) in (1..).zip(&updates) {
@@ -126,7 +127,7 @@ proptest! {
 
     // API-230
     #[test]
-    fn who_is_neither_member_nor_recovery_changes_nothing(updates in plans()) {
+    fn only_a_member_or_the_recovery_identifier_can_change_an_inbox(updates in plans()) {
         let mut state = initial_state();
         for (time, plans) in (1..).zip(&updates) {
             for plan in plans {

@@ -31,7 +31,7 @@ fn state_error(log: &mut Log, inbox: &str, time: u64, steps: &[ActionSpec<'_>]) 
 
 // API-230
 #[test]
-fn an_account_or_a_passkey_adds_every_kind_and_an_installation_all_but_installations() {
+fn any_member_can_add_any_other_except_that_an_installation_cannot_add_an_installation() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let passkey = Passkey::new(2);
@@ -62,7 +62,7 @@ fn an_account_or_a_passkey_adds_every_kind_and_an_installation_all_but_installat
 
 // API-230
 #[test]
-fn an_addition_names_one_who_signs_and_is_no_member() {
+fn adding_a_member_requires_signatures_from_an_existing_member_and_the_new_one() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let stranger = EthereumAccountSigner::new(2);
@@ -99,7 +99,7 @@ fn an_addition_names_one_who_signs_and_is_no_member() {
 
 // API-230
 #[test]
-fn an_inbox_opens_once_by_its_own_identifier_and_under_its_own_id() {
+fn an_inbox_must_be_created_exactly_once_by_its_first_action_and_with_the_derived_id() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     assert_eq!(
@@ -138,7 +138,7 @@ fn an_inbox_opens_once_by_its_own_identifier_and_under_its_own_id() {
 
 // API-230
 #[test]
-fn only_the_recovery_identifier_revokes_and_names_its_successor() {
+fn only_the_recovery_identifier_can_revoke_members_or_transfer_recovery() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let member = EthereumAccountSigner::new(2);
@@ -184,7 +184,7 @@ fn only_the_recovery_identifier_revokes_and_names_its_successor() {
 
 // API-230
 #[test]
-fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
+fn revoking_a_member_also_revokes_the_installations_it_added_but_no_other_members() {
     let owner = EthereumAccountSigner::new(1);
     let member = EthereumAccountSigner::new(2);
     let (mut log, inbox) = open_inbox(&owner);
@@ -219,7 +219,7 @@ fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
             .eq(&std::collections::BTreeSet::from(left.clone()))
     );
     assert_eq!(validated.changes.len(), 1);
-    // Revoking an installation keeps the members it added.
+    // Explicitly revoking the installation, which was already removed above, keeps the passkey that it added.
     log.publish(&build_update(
         &inbox,
         4,
@@ -231,7 +231,7 @@ fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
 
 // API-270
 #[test]
-fn who_is_revoked_and_added_again_in_one_update_is_newly_associated() {
+fn a_member_revoked_and_re_added_in_one_update_is_reported_as_added() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let member = Passkey::new(2);
@@ -251,7 +251,7 @@ fn who_is_revoked_and_added_again_in_one_update_is_newly_associated() {
 
 // API-230
 #[test]
-fn a_signature_serves_one_update() {
+fn a_signature_cannot_be_replayed_in_a_later_update() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let member = EthereumAccountSigner::new(2);
@@ -296,7 +296,7 @@ fn an_update_that_fails_at_its_last_action_changes_nothing() {
 
 // API-230
 #[test]
-fn an_update_has_the_structure_of_one() {
+fn an_update_with_missing_or_malformed_fields_is_rejected_with_a_structure_error() {
     let owner = EthereumAccountSigner::new(1);
     let inbox = from_owner_inbox_id(&owner);
     let sound = build_update(
@@ -369,16 +369,17 @@ fn an_update_has_the_structure_of_one() {
 
 // API-230
 #[test]
-fn the_retired_delegated_signature_is_none() {
+fn a_legacy_delegated_signature_decodes_as_no_signature() {
     use prost::Message as _;
-    // A signature with only the retired field 4 set.
+    // A signature that sets only field 4, which held the legacy delegated signature and has since been
+    // removed.
     let delegated = wire::Signature::decode(&[0x22, 2, 0x0a, 0][..]).expect("an unknown field");
     assert_eq!(delegated.signature, None);
 }
 
 // API-230
 #[test]
-fn keys_of_any_length_may_be_named_for_revocation() {
+fn a_revocation_accepts_a_key_of_any_length() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     for (time, named) in [
@@ -393,7 +394,7 @@ fn keys_of_any_length_may_be_named_for_revocation() {
 
 // API-230
 #[test]
-fn a_relying_party_is_no_part_of_a_passkey() {
+fn the_relying_party_is_ignored_when_comparing_passkeys() {
     let owner = EthereumAccountSigner::new(1);
     let (mut log, inbox) = open_inbox(&owner);
     let passkey = Passkey::new(2);
@@ -417,7 +418,7 @@ fn a_relying_party_is_no_part_of_a_passkey() {
 
 // API-230
 #[test]
-fn a_retired_signature_beside_a_listed_one_is_not_seen() {
+fn a_legacy_delegated_signature_is_ignored_if_a_supported_signature_is_also_present() {
     use prost::Message as _;
     let owner = EthereumAccountSigner::new(1);
     let inbox = from_owner_inbox_id(&owner);
@@ -436,7 +437,7 @@ fn a_retired_signature_beside_a_listed_one_is_not_seen() {
 
 // API-230, IDENT-091
 #[test]
-fn recovery_moves_only_to_a_current_member() {
+fn the_new_recovery_identifier_must_be_a_current_member() {
     let owner = EthereumAccountSigner::new(1);
     let next = EthereumAccountSigner::new(2);
     let (mut log, inbox) = open_inbox(&owner);
@@ -458,7 +459,7 @@ fn recovery_moves_only_to_a_current_member() {
 
 // API-230, IDENT-077
 #[test]
-fn an_unknown_identifier_kind_is_rejected_though_the_signatures_verify() {
+fn an_unknown_identifier_kind_is_rejected_even_with_valid_signatures() {
     let owner = EthereumAccountSigner::new(1);
     let steps = [
         ActionSpec::Create(&owner, 0),

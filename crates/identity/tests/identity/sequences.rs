@@ -1,4 +1,5 @@
-//! Tests the published update sequences: the resulting states, and the reason for each rejection.
+//! Tests the published test vectors for sequences of identity updates: the resulting states, and the reason
+//! for each rejection.
 
 use std::collections::BTreeMap;
 
@@ -44,7 +45,7 @@ fn sorted(members: &[&str]) -> Vec<String> {
 
 // API-230
 #[test]
-fn sound_sequences_leave_the_members_they_should() {
+fn valid_update_sequences_produce_the_expected_members_and_recovery_identifier() {
     for (names, members, recovery) in [
         (&["U1"][..], &[A1][..], A1),
         (&["U2"], &[A1, I1], A1),
@@ -86,7 +87,7 @@ fn sound_sequences_leave_the_members_they_should() {
 
 // API-230
 #[test]
-fn unsound_sequences_are_rejected_for_their_reason() {
+fn invalid_update_sequences_are_rejected_with_the_expected_reason() {
     for (names, rejected, expected) in [
         (&["U1"][..], "U2", Reason::InvalidIdentityUpdate),
         (&[], "U3", Reason::InvalidIdentityUpdate),
@@ -129,7 +130,7 @@ fn unsound_sequences_are_rejected_for_their_reason() {
 
 // API-233
 #[test]
-fn two_published_updates_of_one_inbox_do_not_fit_one_request() {
+fn two_different_updates_for_the_same_inbox_conflict_within_a_request() {
     let entry = |index, name| UpdateSummary {
         index,
         inbox: [0x41; 32],
@@ -143,7 +144,7 @@ fn two_published_updates_of_one_inbox_do_not_fit_one_request() {
 
 // API-231
 #[test]
-fn a_wallet_without_a_route_to_its_chain_is_no_rejection() {
+fn a_chain_outage_returns_a_no_verdict_error_instead_of_rejecting_the_update() {
     let mut log = Log {
         verdict: WalletVerdict::Unavailable,
         ..Log::default()
@@ -158,7 +159,7 @@ fn a_wallet_without_a_route_to_its_chain_is_no_rejection() {
 
 // API-270
 #[test]
-fn changes_say_who_can_be_looked_up() {
+fn validated_updates_report_added_and_revoked_lookup_keys() {
     let mut log = Log::default();
     let mut seen = Vec::new();
     for name in ["U2", "U3", "U4", "U5"] {

@@ -1,4 +1,4 @@
-//! Tests the published vectors for the signed text and for single signatures.
+//! Tests the text that signers sign, and individual signatures over it, against the published test vectors.
 
 use conclave_identity::{
     MemberIdentifier,
@@ -42,7 +42,7 @@ fn account_signature(signature: &[u8]) -> Signature {
 
 // API-230
 #[test]
-fn the_text_of_six_actions_is_the_published_one() {
+fn the_signature_text_of_a_six_action_update_matches_the_test_vector() {
     let member = |kind| Some(wire::MemberIdentifier { kind: Some(kind) });
     let address = || {
         member(member_identifier::Kind::EthereumAddress(
@@ -112,7 +112,7 @@ fn the_text_of_six_actions_is_the_published_one() {
 
 // API-230
 #[test]
-fn the_texts_of_the_published_updates_are_theirs() {
+fn the_signature_texts_of_the_published_updates_match_the_test_vectors() {
     assert_eq!(signed_text("U1"), CREATE_TEXT);
     assert_eq!(CREATE_TEXT.len(), 253);
     assert_eq!(
@@ -128,7 +128,7 @@ fn the_texts_of_the_published_updates_are_theirs() {
 
 // API-230
 #[test]
-fn the_four_encodings_of_an_accounts_signature_are_one() {
+fn all_four_encodings_of_an_ethereum_signature_give_the_same_signer_and_replay_key() {
     let text = SignedText::new(CREATE_TEXT.to_owned());
     for (signature, last) in [(W1, 28), (W1, 1), (W1_MIRRORED, 27), (W1_MIRRORED, 0)] {
         let mut signature = bytes(signature);
@@ -154,7 +154,7 @@ fn the_four_encodings_of_an_accounts_signature_are_one() {
 
 // API-230
 #[test]
-fn an_accounts_signature_has_65_bytes_and_one_of_four_last_bytes() {
+fn an_ethereum_signature_must_be_65_bytes_with_a_valid_recovery_id() {
     let text = SignedText::new(CREATE_TEXT.to_owned());
     for last in (0..=255).filter(|last| ![0, 1, 27, 28].contains(last)) {
         let mut signature = bytes(W1);
@@ -174,7 +174,7 @@ fn an_accounts_signature_has_65_bytes_and_one_of_four_last_bytes() {
 
 // API-230
 #[test]
-fn an_installation_signs_a_hash_in_a_context_and_nothing_else() {
+fn an_installation_signature_must_be_prehashed_ed25519_with_a_context() {
     let key = bytes("d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a");
     let text = SignedText::new(signed_text("U2"));
     let check = |signature: &str, public_key: &[u8]| {
@@ -212,7 +212,7 @@ fn an_installation_signs_a_hash_in_a_context_and_nothing_else() {
 
 // API-230
 #[test]
-fn both_s_of_a_passkeys_signature_verify_and_are_one() {
+fn high_s_and_low_s_passkey_signatures_both_verify_with_the_same_replay_key() {
     let published = named_update("P1");
     let Some(Kind::CreateInbox(create)) = &published.actions[0].kind else {
         panic!("P1 opens an inbox")
@@ -246,7 +246,7 @@ fn both_s_of_a_passkeys_signature_verify_and_are_one() {
 
 // API-230
 #[test]
-fn a_passkeys_client_data_is_utf8_even_in_members_that_are_not_read() {
+fn passkey_client_data_must_be_valid_utf8_even_in_ignored_fields() {
     let check = |extra: &[u8]| {
         let client_data = [br#"{"challenge":"YQ","origin":"o","extra":""#, extra, br#""}"#].concat();
         SignedText::new("a".to_owned()).check(&Passkey::new(1).sign_client_data(client_data))
@@ -262,7 +262,7 @@ fn a_passkeys_client_data_is_utf8_even_in_members_that_are_not_read() {
 
 // API-230
 #[test]
-fn the_text_of_a_claim_has_the_published_lines() {
+fn the_signature_text_of_a_handle_claim_has_the_specified_format() {
     let claim = build_update(
         "00",
         1,

@@ -1,5 +1,5 @@
-//! Tests smart contract wallet signatures: chain ids, verdicts, and that a chain outage is not treated as a
-//! rejection.
+//! Tests smart contract wallet signatures: chain ids, the results of on-chain verification, and that a chain
+//! outage is not treated as a rejection.
 
 use conclave_identity::{
     CandidateUpdate, EthereumAddress, IdentityFailure, MemberIdentifier, Rejection, WalletVerdict, inbox_id,
@@ -31,7 +31,7 @@ fn create(wallet: &Wallet) -> wire::IdentityUpdate {
 
 // API-231
 #[test]
-fn each_verdict_has_its_outcome() {
+fn each_wallet_verdict_maps_to_the_expected_publish_result() {
     let wallet = Wallet::new(10, 0x11);
     let judge = |verdict| {
         Log {
@@ -57,7 +57,7 @@ fn each_verdict_has_its_outcome() {
 
 // API-231
 #[test]
-fn a_wallet_is_asked_once_about_one_signature_and_never_for_a_hopeless_update() {
+fn wallet_queries_are_deduplicated_and_skipped_if_local_validation_fails() {
     let wallet = Wallet::new(10, 0x11);
     let candidate =
         CandidateUpdate::start_validation(&create(&wallet), [0; 32], 0, 256).expect("sound so far");
@@ -82,7 +82,7 @@ fn a_wallet_is_asked_once_about_one_signature_and_never_for_a_hopeless_update() 
 
 // API-230, IDENT-093
 #[test]
-fn a_malformed_account_id_is_an_invalid_signature_without_a_question() {
+fn a_malformed_wallet_account_id_is_rejected_as_an_invalid_signature() {
     let wallet = Wallet::new(10, 0x11);
     for account_id in [
         "",
@@ -112,7 +112,7 @@ fn a_malformed_account_id_is_an_invalid_signature_without_a_question() {
 
 // API-231, IDENT-095
 #[test]
-fn an_outage_does_not_stop_an_inbox_whose_stored_updates_a_wallet_signed() {
+fn replaying_stored_wallet_signed_updates_succeeds_during_a_chain_outage() {
     let wallet = Wallet::new(10, 0x11);
     let inbox = from_owner_inbox_id(&wallet);
     let account = EthereumAccountSigner::new(2);
@@ -132,7 +132,7 @@ fn an_outage_does_not_stop_an_inbox_whose_stored_updates_a_wallet_signed() {
 
 // API-230
 #[test]
-fn a_wallet_signs_on_the_chain_it_was_added_on() {
+fn a_wallet_must_sign_on_the_chain_it_was_added_on() {
     let here = Wallet::new(10, 0x11);
     let there = Wallet::new(11, 0x11);
     let inbox = from_owner_inbox_id(&here);
@@ -189,7 +189,7 @@ fn a_wallet_signs_on_the_chain_it_was_added_on() {
 
 // API-230
 #[test]
-fn the_chain_of_a_recovery_identifier_is_that_of_the_member_it_is() {
+fn a_new_recovery_identifier_keeps_the_chain_id_it_has_as_a_member() {
     let owner = EthereumAccountSigner::new(1);
     let inbox = from_owner_inbox_id(&owner);
     let wallet = Wallet::new(10, 0x11);
@@ -212,7 +212,7 @@ fn the_chain_of_a_recovery_identifier_is_that_of_the_member_it_is() {
 
 // API-230, IDENT-092
 #[test]
-fn a_revoked_recovery_identifier_rejoins_only_on_the_chain_of_its_role() {
+fn a_revoked_recovery_identifier_can_be_re_added_only_on_its_original_chain() {
     let account = EthereumAccountSigner::new(1);
     let address = EthereumAddress::parse(&account.identifier().to_string()).expect("an address");
     let [here, there] = [10, 11].map(|chain_id| Wallet { chain_id, address });
@@ -254,7 +254,7 @@ impl Signer for FixedBytes {
 
 // API-230, IDENT-093
 #[test]
-fn a_wallet_signature_has_at_most_47_232_bytes() {
+fn a_wallet_signature_over_47232_bytes_is_rejected() {
     let open = |length| {
         let wallet = FixedBytes(Wallet::new(10, 0x11), vec![1; length]);
         Log::default().publish(&build_update(
@@ -269,7 +269,7 @@ fn a_wallet_signature_has_at_most_47_232_bytes() {
 
 // API-230, IDENT-090
 #[test]
-fn an_approval_is_used_once_however_it_is_encoded() {
+fn a_replayed_wallet_approval_is_rejected_even_with_different_signature_bytes() {
     let owner = Wallet::new(10, 0x11);
     let member = Wallet::new(10, 0x22);
     let inbox = from_owner_inbox_id(&owner);
@@ -301,7 +301,7 @@ fn an_approval_is_used_once_however_it_is_encoded() {
 
 // API-230, IDENT-090
 #[test]
-fn a_wallet_that_approves_on_chain_may_send_an_empty_signature_every_time() {
+fn a_wallet_may_use_an_empty_signature_for_several_different_updates() {
     let wallet = FixedBytes(Wallet::new(10, 0x11), Vec::new());
     let mut log = Log::default();
     for step in [

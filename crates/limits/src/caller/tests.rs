@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn ipv6_counts_by_its_first_64_bits_unless_it_is_a_mapped_ipv4_address() {
+fn an_ipv6_caller_is_identified_by_its_64_bit_prefix_unless_it_is_ipv4_mapped() {
     for (address, text) in [
         ("192.0.2.1", "ip:192.0.2.1"),
         ("::ffff:192.0.2.1", "ip:192.0.2.1"),
@@ -18,7 +18,7 @@ fn ipv6_counts_by_its_first_64_bits_unless_it_is_a_mapped_ipv4_address() {
 }
 
 #[test]
-fn an_api_key_is_charged_at_its_address_and_each_of_its_names_parses_back() {
+fn an_api_key_is_charged_per_address_and_its_aliases_round_trip_through_text() {
     let caller = Caller::with_account(CallerId::api_key("app"), "ip:2001:db8:1:2::3".parse().ok());
     let names = Vec::from_iter(caller.account().expect("an account").aliases());
     assert_eq!(
@@ -36,13 +36,13 @@ fn an_api_key_is_charged_at_its_address_and_each_of_its_names_parses_back() {
 }
 
 #[test]
-fn a_subject_cannot_pose_as_another() {
+fn crafted_jwt_issuers_and_subjects_do_not_produce_colliding_caller_ids() {
     assert_ne!(CallerId::jwt("a#b", "c"), CallerId::jwt("a", "b#c"));
     assert_ne!(CallerId::jwt("", "é"), CallerId::jwt("", &hash_unless_plain("é")));
 }
 
 #[test]
-fn a_token_is_charged_by_its_subject_or_else_by_its_address() {
+fn a_token_is_charged_to_its_subject_and_falls_back_to_the_ip_address() {
     for (claims, account) in [
         (&[("iss", "app"), ("sub", "alice")][..], "jwt:app#alice"),
         (&[("sub", "alice")], "jwt:#alice"),
@@ -56,14 +56,14 @@ fn a_token_is_charged_by_its_subject_or_else_by_its_address() {
 }
 
 #[test]
-fn the_operator_is_not_charged_even_with_an_agent() {
+fn the_operator_is_not_charged_even_when_authenticated_as_an_agent() {
     let mut caller = Caller::operator();
     caller.set_proven_agent(AgentId::from_bytes([1; 16]));
     assert_eq!(caller.charged_ids().count(), 0);
 }
 
 #[test]
-fn a_text_that_names_no_caller_is_rejected() {
+fn parsing_rejects_malformed_caller_ids() {
     for text in [
         "",
         "ip:",
@@ -82,7 +82,7 @@ fn a_text_that_names_no_caller_is_rejected() {
 
 proptest! {
     #[test]
-    fn every_subject_has_a_short_text_that_parses_back(issuer in "[ -~]{0,80}", subject in ".{0,80}") {
+    fn any_jwt_caller_id_is_at_most_140_bytes_and_round_trips_through_text(issuer in "[ -~]{0,80}", subject in ".{0,80}") {
         let id = CallerId::jwt(&issuer, &subject);
         prop_assert!(id.as_str().len() <= 140);
         prop_assert_eq!(id.as_str().parse(), Ok(id.clone()));

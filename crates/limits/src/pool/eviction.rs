@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_evicts_the_longest_stalled_readers_of_its_caller_and_no_more_than_it_needs() {
+    fn a_caller_evicts_its_own_longest_stalled_readers_first_and_only_as_needed() {
         let readers = [("a", 300, Some(1)), ("a", 300, Some(0)), ("a", 300, Some(9))];
         assert_eq!(ask(&readers, 100, 10), (true, vec![300, 300, 300]));
         assert_eq!(ask(&readers, 350, 10), (true, vec![300, 50, 300]));
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_at_its_own_quota_evicts_nobody_else() {
+    fn a_caller_at_its_quota_does_not_evict_readers_of_other_callers() {
         let readers = [("a", 900, None), ("b", 900, Some(0))];
         assert_eq!(ask(&readers, 200, 100), (false, vec![900, 900]));
         let readers = [("a", 900, Some(0)), ("b", 900, Some(0))];
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_at_its_own_quota_looks_at_no_reader_of_another() {
+    fn a_caller_at_its_quota_does_not_inspect_readers_of_other_callers() {
         struct Untouchable;
 
         impl Evictable for Untouchable {
@@ -395,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_full_pool_a_slow_reader_of_another_caller_stays_and_a_stopped_one_goes() {
+    fn a_full_pool_evicts_a_reader_of_another_caller_once_it_has_stalled_for_30_seconds() {
         let busy = [
             ("calls 1", 1_000, None),
             ("calls 2", 1_000, None),
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_full_pool_the_caller_pays_first_and_then_those_that_leave_most_of_a_quota_unread() {
+    fn a_full_pool_evicts_the_requesters_readers_first_then_callers_with_large_backlogs() {
         let readers = [
             ("slow", 500, Some(0)),
             ("b", 1_000, Some(1)),
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_full_pool_the_caller_that_holds_most_loses_its_largest_stream_even_if_it_reads() {
+    fn a_full_pool_evicts_the_largest_stream_of_the_largest_caller_even_if_it_is_active() {
         let readers = [
             ("b", 950, None),
             ("c", 300, None),
@@ -433,7 +433,7 @@ mod tests {
     }
 
     #[test]
-    fn the_callers_that_hold_most_take_turns_at_losing_a_stream() {
+    fn evictions_alternate_between_the_callers_that_use_the_most_memory() {
         let readers = [[("b", 250, None); 4], [("c", 240, None); 4]].concat();
         let readers = [&readers[..], &[("calls", 1_000, None), ("d", 40, None)]].concat();
         let (is_served, left) = ask(&readers, 380, 0);
@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn a_smaller_caller_does_not_pay_while_the_half_sent_frames_of_a_larger_one_stay() {
+    fn a_smaller_caller_is_not_evicted_while_a_larger_one_retains_half_sent_frames() {
         let mut readers = vec![("honest", 600, None)];
         readers.extend([("b", HALF_SENT, Some(0)); 20]);
         readers.extend([("calls 1", 1_000, None), ("calls 2", 300, None), ("d", 100, None)]);
@@ -456,7 +456,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_pool_that_is_full_of_small_callers_none_loses_a_stream() {
+    fn no_stream_is_evicted_when_the_pool_is_full_of_small_callers() {
         let names = Vec::from_iter((0..168).map(|number| format!("user {number}")));
         let readers = Vec::from_iter(names.iter().map(|name| (name.as_str(), 20, None)));
         assert_eq!(ask(&readers, 16, 0), (false, vec![20; 168]));

@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_full_pool_an_upload_that_only_trickles_goes_and_one_that_moves_stays() {
+    fn a_full_pool_evicts_a_stalled_upload_and_keeps_one_that_is_making_progress() {
         let pool = LeasePool::new(3_000);
         let _busy = [("b", 1_000), ("c", 1_000), ("d", 600)].map(|(name, units)| lease(&pool, name, units));
         let [moving, trickling] = ["moving", "trickling"].map(|name| upload(&pool, name, 200));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_full_pool_the_caller_that_holds_most_loses_a_transfer_even_if_it_moves() {
+    fn a_full_pool_evicts_the_upload_of_the_largest_caller_even_if_it_is_making_progress() {
         let pool = LeasePool::new(3_000);
         let uploads = [("b", 900), ("c", 1_000), ("d", 900), ("e", 200)].map(|(name, units)| {
             let transfer = upload(&pool, name, units);
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_download_gives_way_only_in_the_end_and_never_to_a_guest() {
+    fn a_download_is_evicted_only_at_the_highest_level_and_never_to_make_room_for_a_guest() {
         let pool = LeasePool::new(3_000);
         let _downloads =
             ["b", "c", "d"].map(|name| TransferLease::start_download(lease(&pool, name, 1_000), 0));

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn with_the_apps_login_only_the_own_origin_and_listed_ones_may_call() {
+    fn with_app_login_only_same_origin_and_explicitly_listed_origins_are_allowed() {
         for (list, url, origin, is_served) in [
             (None, PUBLIC, None, true),
             (None, PUBLIC, Some("https://talk.example"), true),
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_whom_the_app_does_not_know_needs_an_open_deployment() {
+    fn an_anonymous_caller_is_rejected_unless_anonymous_access_is_enabled() {
         assert_eq!(settings(&[ANONYMOUS]).check_anonymous_caller(), Ok(()));
         assert_eq!(
             settings(&[]).check_anonymous_caller().unwrap_err().code,
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_public_host_or_address_needs_credentials_or_an_open_deployment() {
+    fn non_local_requests_require_authentication_or_anonymous_access_to_be_enabled() {
         assert_eq!(code(&[], LOCAL, None, "::ffff:127.0.0.2"), Code::Ok);
         let credentials = [
             ("CONCLAVE_AUTH_ENABLED", "true"),
@@ -247,7 +247,7 @@ mod tests {
 
     // API-285
     #[test]
-    fn by_default_any_page_may_call_a_public_deployment_and_only_local_pages_a_local_one() {
+    fn by_default_public_deployments_allow_any_origin_and_local_ones_only_local_origins() {
         for origin in [
             "https://app.example",
             "http://localhost.example",
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_for_a_local_name_does_not_open_the_deployment_to_other_pages() {
+    fn a_localhost_deployment_rejects_remote_origins_even_over_https() {
         for url in ["https://localhost/a", "https://a.localhost/a"] {
             let rejection = code(&[ANONYMOUS], url, Some("https://evil.example"), "127.0.0.1");
             assert_eq!(rejection, Code::PermissionDenied, "{url}");
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_allows_its_entries_and_the_own_origin() {
+    fn an_origin_allowlist_accepts_only_its_entries_and_same_origin_requests() {
         let variables = [
             ANONYMOUS,
             (
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_gains_nothing_by_pointing_its_own_name_at_the_deployment() {
+    fn check_access_rejects_dns_rebinding_attacks() {
         const REBOUND: &str = "http://rebound.example:8787/a";
         let listed = [ANONYMOUS, ("CONCLAVE_ALLOWED_ORIGINS", "self")];
         for (variables, origin, address) in [
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_that_any_page_can_cause_without_naming_itself_is_rejected() {
+    fn requests_with_no_origin_are_rejected_for_images_iframes_and_no_cors_mode() {
         for (destination, mode, is_served) in [
             (Some("image"), Some("no-cors"), false),
             (Some("image"), Some("cors"), false),
@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_that_is_no_origin_is_rejected() {
+    fn parse_list_rejects_invalid_origin_patterns() {
         for text in [
             "",
             "app.example",

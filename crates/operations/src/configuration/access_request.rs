@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_forwarding_header_shows_a_proxy_unless_it_only_names_a_local_server() {
+    fn is_forwarded_detects_proxy_headers_except_those_from_a_local_server() {
         for (name, value, expected) in [
             ("forwarded", "for=192.0.2.1", true),
             ("via", "1.1 proxy", true),

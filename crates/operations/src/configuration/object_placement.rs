@@ -22,7 +22,7 @@ mod tests {
     use crate::configuration::{Settings, VariableValue};
 
     #[test]
-    fn only_known_places_are_accepted() {
+    fn settings_accept_only_known_location_hints_and_jurisdictions() {
         let read = |hint: &str, jurisdiction: &str| {
             let variables = [
                 ("CONCLAVE_IDENTIFIER", "x"),

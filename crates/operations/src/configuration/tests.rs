@@ -1,4 +1,4 @@
-//! Tests how variables become settings.
+//! Tests how environment variables are parsed into settings.
 
 use conclave_identity::HandlePolicy;
 use conclave_identity::inbox_handle::DEFAULT_MIN_NAME_LENGTH;
@@ -25,7 +25,7 @@ fn rejected_name(name: &str, value: &str) -> Option<String> {
 }
 
 #[test]
-fn a_name_alone_gives_the_defaults() {
+fn settings_use_the_defaults_when_only_the_identifier_is_set() {
     let settings = read(&[]).expect("usable");
     let expected = Configuration {
         identifier: "talk.example".to_owned(),
@@ -36,7 +36,7 @@ fn a_name_alone_gives_the_defaults() {
 }
 
 #[test]
-fn a_deployment_without_a_name_is_rejected() {
+fn a_missing_identifier_is_rejected() {
     let none: [(&str, VariableValue); 0] = [];
     let error = Settings::from_variables(none, NOW_NS).expect_err("no name");
     assert!(
@@ -64,7 +64,7 @@ fn the_error_for_a_renamed_variable_names_its_replacement() {
 }
 
 #[test]
-fn every_variable_sets_its_value() {
+fn variables_set_the_corresponding_settings() {
     let settings = read(&[
         ("CONCLAVE_SHARDS", "3"),
         ("CONCLAVE_MIN_LIBXMTP_VERSION", "1.2.3-rc.1+b"),
@@ -116,7 +116,7 @@ fn every_variable_sets_its_value() {
 }
 
 #[test]
-fn a_value_that_is_no_value_is_rejected_by_the_name_of_its_variable() {
+fn an_invalid_value_is_rejected_with_an_error_naming_the_variable() {
     let long = "x".repeat(257);
     for (name, value) in [
         ("CONCLAVE_IDENTIFIER", ""),
@@ -160,7 +160,7 @@ fn a_value_that_is_no_value_is_rejected_by_the_name_of_its_variable() {
 }
 
 #[test]
-fn a_claim_names_callers_only_with_an_audience_and_one_issuer() {
+fn a_claim_based_policy_requires_an_audience_and_exactly_one_issuer() {
     const AUDIENCES: &str = "CONCLAVE_AUTH_AUDIENCES";
     const ISSUERS: &str = "CONCLAVE_AUTH_ISSUERS";
     for policy in ["user:email", "claim:email"] {
@@ -187,7 +187,7 @@ fn a_claim_names_callers_only_with_an_audience_and_one_issuer() {
 }
 
 #[test]
-fn a_name_of_ours_that_nothing_reads_is_rejected() {
+fn an_unknown_variable_with_the_conclave_prefix_is_rejected() {
     for name in [
         "CONCLAVE_",
         "CONCLAVE_MAX_PUBLISH_TOPIC",
@@ -201,7 +201,7 @@ fn a_name_of_ours_that_nothing_reads_is_rejected() {
 }
 
 #[test]
-fn what_is_no_text_is_rejected_under_a_name_of_ours_and_passed_over_under_another() {
+fn a_non_text_value_is_rejected_only_if_the_variable_has_the_conclave_prefix() {
     let named = (
         "CONCLAVE_IDENTIFIER",
         VariableValue::Text("talk.example".to_owned()),
@@ -213,7 +213,7 @@ fn what_is_no_text_is_rejected_under_a_name_of_ours_and_passed_over_under_anothe
 }
 
 #[test]
-fn no_secret_shows_in_an_error_or_in_debug_output() {
+fn secrets_do_not_appear_in_errors_or_debug_output() {
     let secret = "s3cret s3cret";
     for name in [
         "CONCLAVE_REGISTRY_SEED",
@@ -231,7 +231,7 @@ fn no_secret_shows_in_an_error_or_in_debug_output() {
 }
 
 #[test]
-fn no_name_needs_to_be_reserved() {
+fn the_list_of_reserved_handle_names_may_be_empty() {
     let settings = read(&[("CONCLAVE_HANDLES_RESERVED_NAMES", "")]).expect("usable");
     let none: [&str; 0] = [];
     assert_eq!(
@@ -241,14 +241,14 @@ fn no_name_needs_to_be_reserved() {
 }
 
 #[test]
-fn a_retention_that_the_clock_overtook_is_rejected() {
+fn a_retention_period_that_would_overflow_the_expiry_time_is_rejected() {
     let name = "CONCLAVE_RETENTION_WELCOME_SECONDS";
     assert_eq!(rejected_name(name, "9223372036").as_deref(), Some(name));
     assert!(read(&[(name, "7000000000")]).is_ok());
 }
 
 #[test]
-fn what_would_be_too_long_to_publish_is_rejected_as_such() {
+fn a_configuration_too_large_to_publish_is_rejected() {
     let version = format!("1.0.0-{}", "x".repeat(PUBLISHED_BYTES_MAX));
     let error = read(&[("CONCLAVE_MIN_LIBXMTP_VERSION", &version)]).expect_err("too long");
     assert!(matches!(error, ConfigurationError::TooLarge { bytes } if bytes > PUBLISHED_BYTES_MAX));
@@ -259,7 +259,7 @@ const METRICS_TOKEN: &str = "a-metrics-token-of-32-bytes-and-more";
 const API_KEY: &str = "an-api-key-of-32-bytes-and-more-than-that";
 
 #[test]
-fn the_operators_token_allows_everything_and_the_metrics_token_only_the_metrics() {
+fn the_operator_token_grants_all_privileges_and_the_metrics_token_only_metrics() {
     let settings = read(&[
         ("CONCLAVE_AUTH_ENABLED", "true"),
         ("CONCLAVE_AUTH_API_KEY_app", API_KEY),
@@ -291,7 +291,7 @@ fn the_operators_token_allows_everything_and_the_metrics_token_only_the_metrics(
 }
 
 #[test]
-fn an_operators_token_that_is_weak_or_an_api_key_is_rejected_by_the_name_of_its_variable() {
+fn an_operator_token_that_is_too_short_or_conflicts_with_an_api_key_is_rejected() {
     let name = "CONCLAVE_OPERATOR_TOKEN";
     assert_eq!(rejected_name(name, "short").as_deref(), Some(name));
     let twice = read(&[
@@ -314,7 +314,7 @@ fn an_operators_token_that_is_weak_or_an_api_key_is_rejected_by_the_name_of_its_
 
 // CONF-068
 #[test]
-fn what_is_published_about_credentials_is_what_is_asked_for_and_no_key() {
+fn the_published_auth_configuration_lists_requirements_but_no_key_material() {
     assert_eq!(
         read(&[]).expect("usable").backend.to_wire().auth,
         Some(AuthConfiguration::default())
@@ -347,7 +347,7 @@ fn what_is_published_about_credentials_is_what_is_asked_for_and_no_key() {
 
 // CONF-005, CONF-066
 #[test]
-fn a_variable_about_credentials_that_is_a_list_counts_only_while_they_are_switched_on() {
+fn a_non_text_auth_variable_is_rejected_unless_auth_is_explicitly_disabled() {
     let keys = "CONCLAVE_AUTH_KEYS";
     let read = |enabled: Option<VariableValue>| {
         let identifier = (
@@ -377,7 +377,7 @@ fn a_variable_about_credentials_that_is_a_list_counts_only_while_they_are_switch
 
 // CONF-009
 #[test]
-fn what_is_published_leaves_room_for_the_keys_of_a_key_set() {
+fn the_size_check_of_the_published_configuration_reserves_space_for_keys_from_a_jwks_url() {
     let version = format!("1.2.3-{}", "a".repeat(50_000));
     let long = ("CONCLAVE_MIN_LIBXMTP_VERSION", version.as_str());
     assert!(read(&[long]).is_ok());
@@ -391,7 +391,7 @@ fn what_is_published_leaves_room_for_the_keys_of_a_key_set() {
 
 // CONF-095
 #[test]
-fn a_chain_over_plain_http_gets_a_warning_that_hides_its_url() {
+fn a_plain_http_chain_url_causes_a_warning_that_omits_the_url() {
     let settings = read(&[
         ("CONCLAVE_CHAIN_1_RPC_URL", "https://node.example/s3cret"),
         ("CONCLAVE_CHAIN_10_RPC_URL", "http://node.example/s3cret"),
@@ -405,7 +405,7 @@ fn a_chain_over_plain_http_gets_a_warning_that_hides_its_url() {
 
 // CONF-095
 #[test]
-fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
+fn a_request_to_a_non_loopback_host_causes_a_warning_only_if_auth_is_disabled() {
     let warning_at = |settings: &Settings, url: &str| {
         let request = AccessRequest::new(url, None, |_| None, false);
         settings.decide_remote_access(&request).warning()
@@ -438,7 +438,7 @@ fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
 }
 
 #[test]
-fn the_summary_says_who_is_served_beside_the_apps_login() {
+fn the_summary_describes_access_for_callers_with_and_without_a_login() {
     let rows = |variables: &[(&str, &str)], has_app_login| {
         let summary = read(variables).expect("usable").summary(has_app_login);
         [0, 1].map(|row| summary[row][1].as_str().expect("a text").to_owned())

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_fall_into_the_first_bucket_that_holds_them() {
+    fn a_duration_is_counted_in_the_smallest_histogram_bucket_that_fits() {
         let mut counters = Counters::default();
         for duration_ms in [0, 5, 6, 10_000, 10_001] {
             counters.record_handled(&completion(QUERY, Code::Ok, duration_ms));
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn health_is_not_counted() {
+    fn health_checks_are_not_counted() {
         let mut counters = Counters::default();
         let route = Route::from_path(Some("/grpc.health.v1.Health/Check"));
         counters.record_started(route);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn rejections_and_key_sets_are_counted_by_what_they_came_to() {
+    fn rejections_are_counted_by_reason_and_key_set_fetches_by_outcome() {
         let mut counters = Counters::default();
         counters.record_rejection("expired");
         counters.record_rejection("missing");

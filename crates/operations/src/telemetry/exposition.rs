@@ -417,7 +417,7 @@ mod tests {
 
     // OPS-016, OPS-017
     #[test]
-    fn counters_are_written_with_the_names_and_labels_of_the_catalogue() {
+    fn metrics_use_the_names_and_labels_from_the_xmtp_specification() {
         let gauges = Gauges {
             version: "1.2.3",
             is_ready: true,
@@ -476,7 +476,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_has_seen_nothing_shows_gauges_alone() {
+    fn only_gauges_are_reported_before_the_first_event() {
         let text = format_metrics(&Counters::default(), &Gauges::default());
         assert!(!text.contains("_total"));
         assert!(text.contains("xmtp_backend_ready 0"));
@@ -484,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn every_family_is_described_once_and_its_samples_stand_together() {
+    fn each_metric_family_has_one_type_line_followed_by_its_samples() {
         let text = format_metrics(&busy(), &Gauges::default());
         let mut described = Vec::new();
         for line in text.lines() {

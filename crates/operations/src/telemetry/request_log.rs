@@ -107,7 +107,7 @@ mod tests {
 
     // OPS-013, OPS-018
     #[test]
-    fn a_completed_request_is_one_line_of_exactly_these_fields() {
+    fn a_completed_request_is_logged_as_one_json_line_with_the_expected_fields() {
         let completion = CompletedRequest {
             route: Route::from_path(Some("/xmtp.backend.v1.QueryService/Query")),
             code: Code::InvalidArgument,
@@ -137,7 +137,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn any_identifier_is_read_back_from_its_line(identifier: String) {
+        fn any_identifier_round_trips_through_a_log_line(identifier: String) {
             let line = parsed(&rejection_log_line(&request(None), &identifier, "expired"));
             assert_eq!(line["identifier"], identifier);
         }
@@ -145,7 +145,7 @@ mod tests {
 
     // AUTH-027
     #[test]
-    fn a_rejection_says_which_request_where_and_why_and_nothing_else() {
+    fn a_rejected_credential_logs_only_the_request_id_identifier_and_reason() {
         let line = rejection_log_line(&request(None), "x", "expired");
         let expected = json!({
             "message": "credential rejected",

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_has_the_labels_of_its_halves() {
+    fn service_method_and_type_labels_are_derived_from_the_rpc_path() {
         let route = Route::from_path(Some("/xmtp.backend.v1.PublishService/Publish"));
         assert_eq!(
             route.service_and_method(),

@@ -18,7 +18,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn codes_have_the_names_of_the_catalogue() {
+    fn status_code_names_match_the_metrics_catalogue() {
         assert_eq!(code_name(Code::Ok), "OK");
         assert_eq!(code_name(Code::InvalidArgument), "InvalidArgument");
         assert_eq!(code_name(Code::Unauthenticated), "Unauthenticated");

@@ -47,7 +47,7 @@ mod tests {
     const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
     #[test]
-    fn the_trace_id_is_read_from_any_version() {
+    fn the_trace_id_is_parsed_from_current_and_future_traceparent_versions() {
         for (version, more) in [("00", ""), ("01", ""), ("cc", "-what-the-future-brings")] {
             let value = format!("{version}-{TRACE}-00f067aa0ba902b7-01{more}");
             let trace = TraceId::from_traceparent(&value).expect(&value);
@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_trace_context_is_left_aside() {
+    fn a_malformed_traceparent_is_ignored() {
         let zero = "0".repeat(32);
         for value in [
             String::new(),

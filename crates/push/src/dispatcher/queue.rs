@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_waiting_recipient_that_keeps_moving_never_fills_the_queue() {
+    fn repeatedly_rescheduling_one_recipient_to_new_hosts_does_not_fill_the_queue() {
         let mut queue = CandidateQueue::default();
         let mut most = 0;
         for host in 0..2 * READ_AHEAD_MAX {

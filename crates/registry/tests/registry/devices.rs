@@ -96,7 +96,7 @@ pub(crate) fn look_up(registry: &TestRegistry, by: By, seconds: u64) -> User {
     .unwrap()
 }
 
-/// Reports that a device was opened, and returns the device list that its user then sees.
+/// Reports to the Registry that `device` was opened, and returns the device list as seen by `user`.
 pub(crate) fn open(
     registry: &TestRegistry,
     user: &str,
@@ -142,7 +142,7 @@ pub(crate) fn states(registry: &TestRegistry, devices: &[AgentCard], seconds: u6
 }
 
 #[test]
-fn the_list_of_agents_has_no_devices() {
+fn the_agent_list_excludes_devices() {
     let registry = registry();
     new_device(&registry, DANA, 1);
     let shop = registered_card(&registry, 2, "shop")
@@ -153,7 +153,7 @@ fn the_list_of_agents_has_no_devices() {
 }
 
 #[test]
-fn a_user_gets_a_device_under_every_policy_without_the_admission_token_and_a_retry_gets_the_same() {
+fn device_registration_is_idempotent_and_needs_no_admission_token_under_any_policy() {
     for policy in ["open", "token", "claim:name", "user:sub"] {
         let registry = registry_with(|configuration| {
             configuration.policy = policy.parse().unwrap();
@@ -170,7 +170,7 @@ fn a_user_gets_a_device_under_every_policy_without_the_admission_token_and_a_ret
 }
 
 #[test]
-fn a_principal_is_rejected_unless_the_card_would_get_it_anyway() {
+fn a_user_principal_id_is_accepted_only_when_that_user_registers_a_device() {
     let registry = registry();
     let rows = registry.rows_written();
     for (standing, name) in [(user("mallory"), "u-new"), (user(DANA), "dana"), (None, "dana")] {
@@ -193,7 +193,7 @@ fn a_principal_is_rejected_unless_the_card_would_get_it_anyway() {
 }
 
 #[test]
-fn a_card_that_got_a_users_principal_before_there_were_users_is_no_device() {
+fn a_card_that_claimed_a_user_principal_before_users_were_enabled_is_not_a_device() {
     let registry = registry();
     let mut call = device_register_call(None, 1, "mallory", Some(DANA));
     call.has_users = false;
@@ -205,7 +205,7 @@ fn a_card_that_got_a_users_principal_before_there_were_users_is_no_device() {
 }
 
 #[test]
-fn nobody_can_choose_a_name_that_begins_like_a_devices() {
+fn names_with_the_device_prefix_are_reserved() {
     let registry = registry();
     let vouched = Some(Standing::ProgramName("u-dana".to_owned()));
     for call in [
@@ -224,7 +224,7 @@ fn nobody_can_choose_a_name_that_begins_like_a_devices() {
 }
 
 #[test]
-fn a_program_gets_its_name_by_an_api_key_a_one_time_token_or_the_apps_word() {
+fn a_program_can_register_with_an_api_key_a_one_time_token_or_an_app_assigned_name() {
     let registry = registry_with(|configuration| configuration.policy = NamePolicy::User("sub".to_owned()));
     let vouched = || Some(Standing::ProgramName("support".to_owned()));
     let with_key = || Some(Standing::ApiKey("api_key:app".to_owned()));
@@ -258,7 +258,7 @@ fn a_program_gets_its_name_by_an_api_key_a_one_time_token_or_the_apps_word() {
 }
 
 #[test]
-fn a_user_cannot_choose_a_name_even_where_anybody_else_can() {
+fn a_logged_in_user_cannot_choose_a_name_even_under_the_open_policy() {
     assert_rejected(
         send(&registry(), &device_register_call(user(DANA), 1, "shop", None), 0),
         Refusal::TokenRequired,
@@ -266,7 +266,7 @@ fn a_user_cannot_choose_a_name_even_where_anybody_else_can() {
 }
 
 #[test]
-fn the_five_devices_that_were_opened_last_are_active_even_within_one_millisecond() {
+fn the_five_most_recently_opened_devices_are_active_even_if_timestamps_tie() {
     let registry = registry();
     let devices = Vec::from_iter((0..6).map(|number| new_device(&registry, DANA, number)));
     new_device(&registry, "erin", 9);
@@ -287,7 +287,7 @@ fn the_five_devices_that_were_opened_last_are_active_even_within_one_millisecond
 }
 
 #[test]
-fn a_device_is_idle_after_30_days_and_returns_when_it_is_opened() {
+fn a_device_becomes_idle_after_30_days_and_active_again_when_opened() {
     let registry = registry();
     let devices = [new_device(&registry, DANA, 1)];
     assert_eq!(states(&registry, &devices, ACTIVE_SECONDS - 1), [Active]);
@@ -297,7 +297,7 @@ fn a_device_is_idle_after_30_days_and_returns_when_it_is_opened() {
 }
 
 #[test]
-fn a_device_is_suspended_by_its_name_its_agent_or_its_user_until_that_is_lifted() {
+fn a_device_is_suspended_while_its_name_agent_id_or_user_is_suspended() {
     let registry = registry();
     let devices = [1, 2, 3].map(|number| new_device(&registry, DANA, number));
     registry.suspend(devices[1].agent_name()).unwrap();
@@ -312,7 +312,7 @@ fn a_device_is_suspended_by_its_name_its_agent_or_its_user_until_that_is_lifted(
 }
 
 #[test]
-fn opening_the_latest_device_again_within_an_hour_writes_nothing() {
+fn reopening_the_most_recent_device_within_an_hour_writes_no_rows() {
     let registry = registry();
     let device = new_device(&registry, DANA, 1);
     let rows = registry.rows_written();
@@ -321,7 +321,7 @@ fn opening_the_latest_device_again_within_an_hour_writes_nothing() {
 }
 
 #[test]
-fn only_the_user_learns_when_a_device_was_opened() {
+fn the_time_a_device_was_last_opened_is_visible_only_to_its_user() {
     let registry = registry();
     let device = new_device(&registry, DANA, 1);
     let own = open(&registry, DANA, &device, 7_200).unwrap().devices.remove(0);
@@ -339,7 +339,7 @@ fn only_the_user_learns_when_a_device_was_opened() {
 }
 
 #[test]
-fn only_its_user_opens_or_retires_a_device_and_retiring_is_final() {
+fn only_the_owner_can_open_or_retire_a_device_and_retirement_is_permanent() {
     let registry = registry();
     let device = new_device(&registry, DANA, 1);
     assert_eq!(open(&registry, "erin", &device, 0), Err(Code::NotFound));
@@ -357,7 +357,7 @@ fn only_its_user_opens_or_retires_a_device_and_retiring_is_final() {
 }
 
 #[test]
-fn the_access_list_has_a_retired_device_for_longer_than_a_proof_lasts_and_the_registry_for_ever() {
+fn a_retired_device_expires_from_the_access_list_but_stays_retired() {
     let registry = registry();
     let devices = [new_device(&registry, DANA, 1), new_device(&registry, DANA, 2)];
     retire(&registry, Some(DANA), &devices[0], 0).unwrap();
@@ -374,7 +374,7 @@ fn the_access_list_has_a_retired_device_for_longer_than_a_proof_lasts_and_the_re
 }
 
 #[test]
-fn a_lookup_is_bounded_and_cannot_be_made_to_hide_the_device_that_it_asks_for() {
+fn a_truncated_user_lookup_still_includes_the_requested_device() {
     let registry = registry_with(|configuration| configuration.rate = Rates::UNLIMITED);
     let max = u8::try_from(LISTED_DEVICES_MAX).unwrap();
     let devices = Vec::from_iter((0..=max).map(|number| new_device(&registry, DANA, number)));
@@ -405,7 +405,7 @@ fn a_malformed_lookup_is_rejected() {
 }
 
 #[test]
-fn a_registry_keeps_devices_over_a_restart() {
+fn devices_persist_across_a_registry_restart() {
     let file = File::new("devices");
     registered_card(&file.open_with(default_configuration()), 1, "alice");
     let devices = [new_device(&file.open_with(default_configuration()), DANA, 2)];

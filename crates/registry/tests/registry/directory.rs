@@ -1,4 +1,4 @@
-//! Tests looking up and listing cards.
+//! Tests looking up and listing agent cards.
 
 use crate::support::*;
 use conclave_crypto::{AgentId, PublicJwk, randomness::SeededRandomness};
@@ -15,7 +15,7 @@ fn lookup(registry: &TestRegistry, by: By) -> Option<Vec<u8>> {
 }
 
 #[test]
-fn the_signer_is_the_key_cards_verify_under() {
+fn get_signer_returns_the_public_key_of_the_registry() {
     let registry = registry();
     let signer = call::<GetSigner>(&registry, &GetSignerRequest {}).unwrap();
     let jwk = PublicJwk::from_canonical_bytes(&signer.public_jwk).unwrap();
@@ -25,7 +25,7 @@ fn the_signer_is_the_key_cards_verify_under() {
 }
 
 #[test]
-fn a_card_is_found_by_id_and_by_name() {
+fn lookup_finds_an_agent_card_by_id_or_by_name() {
     let registry = registry();
     let card = registered_card(&registry, 1, "alice-agent");
     let bytes = card.encoded().to_canonical_bytes();
@@ -40,7 +40,7 @@ fn a_card_is_found_by_id_and_by_name() {
 }
 
 #[test]
-fn an_unknown_agent_is_an_answer_and_not_an_error() {
+fn lookup_of_an_unknown_agent_succeeds_with_no_card() {
     let registry = registry();
     registered_card(&registry, 1, "alice-agent");
     assert_eq!(lookup(&registry, By::AgentName("alice-agen".to_owned())), None);
@@ -51,7 +51,7 @@ fn an_unknown_agent_is_an_answer_and_not_an_error() {
 }
 
 #[test]
-fn a_list_pages_through_every_card_in_the_order_of_decoded_ids() {
+fn list_paginates_through_all_cards_ordered_by_decoded_agent_id() {
     let registry = registry();
     let count = LIST_PAGE_LENGTH * 2 + 1;
     let mut randomness = SeededRandomness::new(5);
@@ -91,7 +91,7 @@ fn a_list_pages_through_every_card_in_the_order_of_decoded_ids() {
 }
 
 #[test]
-fn a_list_says_that_there_is_more_exactly_when_there_is() {
+fn list_starts_after_the_cursor_and_clears_has_more_on_the_last_page() {
     let registry = registry();
     let all = |after_agent_id| call::<List>(&registry, &ListRequest { after_agent_id }).unwrap();
     assert_eq!((all(None).agent_cards.len(), all(None).has_more), (0, false));

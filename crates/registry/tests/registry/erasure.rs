@@ -16,7 +16,7 @@ fn dana() -> UserId {
     DANA.parse().unwrap()
 }
 
-/// Returns the tables that contain Dana's id in any column.
+/// Returns the tables that contain the test user's id (`DANA`) in any column.
 fn tables_with_dana(sql: &impl Sql) -> Vec<String> {
     let columns = "SELECT t.name, c.name FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table' ORDER BY 1";
     let found = sql.query(columns, &[]).unwrap().into_iter().filter_map(|row| {
@@ -30,7 +30,7 @@ fn tables_with_dana(sql: &impl Sql) -> Vec<String> {
 }
 
 #[test]
-fn an_erasure_leaves_the_id_in_no_row_spares_other_users_and_can_be_repeated() {
+fn erase_user_is_idempotent_and_removes_only_that_user_from_every_table() {
     let file = File::new("erasure");
     let registry = file.open_with(default_configuration());
     let mut call = device_register_call(user(DANA), 1, "u-new", None);
@@ -64,7 +64,7 @@ fn an_erasure_leaves_the_id_in_no_row_spares_other_users_and_can_be_repeated() {
 }
 
 #[test]
-fn the_device_of_an_erased_user_stays_retired_also_when_the_same_id_returns() {
+fn a_device_of_an_erased_user_stays_retired_after_the_user_registers_again() {
     let registry = registry();
     let old = new_device(&registry, DANA, 1);
     registry.retire_user(&dana(), None, NOW_NS).unwrap();
@@ -88,7 +88,7 @@ fn the_device_of_an_erased_user_stays_retired_also_when_the_same_id_returns() {
 }
 
 #[test]
-fn a_device_that_came_and_went_after_the_list_stops_an_erasure() {
+fn erase_user_fails_if_a_device_was_added_after_the_devices_were_listed() {
     let registry = registry();
     new_device(&registry, DANA, 1);
     registry.retire_user(&dana(), None, NOW_NS).unwrap();
@@ -101,7 +101,7 @@ fn a_device_that_came_and_went_after_the_list_stops_an_erasure() {
 }
 
 #[test]
-fn retiring_a_user_lists_every_device_in_pages() {
+fn retire_user_returns_all_device_names_across_pages() {
     let registry = registry();
     let max = u8::try_from(LISTED_DEVICES_MAX).unwrap();
     let devices = Vec::from_iter((0..=max).map(|number| new_device(&registry, DANA, number)));

@@ -27,7 +27,7 @@ fn token(registry: &TestRegistry, name: &str) -> Result<String, Status> {
 }
 
 #[test]
-fn a_token_registers_its_own_name_once_before_it_expires() {
+fn a_one_time_token_works_only_once_for_its_own_name_and_until_it_expires() {
     let registry = registry_with(|configuration| configuration.policy = NamePolicy::Token);
     let replaced = token(&registry, "alice").unwrap();
     let valid = token(&registry, "alice").unwrap();
@@ -60,7 +60,7 @@ fn a_token_registers_its_own_name_once_before_it_expires() {
 }
 
 #[test]
-fn a_token_opens_a_reserved_name_without_the_shared_token() {
+fn a_one_time_token_registers_a_reserved_name_without_the_admission_token() {
     let registry = registry_with(|configuration| {
         configuration.admission_token = AdmissionToken::parse("let-me-in").ok()
     });
@@ -76,7 +76,7 @@ fn a_token_opens_a_reserved_name_without_the_shared_token() {
 }
 
 #[test]
-fn a_name_is_reserved_while_its_token_is_valid() {
+fn a_name_is_reserved_until_its_one_time_token_expires() {
     let registry = registry();
     token(&registry, "alice").unwrap();
     assert_rejected(
@@ -87,7 +87,7 @@ fn a_name_is_reserved_while_its_token_is_valid() {
 }
 
 #[test]
-fn only_the_configured_claim_with_the_exact_name_registers() {
+fn the_claim_policy_requires_the_configured_claim_to_match_the_name_exactly() {
     let registry = registry_with(|configuration| configuration.policy = "claim:nickname".parse().unwrap());
     let claim = |wanted, name: &str, value: &str| {
         let mut call = registration_call(1, wanted, None);
@@ -105,7 +105,7 @@ fn only_the_configured_claim_with_the_exact_name_registers() {
 }
 
 #[test]
-fn a_suspended_name_is_hidden_and_listed_for_the_worker_until_it_is_resumed() {
+fn a_suspended_name_is_hidden_from_lookups_and_added_to_the_access_list_until_resumed() {
     let registry = registry();
     let alice = registered_card(&registry, 1, "alice");
     let observe = || {
@@ -152,7 +152,7 @@ fn a_suspended_name_is_hidden_and_listed_for_the_worker_until_it_is_resumed() {
 }
 
 #[test]
-fn the_rate_counts_only_new_cards_of_one_caller_and_survives_a_restart() {
+fn the_registration_rate_limit_counts_new_cards_per_caller_and_survives_a_restart() {
     let file = File::new("rate");
     let open = || {
         file.open_with(RegistryConfiguration {

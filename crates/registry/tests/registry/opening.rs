@@ -53,7 +53,7 @@ impl Drop for File {
 }
 
 #[test]
-fn a_registry_without_a_seed_draws_one_and_keeps_it() {
+fn a_registry_without_a_configured_seed_generates_and_persists_one() {
     let file = File::new("minted");
     let first = file.open(None, 1).unwrap();
     let card = registered_card(&first, 1, "alice-agent");
@@ -75,7 +75,7 @@ fn a_registry_without_a_seed_draws_one_and_keeps_it() {
 }
 
 #[test]
-fn a_storage_of_another_signer_is_rejected() {
+fn open_rejects_storage_created_with_a_different_signing_key() {
     let file = File::new("signer");
     let founder = file.open(Some([1; 32]), 1).unwrap().signer();
     assert_eq!(
@@ -95,7 +95,7 @@ fn a_storage_of_another_signer_is_rejected() {
 }
 
 #[test]
-fn a_wrong_and_a_missing_seed_each_name_their_remedy() {
+fn the_errors_for_a_wrong_or_missing_seed_explain_the_fix() {
     let file = File::new("remedy");
     drop(file.open(Some([1; 32]), 1).unwrap());
     let summary = |seed| file.open(seed, 1).unwrap_err().summary();
@@ -104,7 +104,7 @@ fn a_wrong_and_a_missing_seed_each_name_their_remedy() {
 }
 
 #[test]
-fn with_a_pinned_key_only_the_storage_of_that_key_opens_and_none_is_created() {
+fn open_with_a_pinned_key_rejects_empty_storage_and_storage_with_another_key() {
     let file = File::new("pinned");
     let uri_of = |number| key(number).public_key().thumbprint_uri();
     let open = |pinned| {
@@ -130,7 +130,7 @@ fn with_a_pinned_key_only_the_storage_of_that_key_opens_and_none_is_created() {
 }
 
 #[test]
-fn a_minted_signer_is_not_replaced_by_a_configured_one() {
+fn a_configured_seed_cannot_replace_a_generated_signing_key() {
     let file = File::new("minted-then-configured");
     let minted = file.open(None, 1).unwrap().signer();
     assert!(matches!(
@@ -141,7 +141,7 @@ fn a_minted_signer_is_not_replaced_by_a_configured_one() {
 }
 
 #[test]
-fn a_storage_of_another_wire_version_is_rejected() {
+fn open_rejects_storage_with_a_different_wire_version() {
     let file = File::new("version");
     drop(file.open(Some([1; 32]), 1).unwrap());
     let coming = "2027.101.0".parse().unwrap();
@@ -164,7 +164,7 @@ fn a_storage_of_another_wire_version_is_rejected() {
 }
 
 #[test]
-fn a_storage_of_a_later_schema_is_rejected() {
+fn open_rejects_storage_with_a_newer_schema() {
     let file = File::new("schema");
     drop(file.open(Some([1; 32]), 1).unwrap());
     let later = "INSERT INTO migration VALUES (99)";
@@ -179,7 +179,7 @@ fn a_storage_of_a_later_schema_is_rejected() {
 }
 
 #[test]
-fn a_storage_of_an_earlier_schema_is_rejected_and_left_unchanged() {
+fn open_rejects_storage_with_a_schema_older_than_the_baseline_without_changing_it() {
     let file = File::new("earlier");
     drop(file.open(None, 1).unwrap());
     for (ageing, found) in [
@@ -195,7 +195,7 @@ fn a_storage_of_an_earlier_schema_is_rejected_and_left_unchanged() {
 }
 
 #[test]
-fn a_registry_of_another_version_issues_cards_in_it() {
+fn a_registry_issues_cards_in_its_configured_wire_version() {
     let coming = "2027.101.0".parse().unwrap();
     let registry = Registry::open_with_wire_version(
         Database::in_memory().unwrap(),

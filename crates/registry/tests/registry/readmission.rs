@@ -12,7 +12,7 @@ use conclave_proto::conclave::registry::v1::{
 };
 
 #[test]
-fn a_lost_device_returns_with_its_card_and_date_as_one_of_the_five_active_ones() {
+fn a_device_lost_in_a_restore_is_readmitted_with_its_card_and_registration_time() {
     let lost = registry();
     let restored = registry();
     let [mut devices, _] = [&restored, &lost]
@@ -42,7 +42,7 @@ fn a_lost_device_returns_with_its_card_and_date_as_one_of_the_five_active_ones()
 }
 
 #[test]
-fn a_card_of_another_registry_another_user_or_a_program_is_not_taken() {
+fn readmission_rejects_the_card_of_another_registry_another_user_or_a_program() {
     let lost = registry();
     let restored = registry();
     let foreign = registry_with(|configuration| configuration.signing_seed = Some([8; 32]));
@@ -59,7 +59,7 @@ fn a_card_of_another_registry_another_user_or_a_program_is_not_taken() {
 }
 
 #[test]
-fn a_suspended_device_returns_only_when_the_suspension_is_lifted() {
+fn a_suspended_device_is_readmitted_only_after_the_suspension_is_lifted() {
     let young = new_device(&registry(), DANA, 1);
     let restored = registry();
     for caller in [
@@ -75,7 +75,7 @@ fn a_suspended_device_returns_only_when_the_suspension_is_lifted() {
 }
 
 #[test]
-fn a_card_whose_name_or_key_another_card_has_by_now_is_rejected() {
+fn readmission_rejects_a_card_whose_name_or_key_is_now_taken() {
     // Two test Registries that have written the same number of rows generate the same agent id, and therefore
     // the same device name.
     let young = new_device(&registry(), DANA, 1);

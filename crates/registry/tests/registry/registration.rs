@@ -9,7 +9,7 @@ use conclave_sql::native::Database;
 use proptest::prelude::*;
 
 #[test]
-fn a_registered_agent_has_the_card_it_asked_for() {
+fn register_returns_a_card_with_the_requested_name_key_and_principal() {
     let registry = registry();
     let mut request = registration_request(1, 1, "alice-agent");
     request.principal_id = conclave_crypto::PrincipalId::from_bytes([7; 16]);
@@ -25,7 +25,7 @@ fn a_registered_agent_has_the_card_it_asked_for() {
 }
 
 #[test]
-fn an_absent_principal_is_the_default_one() {
+fn register_uses_the_default_principal_id_if_none_is_given() {
     let registry = registry();
     let mut request = with_proof(&registration_request(1, 1, "alice-agent"), 1);
     request.principal_id = None;
@@ -37,7 +37,7 @@ fn an_absent_principal_is_the_default_one() {
 }
 
 #[test]
-fn a_repeated_attempt_gets_the_card_it_got() {
+fn a_retried_registration_returns_the_same_card() {
     let registry = registry();
     let first = registered_card(&registry, 1, "alice-agent");
     registered_card(&registry, 2, "bob-agent");
@@ -46,7 +46,7 @@ fn a_repeated_attempt_gets_the_card_it_got() {
 }
 
 #[test]
-fn a_changed_attempt_under_the_same_operation_is_a_conflict_and_is_not_kept() {
+fn reusing_an_operation_id_with_a_different_request_is_an_idempotency_conflict() {
     let registry = registry();
     let first = registered_card(&registry, 1, "alice-agent");
     let conflict = RegistrationOutcome::Rejected(Refusal::IdempotencyConflict);
@@ -64,7 +64,7 @@ fn a_changed_attempt_under_the_same_operation_is_a_conflict_and_is_not_kept() {
 }
 
 #[test]
-fn one_operation_id_of_two_keys_is_two_operations() {
+fn operation_ids_are_scoped_to_the_registering_key() {
     let registry = registry();
     let RegistrationOutcome::Card(alice) = register(&registry, &registration_request(1, 5, "alice-agent"), 1)
     else {
@@ -78,7 +78,7 @@ fn one_operation_id_of_two_keys_is_two_operations() {
 }
 
 #[test]
-fn a_stored_operation_comes_before_the_key_and_the_key_before_the_name() {
+fn register_checks_for_a_retry_then_a_duplicate_key_then_a_taken_name() {
     let registry = registry();
     let alice = registered_card(&registry, 1, "alice-agent");
     registered_card(&registry, 2, "bob-agent");
@@ -104,7 +104,7 @@ fn a_stored_operation_comes_before_the_key_and_the_key_before_the_name() {
 }
 
 #[test]
-fn a_rejection_stores_nothing_and_is_decided_again() {
+fn a_rejected_registration_stores_nothing_so_its_operation_id_can_be_reused() {
     let registry = registry();
     registered_card(&registry, 1, "alice-agent");
     let written = registry.rows_written();
@@ -120,12 +120,12 @@ fn a_rejection_stores_nothing_and_is_decided_again() {
         );
     }
     assert_eq!(registry.rows_written(), written);
-    // Reuses the key and operation id of the refused attempts.
+    // The key and operation id of the rejected attempts can still be used.
     registered_card(&registry, 2, "bob-agent");
 }
 
 #[test]
-fn a_proof_of_another_key_or_request_changes_nothing() {
+fn register_rejects_a_proof_made_for_another_key_or_request() {
     let registry = registry();
     let request = registration_request(1, 1, "alice-agent");
     let written = registry.rows_written();
@@ -147,7 +147,7 @@ fn a_proof_of_another_key_or_request_changes_nothing() {
 }
 
 #[test]
-fn a_guarded_registry_admits_only_with_its_token() {
+fn register_requires_the_admission_token_if_one_is_configured() {
     let configuration = RegistryConfiguration {
         admission_token: AdmissionToken::parse("let-me-in").ok(),
         ..default_configuration()
@@ -219,7 +219,7 @@ fn a_taken_agent_id_is_regenerated_a_bounded_number_of_times() {
 }
 
 #[test]
-fn a_registration_writes_four_rows() {
+fn a_registration_writes_at_most_four_rows() {
     let registry = registry();
     let written = registry.rows_written();
     registered_card(&registry, 1, "alice-agent");
@@ -232,7 +232,7 @@ proptest! {
     /// For any sequence of attempts, each name and each key has at most one agent card, and a successful
     /// operation keeps its card.
     #[test]
-    fn names_keys_and_operations_are_each_given_once(
+    fn names_keys_and_operations_each_map_to_at_most_one_card(
         attempts in proptest::collection::vec((1_u8..5, 1_u8..4, 0_usize..4), 1..30),
     ) {
         let names = ["alice-agent", "bob-agent", "carol-agent", "dave-agent"];

@@ -18,7 +18,7 @@ use proptest::prelude::*;
 type Damage = fn(&mut RegisterRequest);
 
 #[test]
-fn a_registration_names_the_field_that_is_wrong() {
+fn register_rejects_a_malformed_field_with_an_error_naming_it() {
     let registry = registry();
     let right = with_proof(&registration_request(1, 1, "alice-agent"), 1);
     let cases: [(&str, Damage); 12] = [
@@ -63,7 +63,7 @@ fn a_registration_names_the_field_that_is_wrong() {
 }
 
 #[test]
-fn a_lookup_has_exactly_one_well_formed_key() {
+fn lookup_rejects_a_missing_or_malformed_agent_id_or_name() {
     let registry = registry();
     for by in [
         None,
@@ -78,7 +78,7 @@ fn a_lookup_has_exactly_one_well_formed_key() {
 }
 
 #[test]
-fn a_lists_bound_is_an_agent_id() {
+fn list_rejects_a_cursor_that_is_not_an_agent_id() {
     let request = ListRequest {
         after_agent_id: Some("opn_AQEBAQEBAQEBAQEBAQEBAQ".to_owned()),
     };
@@ -88,7 +88,7 @@ fn a_lists_bound_is_an_agent_id() {
 }
 
 #[test]
-fn another_path_is_not_served() {
+fn an_unknown_rpc_path_returns_unimplemented() {
     for path in [
         "",
         "/",
@@ -103,7 +103,7 @@ fn another_path_is_not_served() {
 }
 
 #[test]
-fn a_call_with_a_field_of_a_later_version_is_not_served() {
+fn a_call_with_an_unknown_field_returns_unimplemented() {
     let request = prost::Message::encode_to_vec(&with_proof(&registration_request(1, 1, "alice-agent"), 1));
     let call = [from_worker(Register::PATH, request), vec![15 << 3, 1]].concat();
     let rejected = registry().handle(Register::PATH, &call, NOW_NS, &mut SeededRandomness::new(1));
@@ -111,7 +111,7 @@ fn a_call_with_a_field_of_a_later_version_is_not_served() {
 }
 
 #[test]
-fn a_request_beyond_its_bound_is_not_read() {
+fn a_request_over_the_size_limit_is_rejected() {
     let long = vec![0; REQUEST_BYTES_MAX + 1];
     for path in [GetSigner::PATH, Register::PATH, Lookup::PATH, List::PATH] {
         let status = registry()
@@ -127,7 +127,7 @@ fn a_request_beyond_its_bound_is_not_read() {
 }
 
 #[test]
-fn the_greatest_time_is_a_date_a_card_can_say() {
+fn register_issues_a_valid_card_at_the_maximum_clock_value() {
     let registry = registry();
     let request = prost::Message::encode_to_vec(&with_proof(&registration_request(1, 1, "alice-agent"), 1));
     let response = registry
@@ -149,7 +149,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn any_bytes_give_an_answer_or_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..200), path in 0_usize..4) {
+    fn arbitrary_request_bytes_cause_no_panic_and_no_writes(bytes in proptest::collection::vec(any::<u8>(), 0..200), path in 0_usize..4) {
         let registry = registry();
         let path = [GetSigner::PATH, Register::PATH, Lookup::PATH, List::PATH][path];
         let written = registry.rows_written();

@@ -21,7 +21,7 @@ fn verifies(card: &AgentCard, keys: &dyn TrustedKeys) -> bool {
 }
 
 #[test]
-fn a_new_key_is_published_at_once_and_signs_after_the_notice() {
+fn a_new_key_is_published_immediately_but_signs_only_after_the_notice_period() {
     let file = File::new("notice");
     let open = || file.open(None, 1).unwrap();
     let first = open().signer();
@@ -62,7 +62,7 @@ fn a_rotation_to_a_configured_seed_leaves_no_seed_in_storage() {
 }
 
 #[test]
-fn a_configured_seed_needs_a_new_next_seed_and_can_then_be_replaced() {
+fn rotating_a_configured_seed_requires_a_different_next_seed_that_then_replaces_it() {
     let file = File::new("configured-rotation");
     let with_next = |next_seed| {
         file.open_with(RegistryConfiguration {

@@ -1,4 +1,4 @@
-//! Tests the Registry's timestamps.
+//! Tests the signed timestamps that the Registry issues.
 
 use crate::{
     devices::{DANA, new_device, retire},
@@ -26,7 +26,7 @@ fn request_timestamp_for(
 }
 
 #[test]
-fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
+fn a_timestamp_signs_the_sorted_and_deduplicated_states_of_the_requested_agents() {
     let registry = registry();
     let [laptop, phone, erased] =
         [(DANA, 1), (DANA, 2), ("erik", 3)].map(|(user, key)| new_device(&registry, user, key));
@@ -79,7 +79,7 @@ fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
 }
 
 #[test]
-fn a_timestamp_names_few_agents_and_only_by_their_ids() {
+fn a_timestamp_request_with_too_many_or_malformed_agent_ids_is_rejected() {
     let stamp = |agent_ids| request_timestamp_for(&registry(), &[1; 32], agent_ids).map(|_| ());
     let id = AgentId::from_bytes([7; 16]).to_string();
     assert_eq!(stamp(vec![id.clone(); TIMESTAMP_AGENTS_MAX]), Ok(()));
@@ -91,7 +91,7 @@ fn a_timestamp_names_few_agents_and_only_by_their_ids() {
 }
 
 #[test]
-fn a_timestamp_names_the_next_second_and_stores_nothing() {
+fn a_timestamp_is_rounded_up_to_the_next_second_and_writes_no_rows() {
     let registry = registry();
     let written = registry.rows_written();
     assert_eq!(
@@ -102,7 +102,7 @@ fn a_timestamp_names_the_next_second_and_stores_nothing() {
 }
 
 #[test]
-fn only_32_bytes_are_signed() {
+fn a_timestamp_request_is_rejected_unless_the_hash_is_32_bytes() {
     for length in [0, 31, 33, 64] {
         assert_eq!(
             request_timestamp(&registry(), &vec![1; length]),
@@ -112,7 +112,7 @@ fn only_32_bytes_are_signed() {
 }
 
 #[test]
-fn after_a_rotation_the_first_key_still_leads_to_the_signer() {
+fn a_timestamp_after_key_rotation_can_be_verified_starting_from_the_original_key() {
     let file = crate::opening::File::new("timestamp");
     let registry = file.open(None, 1).unwrap();
     registry

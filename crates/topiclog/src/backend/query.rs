@@ -202,7 +202,7 @@ mod tests {
 
     // API-240
     #[test]
-    fn a_merged_page_is_exact_about_what_is_left() {
+    fn merge_pages_sets_has_more_exactly_when_envelopes_remain() {
         assert_eq!(merged(vec![]), Some((0, false)));
         assert_eq!(merged(vec![page(4, false), page(6, false)]), Some((10, false)));
         assert_eq!(merged(vec![page(4, false), page(7, false)]), Some((10, true)));

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn registrations_count_by_subject_or_by_site() {
+    fn the_registration_rate_limit_is_keyed_by_jwt_subject_or_by_network() {
         for (account, address, expected) in [
             ("ip:2001:db8:1:2::3", "ip:2001:db8:1:2::3", "ip:2001:db8:1::/48"),
             ("api_key:app", "ip:192.0.2.1", "api_key:app@192.0.2.1"),

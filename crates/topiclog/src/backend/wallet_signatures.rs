@@ -197,7 +197,7 @@ mod tests {
 
     // API-231, API-271
     #[test]
-    fn an_account_of_another_kind_of_chain_gets_no_verdict() {
+    fn an_account_on_a_non_evm_chain_returns_unavailable() {
         assert_eq!(
             read_all(vec![entry("cosmos:hub-3:cosmos1abc", 32)]),
             Err(Code::Unavailable)
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_given_block_is_requested_and_none_means_the_newest() {
+    fn a_signature_uses_the_given_block_number_and_defaults_to_the_latest_block() {
         let declared = Signature {
             block_number: Some(0),
             ..entry(&format!("eip155:1:{ADDRESS}"), 32)

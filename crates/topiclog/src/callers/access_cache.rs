@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_suspended_site_covers_all_its_networks() {
+    fn suspending_an_ipv6_48_prefix_suspends_all_addresses_in_it() {
         let mut cache = AccessListCache::default();
         let site: CallerId = "ip:2001:db8:1:5::/48".parse().unwrap();
         assert_eq!(site.as_str(), "ip:2001:db8:1::/48");
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_answer_or_a_failed_read_leaves_the_list_unchanged() {
+    fn a_stale_response_or_failed_fetch_leaves_the_access_list_unchanged() {
         let mut cache = AccessListCache::default();
         let caller = CallerId::api_key("app");
         cache.finish_fetch(
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn one_read_begins_in_each_interval_also_after_the_clock_is_set_back() {
+    fn a_fetch_starts_once_per_interval_or_when_the_clock_goes_backwards() {
         let mut cache = AccessListCache::default();
         let reads = [100, 109, 110, 50].map(|now_ms| cache.start_fetch(10, now_ms * 1_000_000));
         assert_eq!(reads, [Some(1), None, Some(2), Some(3)]);

@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flood_of_checks_causes_twenty_calls_a_second() {
+    fn the_health_check_limiter_allows_twenty_calls_per_second() {
         let mut checks = HealthCheckLimiter::default();
         assert_eq!(
             (0..3_000)

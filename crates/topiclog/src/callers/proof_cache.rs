@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_stays_until_it_expires_however_many_proofs_another_agent_signs() {
+    fn a_cached_proof_is_not_evicted_by_a_flood_of_proofs_from_another_agent() {
         let mut cache = AgentProofCache::default();
         cache.insert("first", proven(0));
         (0..PROOFS_MAX).for_each(|number| cache.insert(&number.to_string(), proven(1)));
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_cache_drops_the_proof_that_was_unused_for_longest() {
+    fn a_full_cache_evicts_the_least_recently_used_proof() {
         let mut cache = AgentProofCache::default();
         (0..=PROOFS_MAX).for_each(|number| cache.insert(&number.to_string(), proven(number)));
         assert_eq!([cache.get("0", 0), cache.get("1", 0)], [None, Some(proven(1))]);

@@ -378,7 +378,7 @@ mod tests {
     }
 
     #[test]
-    fn every_command_reaches_an_object_unchanged() {
+    fn every_operator_command_round_trips_through_the_wire_format() {
         for name in COMMANDS.split(' ').chain(STEPS.split(' ')) {
             let method = format!("operator/{name}");
             let parsed = OperatorCommand::from_call(&method, &body_for(name).encode().into());
@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_has_one_spelling() {
+    fn parse_object_name_rejects_non_canonical_shard_numbers() {
         for (name, is_accepted) in [("shard-1", true), ("shard-01", false), ("shard-+1", false)] {
             let mut body = body_for("backup-page");
             body.fields["object"] = json!(name);
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn the_operator_cannot_send_a_step() {
+    fn internal_steps_are_not_accepted_as_operator_commands() {
         for name in STEPS.split(' ') {
             let rejection = OperatorCommand::parse(name, &body_for(name)).expect_err(name);
             assert_eq!(rejection.code, Code::Unimplemented);

@@ -80,7 +80,7 @@ mod tests {
 
     // API-230
     #[test]
-    fn a_block_is_fresh_for_half_an_hour_before_the_head() {
+    fn a_block_is_fresh_if_at_most_30_minutes_older_than_the_chain_head() {
         let judge =
             |head, block: BlockHeader| check_block_freshness(head, block.block.number, Ok(block), NOW);
         assert_eq!(judge(header(9, 5), header(9, 5)), Ok(true));
@@ -91,7 +91,7 @@ mod tests {
 
     // API-231
     #[test]
-    fn a_future_block_is_rejected_only_by_a_node_that_is_current() {
+    fn a_future_block_is_rejected_only_if_the_node_is_up_to_date() {
         assert_eq!(
             check_block_freshness(header(9, 60), 10, missing(10), NOW),
             Ok(false)
@@ -104,7 +104,7 @@ mod tests {
 
     // API-231
     #[test]
-    fn a_node_that_lags_or_forgot_or_contradicts_itself_says_nothing() {
+    fn a_stale_head_missing_block_or_inconsistent_header_is_a_node_fault() {
         let head = header(9, 1_801);
         assert_eq!(
             check_block_freshness(head, 9, Ok(head), NOW),

@@ -1,4 +1,4 @@
-//! Tests the client against correct and faulty nodes.
+//! Tests `EvmChainVerifier` against correct and faulty chain nodes.
 
 use std::{cell::RefCell, future::pending, rc::Rc};
 
@@ -200,7 +200,7 @@ const CALL: &str = "eth_call";
 
 // API-271
 #[test]
-fn every_signature_gets_the_verdict_at_its_block_in_order() {
+fn verify_checks_each_signature_at_its_block_and_returns_verdicts_in_order() {
     let world = World::new(NodeBehaviour::Honest);
     let questions = [
         question(BlockChoice::Number(90), 1),
@@ -227,26 +227,26 @@ fn every_signature_gets_the_verdict_at_its_block_in_order() {
 
 // API-271
 #[test]
-fn a_verdict_of_a_block_is_remembered_by_the_blocks_hash() {
+fn a_cached_verdict_at_a_recent_block_needs_only_a_header_request() {
     let world = World::new(NodeBehaviour::Honest);
-    let requested_methods = [question(BlockChoice::Number(90), 1)];
-    assert_eq!(world.verify(&requested_methods), Ok(vec![verdict(true, 90)]));
+    let queries = [question(BlockChoice::Number(90), 1)];
+    assert_eq!(world.verify(&queries), Ok(vec![verdict(true, 90)]));
     assert_eq!(world.take_requested_methods(), [BLOCK, CALL]);
-    assert_eq!(world.verify(&requested_methods), Ok(vec![verdict(true, 90)]));
+    assert_eq!(world.verify(&queries), Ok(vec![verdict(true, 90)]));
     assert_eq!(world.take_requested_methods(), [BLOCK]);
 }
 
 // API-271
 #[test]
-fn a_remembered_verdict_at_a_settled_block_needs_no_node() {
+fn a_cached_verdict_at_a_settled_block_needs_no_node_requests() {
     let world = World::new(NodeBehaviour::Honest);
-    let requested_methods = [
+    let queries = [
         question(BlockChoice::Number(10), 1),
         question(BlockChoice::Number(10), 0),
     ];
     for calls in [&[BLOCK, CALL, CALL][..], &[]] {
         assert_eq!(
-            world.verify(&requested_methods),
+            world.verify(&queries),
             Ok(vec![verdict(true, 10), verdict(false, 10)])
         );
         assert_eq!(world.take_requested_methods(), calls);
@@ -254,36 +254,36 @@ fn a_remembered_verdict_at_a_settled_block_needs_no_node() {
 }
 
 #[test]
-fn a_verification_costs_only_what_a_node_must_still_answer() {
+fn verification_cost_counts_only_requests_that_the_cache_cannot_serve() {
     let world = World::new(NodeBehaviour::Honest);
-    let requested_methods = [
+    let queries = [
         BlockChoice::Number(10),
         BlockChoice::Number(90),
         BlockChoice::Latest,
     ]
     .map(|block| question(block, 1));
     let cost = |signatures, headers| ChainCost { signatures, headers };
-    assert_eq!(world.chains.cost(&requested_methods), cost(3, 0));
+    assert_eq!(world.chains.cost(&queries), cost(3, 0));
     world.admit(&[(CHAIN, 90, 1)]);
-    assert_eq!(world.chains.cost(&requested_methods), cost(2, 1));
-    world.verify(&requested_methods).expect("verdicts");
-    assert_eq!(world.chains.cost(&requested_methods), cost(1, 1));
+    assert_eq!(world.chains.cost(&queries), cost(2, 1));
+    world.verify(&queries).expect("verdicts");
+    assert_eq!(world.chains.cost(&queries), cost(1, 1));
 }
 
 // API-271
 #[test]
-fn a_node_that_takes_no_hash_is_asked_by_number_and_nothing_is_remembered() {
+fn verify_falls_back_to_block_numbers_without_caching_if_the_node_rejects_hashes() {
     let world = World::new(NodeBehaviour::ByNumberOnly);
-    let requested_methods = [question(BlockChoice::Number(90), 1)];
+    let queries = [question(BlockChoice::Number(90), 1)];
     for _ in 0..2 {
-        assert_eq!(world.verify(&requested_methods), Ok(vec![verdict(true, 90)]));
+        assert_eq!(world.verify(&queries), Ok(vec![verdict(true, 90)]));
         assert_eq!(world.take_requested_methods(), [BLOCK, CALL, CALL]);
     }
 }
 
 // API-231
 #[test]
-fn a_node_that_fails_in_any_way_is_an_outage_and_no_verdict() {
+fn any_node_failure_is_reported_as_unavailable_rather_than_as_a_verdict() {
     for behaviour in [
         NodeBehaviour::Hangs,
         NodeBehaviour::Fails(TransportError::Failed),
@@ -312,7 +312,7 @@ fn a_node_that_fails_in_any_way_is_an_outage_and_no_verdict() {
 
 // API-231
 #[test]
-fn a_block_the_node_does_not_have_is_an_outage() {
+fn verify_fails_if_the_node_does_not_have_the_requested_block() {
     let world = World::new(NodeBehaviour::Honest);
     let questions = [
         question(BlockChoice::Latest, 1),
@@ -323,7 +323,7 @@ fn a_block_the_node_does_not_have_is_an_outage() {
 
 // API-231
 #[test]
-fn a_chain_without_a_node_is_an_outage_before_any_other_is_asked() {
+fn verify_fails_for_an_unconfigured_chain_before_contacting_any_node() {
     let world = World::new(NodeBehaviour::Honest);
     let elsewhere = ChainSignatureQuery {
         account: account(11),
@@ -346,7 +346,7 @@ fn a_chain_without_a_node_is_an_outage_before_any_other_is_asked() {
 
 // API-230
 #[test]
-fn an_update_may_name_a_block_of_the_last_half_hour() {
+fn an_identity_update_must_reference_a_block_from_the_last_30_minutes() {
     let world = World::new(NodeBehaviour::Honest);
     assert_eq!(
         world.admit(&[
@@ -366,7 +366,7 @@ fn an_update_may_name_a_block_of_the_last_half_hour() {
 
 // API-231
 #[test]
-fn a_node_that_lags_calls_no_block_too_new_and_one_that_stopped_calls_none_fresh() {
+fn block_freshness_is_unavailable_if_the_node_lags_too_far_to_decide() {
     let world = World::new(NodeBehaviour::Lags(90));
     assert_eq!(
         world.admit(&[(CHAIN, HEAD + 1, 1), (CHAIN, HEAD, 1)]),
@@ -380,7 +380,7 @@ fn a_node_that_lags_calls_no_block_too_new_and_one_that_stopped_calls_none_fresh
 }
 
 #[test]
-fn an_outage_says_nothing_of_where_the_node_is() {
+fn an_unavailable_error_does_not_reveal_the_node_url() {
     for behaviour in [
         NodeBehaviour::Fails(TransportError::Failed),
         NodeBehaviour::Garbage,

@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_are_json_that_names_method_and_block() {
+    fn json_rpc_requests_encode_the_method_and_block() {
         let parse = |bytes: Vec<u8>| serde_json::from_slice::<serde_json::Value>(&bytes).expect("JSON");
         let request = parse(block_request(BlockChoice::Number(4_660)));
         assert_eq!(request["method"], "eth_getBlockByNumber");
@@ -280,7 +280,7 @@ mod tests {
 
     // API-271
     #[test]
-    fn a_program_too_long_for_creation_runs_as_the_code_of_an_account() {
+    fn a_program_over_the_creation_code_limit_is_sent_as_an_account_code_override() {
         let parse = |length: usize| {
             let request = eth_call_request(&vec![7; length], BlockRef::ByNumber(1));
             serde_json::from_slice::<serde_json::Value>(&request).expect("JSON")["params"].clone()
@@ -297,7 +297,7 @@ mod tests {
 
     // API-231
     #[test]
-    fn a_block_of_another_number_is_a_fault_of_the_node() {
+    fn parse_block_rejects_an_unexpected_or_malformed_block_number() {
         let header = parse_block(&block_response("0x10"), BlockChoice::Number(16)).expect("a header");
         assert_eq!(header.hash, HASH);
         assert_eq!(header.block.timestamp_seconds, 0x6553_f100);
@@ -322,7 +322,7 @@ mod tests {
 
     // API-231
     #[test]
-    fn only_a_verdict_of_this_chain_is_one() {
+    fn parse_verdict_accepts_only_a_well_formed_verdict_for_the_expected_chain() {
         assert_eq!(parse_verdict(&verdict_response(1, 10), 10), Ok(true));
         assert_eq!(parse_verdict(&verdict_response(0, 10), 10), Ok(false));
         assert_eq!(
@@ -356,7 +356,7 @@ mod tests {
 
     // API-231
     #[test]
-    fn an_error_or_the_answer_to_another_request_is_a_fault_of_the_node() {
+    fn an_error_response_or_mismatched_request_id_is_a_node_fault() {
         for (body, fault) in [
             (
                 r#"{"id":1,"error":{"code":3,"message":"execution reverted"}}"#,
@@ -396,7 +396,7 @@ mod tests {
     proptest! {
         // API-231
         #[test]
-        fn no_damage_to_an_answer_turns_one_verdict_into_the_other(at in 0_usize..100, byte: u8, valid: bool) {
+        fn corrupting_a_byte_other_than_the_verdict_digit_never_flips_the_verdict(at in 0_usize..100, byte: u8, valid: bool) {
             let mut body = verdict_response(u8::from(valid), 10);
             let at = at % body.len();
             // Skip the verdict's own digit: changing it can produce the opposite verdict.
@@ -409,7 +409,7 @@ mod tests {
         }
 
         #[test]
-        fn readers_are_total(body in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn response_parsers_do_not_panic_on_arbitrary_bytes(body in prop::collection::vec(any::<u8>(), 0..200)) {
             let _ = parse_verdict(&body, 1);
             let _ = parse_block(&body, BlockChoice::Latest);
         }

@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn every_jump_goes_to_a_label() {
+    fn labels_match_the_jumpdest_instructions_in_the_bytecode() {
         let label_offsets = label_offsets(LISTING);
         let destinations: Vec<usize> = instructions()
             .into_iter()
@@ -387,7 +387,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_stand_behind_the_code_account_first() {
+    fn the_account_hash_and_signature_are_appended_to_the_bytecode_in_order() {
         let program = bytecode_with_arguments(&[0xaa; 20], &[0xbb; 32], &[0xcc; 3]);
         let (code, arguments) = program.split_at(VALIDATOR.len());
         assert_eq!(code, VALIDATOR);

@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_used_stays_and_no_more_than_the_bound_is_kept() {
+    fn the_cache_stays_within_its_limit_and_keeps_recently_used_verdicts() {
         let mut cache = VerdictCache::default();
         assert!(cache.0.is_empty());
         for number in 0..3 * VERDICTS_MAX {
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_settles_only_when_a_node_shows_its_block_again_after_an_hour() {
+    fn a_verdict_becomes_settled_only_when_its_block_is_revalidated_after_an_hour() {
         let mut cache = VerdictCache::default();
         cache.put(key(0), HEADER, true, 0);
         assert_eq!(cache.revalidate(key(0), HEADER, SETTLED_SECONDS - 1), Some(true));
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_is_forgotten_when_another_block_has_taken_its_number() {
+    fn a_verdict_is_evicted_when_a_reorg_replaces_its_block() {
         let mut cache = VerdictCache::default();
         cache.put(key(0), HEADER, true, 0);
         let other = BlockHeader {
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_is_about_one_chain_account_block_hash_and_signature() {
+    fn the_cache_key_depends_on_the_chain_account_block_hash_and_signature() {
         let account = |text: &str| AccountId::parse(text).expect("an account");
         let here = account("eip155:1:0x1111111111111111111111111111111111111111");
         let keys = [

@@ -55,7 +55,7 @@ mod tests {
     use super::{super::backup::checksum, *};
 
     #[test]
-    fn pieces_may_be_repeated_but_leave_no_gap_and_have_a_limit() {
+    fn the_assembler_accepts_repeated_pieces_but_rejects_gaps_and_oversized_pages() {
         let mut pieces = BackupPageAssembler::default();
         for (offset, piece) in [(0, "old"), (0, "a "), (2, "pa"), (2, "pa"), (4, "ge")] {
             assert_eq!(pieces.put(offset, piece.as_bytes()), Ok(()));

@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backlog_that_grows_or_swings_or_barely_shrinks_is_stuck() {
+    fn a_backlog_that_grows_oscillates_or_barely_shrinks_is_stuck() {
         assert!(gets_stuck(&[50, 60, 70, 80]));
         assert!(gets_stuck(&[500, 900, 500, 900, 500, 900]));
         assert!(gets_stuck(&[9_000, 8_999, 8_998, 8_997]));

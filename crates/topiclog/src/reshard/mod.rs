@@ -254,7 +254,7 @@ mod tests {
     use crate::routing::ShardRouting;
 
     #[test]
-    fn every_topic_stays_on_its_shard_or_goes_to_a_child_of_it() {
+    fn a_reshard_keeps_each_topic_on_its_shard_or_moves_it_to_a_child_shard() {
         for (from, to) in [(1, 2), (1, 64), (3, 6), (4, 16), (5, 60)] {
             let plan = Plan::new(String::new(), from, to).expect("a multiple");
             for topic in (0..2_000_u32).map(u32::to_be_bytes) {
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_greater_multiple_within_the_limit_is_a_plan() {
+    fn a_new_shard_count_must_be_a_larger_multiple_within_the_limit() {
         for (from, to) in [(4, 4), (4, 2), (4, 6), (1, 65), (64, 128)] {
             assert!(Plan::new(String::new(), from, to).is_err(), "{from} to {to}");
         }

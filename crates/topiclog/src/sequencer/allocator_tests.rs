@@ -58,7 +58,7 @@ fn report_both_shards(allocator: &mut SequenceIdAllocator) {
 
 // API-286, API-287
 #[test]
-fn ids_begin_at_one_and_follow_each_other() {
+fn sequence_ids_start_at_one_and_are_consecutive() {
     let database = database();
     let mut allocator = open(&database);
     assert_eq!(
@@ -78,7 +78,7 @@ fn ids_begin_at_one_and_follow_each_other() {
 
 // API-287, API-289
 #[test]
-fn a_restart_begins_above_everything_handed_out_and_in_a_later_epoch() {
+fn a_restarted_allocator_increments_its_epoch_and_never_reuses_ids() {
     let database = database();
     let mut allocator = open(&database);
     let before = allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 5);
@@ -88,7 +88,7 @@ fn a_restart_begins_above_everything_handed_out_and_in_a_later_epoch() {
 }
 
 #[test]
-fn only_raising_the_mark_writes() {
+fn allocation_writes_to_storage_only_when_raising_the_high_water_mark() {
     let database = database();
     let mut allocator = open(&database);
     let before = database.rows_written();
@@ -105,7 +105,7 @@ fn only_raising_the_mark_writes() {
 
 // API-287
 #[test]
-fn a_call_that_arrives_twice_gets_the_same_ids() {
+fn a_duplicate_allocation_request_returns_the_same_ids() {
     let database = database();
     let mut allocator = open(&database);
     let ids = allocate_first_id(&mut allocator, &database, report(0, 1, 1, 1), 3);
@@ -118,7 +118,7 @@ fn a_call_that_arrives_twice_gets_the_same_ids() {
 
 // API-203
 #[test]
-fn a_call_that_a_later_one_overtook_gets_nothing() {
+fn an_allocation_request_superseded_by_a_later_call_or_report_is_rejected() {
     let database = database();
     let mut allocator = open(&database);
     allocate_first_id(&mut allocator, &database, report(0, 1, 2, 1), 1);
@@ -135,7 +135,7 @@ fn a_call_that_a_later_one_overtook_gets_nothing() {
 
 // API-203
 #[test]
-fn a_predecessor_of_a_restarted_shard_gets_nothing() {
+fn an_old_incarnation_of_a_restarted_shard_is_allocated_no_ids() {
     let database = database();
     let mut allocator = open(&database);
     allocate_first_id(&mut allocator, &database, report(0, 7, 1, 1), 1);
@@ -148,7 +148,7 @@ fn a_predecessor_of_a_restarted_shard_gets_nothing() {
 
 // API-203
 #[test]
-fn a_sequencer_with_a_successor_hands_out_nothing() {
+fn allocate_fails_if_the_shard_reports_a_newer_sequencer_epoch() {
     let database = database();
     let mut allocator = open(&database);
     let rejected = allocator.allocate(&database, &request(report(0, 1, 1, 2), 1));
@@ -157,7 +157,7 @@ fn a_sequencer_with_a_successor_hands_out_nothing() {
 
 // API-203
 #[test]
-fn a_sequencer_with_a_successor_computes_nothing_from_what_the_successor_handed_out() {
+fn a_superseded_sequencer_rejects_reports_of_ids_allocated_by_its_successor() {
     let database = database();
     let mut allocator = open(&database);
     report_both_shards(&mut allocator);
@@ -196,7 +196,7 @@ fn a_sequencer_with_a_successor_computes_nothing_from_what_the_successor_handed_
 
 // API-203
 #[test]
-fn the_boundary_follows_the_lowest_open_id() {
+fn the_closed_boundary_stays_just_below_the_lowest_open_id() {
     let database = database();
     let mut allocator = open(&database);
     assert_eq!(allocator.closed_allocation_boundary(), None);
@@ -229,7 +229,7 @@ fn the_boundary_follows_the_lowest_open_id() {
 
 // API-203
 #[test]
-fn a_report_that_does_not_know_the_call_does_not_close_its_ids() {
+fn a_stale_or_unsettled_report_does_not_close_the_ids_of_a_pending_call() {
     let database = database();
     let mut allocator = open(&database);
     report_both_shards(&mut allocator);
@@ -246,7 +246,7 @@ fn a_report_that_does_not_know_the_call_does_not_close_its_ids() {
 
 // API-291
 #[test]
-fn a_report_that_a_later_one_overtook_opens_nothing_again() {
+fn an_out_of_order_report_does_not_reopen_closed_ids() {
     let database = database();
     let mut allocator = open(&database);
     report_both_shards(&mut allocator);
@@ -270,7 +270,7 @@ fn a_report_that_a_later_one_overtook_opens_nothing_again() {
 
 // API-203
 #[test]
-fn a_call_still_on_its_way_is_served_after_the_report_that_names_it() {
+fn an_allocation_request_succeeds_even_if_a_report_of_it_arrives_first() {
     let database = database();
     let mut allocator = open(&database);
     report_both_shards(&mut allocator);
@@ -285,7 +285,7 @@ fn a_call_still_on_its_way_is_served_after_the_report_that_names_it() {
 
 // API-203, API-291
 #[test]
-fn a_restarted_allocator_trusts_no_report_that_does_not_know_its_epoch() {
+fn the_boundary_is_unknown_after_a_restart_until_all_shards_report_the_new_epoch() {
     let database = database();
     drop(open(&database));
     let mut allocator = open(&database);
@@ -318,7 +318,7 @@ fn a_restarted_allocator_trusts_no_report_that_does_not_know_its_epoch() {
 
 // API-286
 #[test]
-fn ids_end_before_they_stop_crossing_exactly() {
+fn allocate_fails_once_the_maximum_sequence_id_is_reached() {
     let database = database();
     drop(open(&database));
     database
@@ -337,7 +337,7 @@ fn ids_end_before_they_stop_crossing_exactly() {
 }
 
 #[test]
-fn a_shard_that_does_not_exist_is_rejected() {
+fn allocate_rejects_an_unknown_shard_a_missing_report_or_an_excessive_count() {
     let database = database();
     let mut allocator = open(&database);
     assert!(

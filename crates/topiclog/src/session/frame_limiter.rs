@@ -58,7 +58,7 @@ mod tests {
 
     // API-258
     #[test]
-    fn a_bucket_gives_its_burst_at_once_and_then_what_its_rate_brings() {
+    fn the_limiter_allows_an_initial_burst_and_then_refills_at_its_rate() {
         let mut bucket = FrameLimiter::new(10, 100, 5);
         assert_eq!(taken_at(&mut bucket, 5), 100);
         assert_eq!(taken_at(&mut bucket, 5 + SECOND_NS / 10 - 1), 0);
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_set_back_costs_no_more_than_the_time_it_stood() {
+    fn the_limiter_keeps_refilling_after_the_clock_goes_backwards() {
         let mut bucket = FrameLimiter::new(10, 1, 100 * SECOND_NS);
         assert_eq!(taken_at(&mut bucket, 100 * SECOND_NS), 1);
         assert_eq!(taken_at(&mut bucket, SECOND_NS), 0);
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_numbers_are_counted_too() {
+    fn the_limiter_does_not_overflow_at_the_maximum_rate_and_burst() {
         let mut bucket = FrameLimiter::new(u32::MAX, u32::MAX, 0);
         assert!((0..1_000).all(|n| bucket.try_take_token(n)));
     }

@@ -1,4 +1,5 @@
-//! Stops a shard from pushing new envelopes that a stream would only skip (docs/decisions/0047-rate-limits-and-quotas.md).
+//! Stops a shard from pushing new envelopes that a stream would only skip
+//! (docs/decisions/0047-rate-limits-and-quotas.md).
 //!
 //! A topic that is behind skips new envelopes and reads them later as history. Once a stream has skipped a
 //! lot of data, it *mutes* the topic: it unregisters the topic at the shard, and registers it again after

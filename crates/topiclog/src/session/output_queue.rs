@@ -269,7 +269,7 @@ mod tests {
 
     // API-261
     #[test]
-    fn a_run_never_spans_two_frames_and_runs_share_one_while_they_fit() {
+    fn pop_frame_packs_runs_of_envelopes_into_frames_without_splitting_a_run() {
         let mut output = OutputQueue::new(StreamKind::Static, OUTPUT_BYTES_MAX, 1_000);
         assert_eq!(output.push_history(vec![envelope(300), envelope(300)]), Ok(2));
         assert_eq!(output.push_history(vec![envelope(200)]), Ok(1));
@@ -284,7 +284,7 @@ mod tests {
 
     // API-254
     #[test]
-    fn history_beyond_a_frame_is_left_for_a_later_read() {
+    fn push_history_accepts_only_as_many_envelopes_as_fit_in_one_frame() {
         let mut output = OutputQueue::new(StreamKind::Static, OUTPUT_BYTES_MAX, 1_000);
         assert_eq!(output.push_history(vec![envelope(600), envelope(600)]), Ok(1));
         assert!(output.push_history(vec![envelope(1_000)]).is_err());
@@ -293,7 +293,7 @@ mod tests {
 
     // API-281
     #[test]
-    fn a_client_that_does_not_read_is_not_waited_for() {
+    fn push_live_fails_and_clears_the_queue_when_the_client_does_not_read() {
         let mut output = OutputQueue::new(StreamKind::Static, OUTPUT_BYTES_MAX, u64::MAX);
         let rejected = std::iter::repeat_with(|| output.push_live(envelope(1 << 20))).find_map(Result::err);
         assert_eq!(
@@ -305,7 +305,7 @@ mod tests {
 
     // API-281
     #[test]
-    fn frames_without_envelopes_are_bounded_too() {
+    fn push_frame_enforces_the_frame_and_queue_size_limits() {
         let mut output = OutputQueue::new(StreamKind::Bidirectional, OUTPUT_BYTES_MAX, 1 << 20);
         let too_long = output.push_frame(vec![0; (1 << 20) + 1]).expect_err("refused");
         assert_eq!(too_long.code, conclave_grpc_web::Code::ResourceExhausted);
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn history_is_read_only_while_there_is_room_for_it() {
+    fn history_may_use_only_a_fraction_of_the_output_queue() {
         let mut output = OutputQueue::new(StreamKind::Static, OUTPUT_BYTES_MAX, u64::MAX);
         assert!(output.has_room_for_history(usize::MAX));
         output.push_live(envelope(100)).expect("fits");
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn every_frame_stays_within_its_budget() {
+    fn no_frame_exceeds_the_size_limit() {
         for budget in [300_u64, 1_000, 5_000] {
             let mut output = OutputQueue::new(StreamKind::Static, OUTPUT_BYTES_MAX, budget);
             for length in 1..200 {

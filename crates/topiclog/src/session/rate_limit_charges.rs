@@ -1,6 +1,6 @@
 //! Charges a stream's caller for rent, updates and catch-up reads (RATE-030 to RATE-034), and for live
-//! delivery (docs/decisions/0047-rate-limits-and-quotas.md). *Rent* is the rate-limit category `stream_rent`: a charge for
-//! each minute that the stream is open.
+//! delivery (docs/decisions/0047-rate-limits-and-quotas.md). *Rent* is the rate-limit category `stream_rent`:
+//! a charge for each minute that the stream is open.
 
 use std::task::Context;
 
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn one_flood_on_many_streams_stops_their_address_for_seconds_and_its_neighbours_not_at_all() {
+    fn a_flood_of_skipped_bytes_briefly_throttles_the_subscriber_but_not_other_addresses() {
         let callers = Rc::new(RefCell::new(CallerState::new(&Configuration::default())));
         let meter = |address: &str| {
             let caller = Caller::anonymous(CallerId::address(address.parse().expect("an address")));
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_ends_at_its_next_rent_after_its_device_is_retired() {
+    fn the_next_periodic_charge_fails_once_the_device_is_retired() {
         let mut caller = Caller::anonymous(CallerId::address([192, 0, 2, 1].into()));
         caller.set_proven_agent(AgentId::from_bytes([1; 16]));
         let callers = Rc::new(RefCell::new(CallerState::new(&Configuration::default())));
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_ends_at_its_next_rent_once_its_account_agent_or_address_is_suspended() {
+    fn the_next_periodic_charge_fails_once_the_account_agent_or_address_is_suspended() {
         let address = CallerId::address([192, 0, 2, 1].into());
         let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
         caller.set_proven_agent(AgentId::from_bytes([1; 16]));

@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_takes_less_than_80_bytes_at_every_size() {
+    fn registrations_use_less_than_80_bytes_of_memory_per_topic() {
         let mut registrations = TopicRegistrations::default();
         for number in 1..20_000 {
             registrations.reserve(1);
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn topics_that_come_and_go_leave_no_turns_behind() {
+    fn repeatedly_adding_and_removing_a_topic_does_not_grow_the_read_queue() {
         let mut registrations = TopicRegistrations::default();
         let lasting = registrations.add(topic(1), 0, 0);
         for _ in 0..1_000 {

@@ -68,7 +68,7 @@ fn lock_table(names: &[&str]) -> LockTable {
 }
 
 #[test]
-fn a_batch_is_bounded_in_count_and_bytes_and_holds_at_least_one() {
+fn a_batch_is_limited_by_count_and_bytes_but_contains_at_least_one_publish() {
     let mut queue = Queue::default();
     for (envelopes, bytes) in [
         (1, 9 << 20),
@@ -91,7 +91,7 @@ fn a_batch_is_bounded_in_count_and_bytes_and_holds_at_least_one() {
 }
 
 #[test]
-fn a_full_queue_rejects_a_publish_and_counts_what_is_parked() {
+fn a_full_queue_rejects_a_publish_and_parked_publishes_count_towards_the_limit() {
     let mut queue = Queue::default();
     assert!(
         queue.push(publish(content(&["t"], 40 << 20))).is_ok(),
@@ -107,7 +107,7 @@ fn a_full_queue_rejects_a_publish_and_counts_what_is_parked() {
 }
 
 #[test]
-fn what_meets_a_locked_topic_waits_and_blocks_nothing_else() {
+fn a_publish_to_a_locked_topic_waits_without_blocking_unrelated_topics() {
     let mut queue = Queue::default();
     for item in [
         publish(content(&["a"], 1)),
@@ -127,7 +127,7 @@ fn what_meets_a_locked_topic_waits_and_blocks_nothing_else() {
 }
 
 #[test]
-fn a_prepare_comes_after_what_arrived_before_it_and_is_busy_only_where_it_does_not_wait() {
+fn prepares_run_in_arrival_order_and_either_wait_or_report_busy_on_a_lock_conflict() {
     let mut queue = Queue::default();
     for item in [
         publish(content(&["x"], 1)),
@@ -157,7 +157,7 @@ fn publish_by(name: &str, count: usize) -> WorkItem {
 }
 
 #[test]
-fn a_small_publish_overtakes_a_backlog_and_does_not_share_its_batch() {
+fn small_publishes_are_batched_ahead_of_a_backlog_from_another_caller() {
     let mut queue = Queue::default();
     for (name, count) in [("big", 900), ("big", 900), ("a", 1), ("b", 2)] {
         assert!(queue.push(publish_by(name, count)).is_ok());
@@ -179,7 +179,7 @@ fn small_publishes_cannot_starve_a_large_one() {
 }
 
 #[test]
-fn a_full_queue_rejects_the_caller_that_filled_it() {
+fn a_full_queue_rejects_the_caller_that_filled_it_but_accepts_others() {
     let mut queue = Queue::default();
     while queue.push(publish_by("flood", 1)).is_ok() {}
     assert!(queue.push(publish_by("other", 1)).is_ok());
@@ -191,7 +191,7 @@ fn a_full_queue_rejects_the_caller_that_filled_it() {
 proptest! {
     // API-201
     #[test]
-    fn every_topic_keeps_the_order_of_arrival_whatever_is_locked_and_released(
+    fn publishes_to_each_topic_stay_in_arrival_order_under_arbitrary_locking(
         script in proptest::collection::vec((0usize..4, 0usize..4, 0usize..6), 1..60),
     ) {
         const NAMES: [&str; 4] = ["a", "b", "c", "d"];

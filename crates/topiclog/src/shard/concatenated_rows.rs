@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_that_are_not_whole_rows_are_rejected() {
+    fn split_rows_rejects_truncated_rows_and_rows_for_unrequested_topics() {
         let positions = [TopicPosition::default()];
         let row = [
             &b"00000000000000000000000700000003"[..],

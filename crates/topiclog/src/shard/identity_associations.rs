@@ -79,7 +79,7 @@ mod tests {
 
     // API-270
     #[test]
-    fn changes_have_the_order_of_their_ids_whenever_they_are_written() {
+    fn association_changes_take_effect_in_sequence_id_order_regardless_of_write_order() {
         let changes = [
             (change(b"a", true), 1),
             (change(b"b", true), 2),
@@ -102,7 +102,7 @@ mod tests {
 
     // API-222
     #[test]
-    fn the_change_of_an_update_that_was_stored_before_is_not_made_again() {
+    fn an_association_change_from_a_duplicate_update_is_skipped() {
         let database = table();
         write(&database, &change(b"a", true), 1).expect("written");
         write(&database, &change(b"a", false), 0).expect("skipped");
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_live_association_is_found_by_the_index() {
+    fn the_query_for_the_latest_live_association_uses_the_index() {
         let database = table();
         let plan = database
             .query(&format!("EXPLAIN QUERY PLAN {LATEST}"), &["[]".into()])

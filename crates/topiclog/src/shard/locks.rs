@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_transaction_survives_storage_and_sorts_by_its_stored_form() {
+    fn a_transaction_id_round_trips_and_its_encoding_preserves_order() {
         let one = Transaction {
             shard: 3,
             incarnation: 1 << 40,
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn releasing_frees_what_that_transaction_held_and_nothing_else() {
+    fn release_frees_only_the_locks_of_the_given_transaction() {
         let transaction = |number| Transaction {
             shard: 0,
             incarnation: 1,

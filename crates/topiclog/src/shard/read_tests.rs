@@ -49,7 +49,7 @@ fn topic(n: u32) -> Bytes {
 }
 
 #[test]
-fn every_statement_of_a_hot_path_searches_by_index() {
+fn every_hot_path_query_uses_an_index() {
     let database = database();
     for size in [0, 1_000] {
         if size > 0 {
@@ -109,7 +109,7 @@ fn every_statement_of_a_hot_path_searches_by_index() {
 
 // API-240
 #[test]
-fn a_page_is_exact_at_any_size_of_the_tables() {
+fn read_page_and_read_heads_are_correct_for_small_and_large_tables() {
     for (topics, envelopes) in [(3, 30), (300, 30_000)] {
         let database = database();
         fill(&database, topics, envelopes);
@@ -141,7 +141,7 @@ fn a_page_is_exact_at_any_size_of_the_tables() {
 
 // API-283
 #[test]
-fn bytes_end_a_page_before_the_envelope_that_exceeds_them() {
+fn read_page_stops_before_the_envelope_that_would_exceed_the_byte_limit() {
     let database = database();
     fill(&database, 1, 10);
     let positions = [TopicPosition {
@@ -162,7 +162,7 @@ fn bytes_end_a_page_before_the_envelope_that_exceeds_them() {
 
 // API-283
 #[test]
-fn a_whole_page_is_rejected_with_the_exact_size_of_its_bodies() {
+fn an_oversized_page_is_rejected_with_the_exact_size_of_its_envelopes() {
     let database = database();
     fill(&database, 1, 10);
     let positions = [TopicPosition {
@@ -181,7 +181,7 @@ fn a_whole_page_is_rejected_with_the_exact_size_of_its_bodies() {
 
 // API-240
 #[test]
-fn a_list_of_topics_longer_than_one_statement_takes_reads_as_one() {
+fn reads_handle_more_topics_than_fit_in_one_sql_statement() {
     let database = database();
     fill(&database, 20_000, 20_000);
     let topics: Vec<Bytes> = (1..=20_000).map(topic).collect();
@@ -229,7 +229,7 @@ fn a_list_of_topics_longer_than_one_statement_takes_reads_as_one() {
 
 // API-222
 #[test]
-fn envelopes_are_found_in_a_list_as_they_are_found_one_by_one() {
+fn batch_envelope_lookup_matches_individual_lookups() {
     let database = database();
     fill(&database, 3, 30);
     let hash = |n: u32| {
@@ -258,7 +258,7 @@ fn envelopes_are_found_in_a_list_as_they_are_found_one_by_one() {
 
 // API-240
 #[test]
-fn a_page_is_the_same_joined_and_row_by_row() {
+fn a_concatenated_page_read_matches_a_row_by_row_read() {
     let database = database();
     let bodies: Vec<Vec<u8>> = vec![
         vec![0; 300],
@@ -307,7 +307,7 @@ fn a_page_is_the_same_joined_and_row_by_row() {
 
 // API-254
 #[test]
-fn runs_read_together_equal_pages_read_topic_by_topic() {
+fn a_multi_topic_history_read_matches_reading_each_topic_separately() {
     let database = database();
     fill(&database, 40, 4_000);
     // Topics 0 and 41 do not exist. Every other topic has 100 one-byte envelopes.
@@ -351,7 +351,7 @@ fn runs_read_together_equal_pages_read_topic_by_topic() {
 
 // API-254
 #[test]
-fn runs_too_long_for_one_value_are_read_row_by_row() {
+fn a_history_read_too_large_for_one_sql_value_falls_back_to_reading_rows() {
     let database = database();
     fill(&database, 3, 3);
     database

@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_table_of_a_shard_has_a_destination() {
+    fn every_shard_table_has_a_reshard_destination() {
         let database = Database::in_memory().expect("a database");
         crate::shard::SCHEMA.migrate(&database).expect("the tables");
         let tables = database.query(

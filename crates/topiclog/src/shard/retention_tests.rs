@@ -82,7 +82,7 @@ fn run_pass(database: &Database) -> Vec<u64> {
 
 // OPS-002
 #[test]
-fn a_pass_scans_a_long_topic_once_and_within_the_budget_of_each_step() {
+fn a_retention_pass_scans_a_long_topic_once_with_bounded_work_per_step() {
     let total = 2 * STEP_ROWS + 100;
     let baseline = run_pass(&shard_with(total, "i % 2", "0", EXPIRED));
     let highest_last = format!("1 + (i > {total} - 2)");
@@ -101,7 +101,7 @@ fn a_pass_scans_a_long_topic_once_and_within_the_budget_of_each_step() {
 
 // OPS-002
 #[test]
-fn a_step_defers_an_envelope_whose_topic_it_cannot_scan_to_the_end() {
+fn deletion_is_deferred_to_the_next_step_if_the_topic_scan_is_incomplete() {
     let total = STEP_ROWS + 100;
     let expiry = format!("iif(i = 1, {EXPIRED}, {UNEXPIRED})");
     let database = shard_with(total, "1", &format!("1 + (i = {total})"), &expiry);
@@ -118,7 +118,7 @@ fn a_step_defers_an_envelope_whose_topic_it_cannot_scan_to_the_end() {
 
 // OPS-002
 #[test]
-fn scattered_spared_envelopes_do_not_stop_a_pass_from_skipping_unexpired_rows() {
+fn a_retention_pass_skips_unexpired_rows_despite_scattered_retained_envelopes() {
     let total = 2 * u64::from(SKIP_ROWS) - 1;
     // Every hundredth envelope has expired, and belongs to a conversation of about ten expired envelopes.
     let topic_id = "iif(i % 100 = 0, 1 + i / 1000, 0)";
@@ -130,7 +130,7 @@ fn scattered_spared_envelopes_do_not_stop_a_pass_from_skipping_unexpired_rows() 
 
 // OPS-002
 #[test]
-fn a_pass_gets_past_spared_envelopes_although_the_shard_keeps_restarting() {
+fn a_retention_pass_gets_past_retained_envelopes_despite_repeated_restarts() {
     let spared = 12_000;
     // The spared envelopes are on one topic each, all on one, or interleaved on several that are too long for
     // one step to scan together. The ten envelopes that follow them belong to another sender.
@@ -150,7 +150,7 @@ fn a_pass_gets_past_spared_envelopes_although_the_shard_keeps_restarting() {
 
 // OPS-002
 #[test]
-fn a_resumed_pass_schedules_the_next_for_an_expiry_that_it_saw_before_the_restart() {
+fn a_resumed_pass_schedules_the_next_pass_for_an_expiry_seen_before_the_restart() {
     let expiry = format!("iif(i = 1, {UNEXPIRED}, {EXPIRED})");
     let database = shard_with(u64::from(SWEEP_ROWS) + 10, "i", "1", &expiry);
     assert!(!start_and_run(&database, NOW_NS, 1));
@@ -169,7 +169,7 @@ fn a_resumed_pass_schedules_the_next_for_an_expiry_that_it_saw_before_the_restar
 
 // OPS-002
 #[test]
-fn a_pass_writes_one_row_after_its_first_step_and_then_one_a_minute() {
+fn a_retention_pass_checkpoints_after_its_first_step_and_then_once_a_minute() {
     let database = shard_with(62 * u64::from(SWEEP_ROWS), "1", "1", EXPIRED);
     let retention = RetentionSchedule::load(&database).expect("the stored state");
     let rows_written = || select_number(&database, "SELECT total_changes()");
@@ -186,7 +186,7 @@ fn a_pass_writes_one_row_after_its_first_step_and_then_one_a_minute() {
 
 // OPS-002
 #[test]
-fn an_interrupted_scan_does_not_apply_to_a_topic_that_was_created_later_with_the_same_id() {
+fn an_interrupted_scan_is_not_applied_to_a_new_topic_that_reuses_the_topic_id() {
     let database = shard_with(STEP_ROWS + 100, "1", "9", EXPIRED);
     assert!(!start_and_run(&database, NOW_NS, 1));
     let replace = format!(
@@ -200,7 +200,7 @@ fn an_interrupted_scan_does_not_apply_to_a_topic_that_was_created_later_with_the
 
 // OPS-002
 #[test]
-fn a_pass_that_was_due_in_release_0_7_0_survives_restarts_after_the_migration() {
+fn a_retention_pass_due_under_the_0_7_0_schema_survives_migration_and_restarts() {
     let database = Database::in_memory().expect("a database");
     for statement in include_str!("schema_0_7_0.sql").split_terminator(";\n") {
         database.execute(statement, &[]).expect("the old schema");

@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn closed_streams_get_nothing_and_their_topics_do_not_pile_up() {
+    fn closed_streams_are_unsubscribed_and_their_entries_do_not_accumulate() {
         let mut interests = SubscriptionIndex::default();
         let lasting = SocketId(1);
         let passing = SocketId(2);

@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn many_strangers_have_one_budget_and_resume_in_turn_while_a_newcomer_is_read() {
+    fn the_shared_budget_pauses_strangers_except_newcomers_and_resumes_them_in_order() {
         let mut downloads = DownloadBudgets::default();
         let each = STRANGERS_DOWNLOADS.burst_bytes / 4;
         let are_read = [0, 1, 2, 3, 4, 5].map(|number| download(&mut downloads, number, each));
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_names_frees_no_heavy_payer() {
+    fn a_flood_of_new_payers_does_not_evict_a_payer_that_is_over_budget() {
         let mut downloads = DownloadBudgets::default();
         let (feed, payer) = stranger(0);
         downloads.charge(payer, DOWNLOADS_PER_PAYER.burst_bytes + 1, 0);

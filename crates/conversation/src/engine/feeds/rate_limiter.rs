@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn catch_up_answers_stop_at_their_limit_and_do_not_hold_back_other_work() {
+    fn the_catch_up_limit_pauses_catch_up_responses_but_not_invitations() {
         let mut pacer = StrangerRateLimiter::default();
         pacer.charge_catch_up(STRANGERS_CATCH_UP_BYTES_MAX as usize + 500, 0);
         assert!(!pacer.allows_catch_up(499));

@@ -293,7 +293,7 @@ mod tests {
     use crate::values::{MEMBERS_MAX, MEMBERS_MIN};
 
     #[test]
-    fn a_page_is_bounded_by_its_statements_and_never_empty() {
+    fn page_size_is_clamped_to_the_statement_limit_and_is_at_least_one() {
         assert_eq!(clamp_page_size(10, MEMBERS_MIN), 10);
         assert_eq!(clamp_page_size(usize::MAX, MEMBERS_MIN), 256);
         assert_eq!(clamp_page_size(usize::MAX, MEMBERS_MAX), 16);

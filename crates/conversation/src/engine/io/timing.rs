@@ -166,7 +166,7 @@ mod tests {
     use conclave_crypto::randomness::SeededRandomness;
 
     #[test]
-    fn delays_double_and_stay_within_a_fifth_of_their_nominal_length() {
+    fn backoff_doubles_each_time_with_at_most_20_percent_jitter() {
         let mut randomness = SeededRandomness::new(1);
         for doublings in 0..RESENDS_MAX {
             let nominal = RESEND_BASE_MS << doublings;
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn reconnecting_never_waits_longer_than_its_cap() {
+    fn reconnect_delay_never_exceeds_its_cap_plus_jitter() {
         let mut randomness = SeededRandomness::new(2);
         for failures in 0..100 {
             assert!(reconnect_delay_ms(failures, &mut randomness) <= RECONNECT_MAX_MS * 6 / 5);

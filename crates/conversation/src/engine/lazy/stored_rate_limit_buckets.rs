@@ -96,7 +96,7 @@ mod tests {
     use crate::store::rows::TrafficKind;
 
     #[test]
-    fn a_flood_of_names_pushes_neither_a_total_nor_a_fuller_bucket_out_of_the_row() {
+    fn a_flood_of_agents_does_not_evict_the_total_buckets_or_the_fullest_bucket() {
         let of_agent = |number: u8| StoredLeakyBucket {
             agent_id: Some(AgentId::from_bytes([number; 16])),
             ..StoredLeakyBucket::for_budget_total(TrafficKind::Answers, 10_000 + u64::from(number))

@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bundle_stops_at_its_size_limit_but_the_first_message_always_goes() {
+    fn a_bundle_stops_at_its_size_limit_but_always_includes_the_first_message() {
         let message = message(500);
         let each = message.hinted_message().published_bytes_max();
         for (room, envelope_indexes) in [(0, &[1][..]), (2 * each - 1, &[1]), (2 * each, &[1, 1])] {
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_message_gets_an_envelope_of_its_own_so_that_none_is_too_long() {
+    fn a_long_message_gets_its_own_envelope_so_that_envelopes_stay_within_the_size_limit() {
         let [short, long] = [0, 1].map(|more| message(SHARING_MESSAGE_BYTES_MAX + more));
         let bundle = cut(Vec::new(), &[&short, &short, &long, &long, &short]);
         assert_eq!(bundle.envelope_indexes, [0, 0, 1, 2, 3]);

@@ -4,7 +4,7 @@ use super::*;
 
 // API-255
 #[test]
-fn silence_is_broken_by_a_ping_every_interval_and_only_silence() {
+fn a_ping_is_sent_only_after_the_stream_is_idle_for_the_keepalive_interval() {
     let mut stream = Stream::open();
     stream.advance_ms(400);
     stream.ping(1).expect("answered");
@@ -28,7 +28,7 @@ fn silence_is_broken_by_a_ping_every_interval_and_only_silence() {
 
 // API-255
 #[test]
-fn silence_on_a_static_stream_is_broken_by_a_keepalive() {
+fn an_idle_static_stream_sends_a_keepalive_frame() {
     let mut stream = Stream::open_static(&[0]);
     stream.advance_ms(5_000);
     stream
@@ -62,7 +62,7 @@ fn no_second_ping_is_sent_while_one_is_unanswered() {
 
 // API-256
 #[test]
-fn a_ping_is_answered_with_its_nonce() {
+fn a_ping_is_answered_by_a_pong_with_the_same_nonce() {
     let mut stream = Stream::open();
     for nonce in [0, 7, u64::MAX] {
         stream.ping(nonce).expect("answered");
@@ -72,7 +72,7 @@ fn a_ping_is_answered_with_its_nonce() {
 
 // API-257
 #[test]
-fn a_ping_that_is_not_answered_fails_the_stream_and_one_that_has_not_left_does_not() {
+fn a_pong_timeout_fails_the_stream_only_if_a_sent_ping_is_still_unanswered() {
     let mut stream = Stream::open();
     stream.advance_ms(1_000);
     stream.session.check_keepalive(stream.now_ns).expect("silent");
@@ -91,7 +91,7 @@ fn a_ping_that_is_not_answered_fails_the_stream_and_one_that_has_not_left_does_n
 
 // API-281
 #[test]
-fn a_client_that_takes_no_frame_for_as_long_as_a_ping_may_go_unanswered_loses_its_stream() {
+fn a_stream_fails_if_the_client_reads_no_frames_for_the_pong_timeout() {
     let mut configuration = configuration();
     configuration.max_pong_wait_ms = 60_000;
     let mut stream = Stream::open_with(&configuration);

@@ -1,4 +1,4 @@
-//! Tests how a stream mutes a flooded topic at its shard, and registers it again.
+//! Tests how a stream mutes a flooded topic by unregistering it from its shard, and later registers it again.
 
 use super::*;
 
@@ -29,7 +29,7 @@ fn flood(stream: &mut Stream, head: u64) {
 
 // API-254
 #[test]
-fn a_muted_topic_is_registered_again_when_it_has_caught_up_and_reads_what_came_between() {
+fn a_muted_topic_is_registered_again_after_catch_up_without_losing_envelopes() {
     let mut stream = muted_stream();
     stream
         .receive_from_shard(page(1, &[(1, &[1, 2, 3, 4, 5], true)]))
@@ -55,7 +55,7 @@ fn a_muted_topic_is_registered_again_when_it_has_caught_up_and_reads_what_came_b
 
 // API-252
 #[test]
-fn unmuting_follows_an_unanswered_update_and_does_not_send_the_whole_set() {
+fn unmuting_waits_for_a_pending_update_and_registers_only_the_muted_topic() {
     let mut stream = muted_stream();
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
     stream
@@ -71,7 +71,7 @@ fn unmuting_follows_an_unanswered_update_and_does_not_send_the_whole_set() {
 
 // API-253
 #[test]
-fn a_muted_topic_that_the_client_removes_stays_removed() {
+fn a_muted_topic_is_not_registered_again_after_the_client_removes_it() {
     let mut stream = muted_stream();
     stream.update(2, &[], &[1]).expect("accepted");
     stream.take_sent();

@@ -16,7 +16,7 @@ fn started_stream(cursors: &[u64], heads: &[u64]) -> Stream {
 
 // API-260
 #[test]
-fn nothing_is_sent_before_started() {
+fn no_frame_is_sent_before_the_started_frame() {
     let mut stream = Stream::open_static(&[0]);
     stream.receive_from_shard(push(1, 0, 5)).expect("taken");
     assert!(!stream.session.has_frame());
@@ -27,7 +27,7 @@ fn nothing_is_sent_before_started() {
 
 // API-254
 #[test]
-fn a_push_is_delivered_where_it_continues_the_chain_and_read_where_it_does_not() {
+fn consecutive_pushes_are_delivered_and_a_gap_triggers_a_history_read() {
     let mut stream = started_stream(&[7], &[5]);
     stream.take_sent();
     for (previous, id) in [(5, 8), (8, 9), (8, 9), (5, 8), (0, 6)] {
@@ -48,7 +48,7 @@ fn a_push_is_delivered_where_it_continues_the_chain_and_read_where_it_does_not()
 
 // API-254
 #[test]
-fn a_page_that_comes_twice_or_after_its_read_was_given_up_changes_nothing() {
+fn a_duplicate_page_or_a_page_for_an_abandoned_read_is_ignored() {
     let mut stream = started_stream(&[0], &[3]);
     assert_eq!(stream.take_sent(), [SentToShard::Read(1, vec![(1, 0)])]);
     stream.reintroduce().expect("taken");
@@ -74,7 +74,7 @@ fn a_page_that_comes_twice_or_after_its_read_was_given_up_changes_nothing() {
 
 // API-254
 #[test]
-fn a_shard_that_restarted_is_caught_up_with_by_its_heads() {
+fn a_stream_catches_up_to_the_heads_reported_by_a_restarted_shard() {
     let mut stream = started_stream(&[0, 0], &[0, 0]);
     stream.reintroduce().expect("taken");
     assert_eq!(stream.take_sent(), [SentToShard::Whole(vec![1, 2])]);
@@ -88,7 +88,7 @@ fn a_shard_that_restarted_is_caught_up_with_by_its_heads() {
 
 // API-261
 #[test]
-fn every_topic_that_is_behind_gets_a_turn_before_any_gets_its_next() {
+fn topics_that_need_catch_up_are_read_in_round_robin_order() {
     let mut stream = started_stream(&[0, 0, 0], &[9, 3, 1]);
     assert_eq!(
         stream.take_sent(),
@@ -109,7 +109,7 @@ fn every_topic_that_is_behind_gets_a_turn_before_any_gets_its_next() {
 
 // API-281
 #[test]
-fn a_shard_that_breaks_its_word_fails_the_stream() {
+fn an_invalid_or_failed_shard_response_fails_the_stream() {
     let code_of = |message| code(started_stream(&[0], &[3]).receive_from_shard(message));
     assert_eq!(
         code_of(page(1, &[(1, &[], false)])),
@@ -147,7 +147,7 @@ fn a_shard_that_breaks_its_word_fails_the_stream() {
 
 // API-281
 #[test]
-fn a_shard_that_leaves_a_read_or_a_registration_unanswered_fails_the_stream() {
+fn a_stream_fails_if_a_shard_does_not_respond_to_a_read_or_registration() {
     for mut stream in [Stream::open_static(&[0]), started_stream(&[0], &[3])] {
         assert_eq!(code(stream.session.check_stalls()), None);
         assert_eq!(code(stream.session.check_stalls()), Some(Code::Unavailable));
@@ -161,7 +161,7 @@ fn a_shard_that_leaves_a_read_or_a_registration_unanswered_fails_the_stream() {
 
 // API-281
 #[test]
-fn a_started_frame_longer_than_a_response_may_be_fails_the_stream() {
+fn a_started_frame_over_the_response_size_limit_fails_the_stream() {
     let mut stream = Stream::open_static(&[0; 50]);
     stream.session.output = OutputQueue::new(StreamKind::Static, OUTPUT_BYTES_MAX, 1_000);
     assert_eq!(

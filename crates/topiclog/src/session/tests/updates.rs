@@ -1,4 +1,4 @@
-//! Tests the updates of a Subscribe stream.
+//! Tests the update requests that add topics to a Subscribe stream and remove them.
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn registered_stream(adds: &[(u8, u64)], heads: &[u64]) -> Stream {
 
 // API-250
 #[test]
-fn started_is_there_before_anything_is_read() {
+fn a_bidirectional_stream_sends_the_started_frame_first() {
     let mut stream = Stream {
         session: Session::new_bidirectional(&configuration(), &ShardRouting::initial(1), 0).expect("opens"),
         now_ns: 0,
@@ -28,7 +28,7 @@ fn started_is_there_before_anything_is_read() {
 
 // API-252
 #[test]
-fn an_update_is_acknowledged_with_the_heads_read_after_its_topics_were_registered() {
+fn an_update_is_acknowledged_with_the_topic_heads_before_envelopes_are_delivered() {
     let mut stream = Stream::open();
     stream.update(3, &[(2, 0), (1, 4)], &[]).expect("accepted");
     assert_eq!(stream.take_sent(), [SentToShard::Whole(vec![2, 1])]);
@@ -51,7 +51,7 @@ fn an_update_is_acknowledged_with_the_heads_read_after_its_topics_were_registere
 
 // API-252
 #[test]
-fn updates_are_acknowledged_one_by_one_in_the_order_they_came() {
+fn updates_are_acknowledged_one_at_a_time_in_arrival_order() {
     let mut stream = Stream::open();
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
@@ -79,7 +79,7 @@ fn updates_are_acknowledged_one_by_one_in_the_order_they_came() {
 
 // API-252
 #[test]
-fn an_update_over_several_shards_waits_for_every_one_of_them() {
+fn an_update_spanning_several_shards_is_acknowledged_after_all_of_them_respond() {
     let mut stream = Stream::open_with(&Configuration {
         shard_count: 4,
         ..configuration()
@@ -108,7 +108,7 @@ fn an_update_over_several_shards_waits_for_every_one_of_them() {
 
 // API-253
 #[test]
-fn adding_what_is_registered_changes_nothing_and_removing_what_is_not_neither() {
+fn adding_a_registered_topic_or_removing_an_unregistered_one_is_a_no_op() {
     let mut stream = registered_stream(&[(1, 5)], &[5]);
     stream.take_frames();
     stream.update(2, &[(1, 0), (2, 0)], &[3]).expect("accepted");
@@ -129,7 +129,7 @@ fn adding_what_is_registered_changes_nothing_and_removing_what_is_not_neither() 
 
 // API-253
 #[test]
-fn nothing_of_a_removed_topic_comes_behind_the_acknowledgement() {
+fn no_envelopes_are_delivered_for_a_topic_after_its_removal_is_acknowledged() {
     let mut stream = registered_stream(&[(1, 0), (2, 0)], &[9, 0]);
     stream.take_frames();
     stream.receive_from_shard(push(2, 0, 4)).expect("taken");
@@ -152,7 +152,7 @@ fn nothing_of_a_removed_topic_comes_behind_the_acknowledgement() {
 
 // API-253
 #[test]
-fn a_topic_added_again_starts_from_the_cursor_of_that_add() {
+fn a_topic_that_is_removed_and_added_again_starts_from_the_new_cursor() {
     let mut stream = registered_stream(&[(1, 0)], &[9]);
     stream
         .receive_from_shard(page(1, &[(1, &[3, 9], false)]))
@@ -184,7 +184,7 @@ fn a_topic_added_again_starts_from_the_cursor_of_that_add() {
 
 // API-253, API-254
 #[test]
-fn what_was_read_for_a_former_registration_is_not_taken_for_the_next() {
+fn a_page_read_for_an_earlier_registration_of_a_topic_is_discarded() {
     let mut stream = registered_stream(&[(1, 0)], &[9]);
     stream.take_frames();
     stream.update(2, &[], &[1]).expect("accepted");
@@ -205,7 +205,7 @@ fn what_was_read_for_a_former_registration_is_not_taken_for_the_next() {
 
 // API-252, API-254
 #[test]
-fn a_shard_that_restarts_while_an_update_is_applied_tells_every_head_again() {
+fn all_topics_are_registered_again_if_a_shard_restarts_during_an_update() {
     let mut stream = registered_stream(&[(1, 0)], &[0]);
     stream.take_frames();
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
@@ -223,7 +223,7 @@ fn a_shard_that_restarts_while_an_update_is_applied_tells_every_head_again() {
 
 // API-254
 #[test]
-fn a_change_does_not_overtake_the_heads_that_heal_a_restart() {
+fn an_update_waits_until_a_restarted_shard_has_reported_its_topic_heads() {
     let mut stream = registered_stream(&[(1, 0)], &[0]);
     stream.take_frames();
     stream.reintroduce().expect("taken");
@@ -245,7 +245,7 @@ fn a_change_does_not_overtake_the_heads_that_heal_a_restart() {
 
 // API-254, API-261
 #[test]
-fn turns_of_removed_topics_delay_nobody() {
+fn a_removed_topic_is_dropped_from_the_history_read_queue() {
     let mut stream = registered_stream(&[(1, 0), (2, 0)], &[5, 5]);
     stream.take_frames();
     stream
@@ -266,7 +266,7 @@ fn turns_of_removed_topics_delay_nobody() {
 
 // API-261
 #[test]
-fn a_topic_that_is_registered_while_another_is_read_gets_its_turn_before_the_next_of_that_one() {
+fn a_topic_added_during_a_history_read_goes_first_in_the_next_read() {
     let mut stream = registered_stream(&[(1, 0)], &[9]);
     stream.take_frames();
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
@@ -290,8 +290,7 @@ fn a_topic_that_is_registered_while_another_is_read_gets_its_turn_before_the_nex
 
 // API-261
 #[test]
-fn a_topic_that_is_registered_while_another_waits_for_its_client_gets_its_first_turn_before_that_ones_second()
-{
+fn a_topic_added_during_backpressure_goes_first_in_the_next_history_read() {
     let mut stream = Stream::open_with(&Configuration {
         // Small enough that no history read starts while a frame is queued.
         stream_output_bytes_max: 100,
@@ -319,7 +318,7 @@ fn a_topic_that_is_registered_while_another_waits_for_its_client_gets_its_first_
 
 // API-261
 #[test]
-fn topics_of_several_shards_take_turns_in_one_order() {
+fn history_reads_follow_a_single_round_robin_order_across_shards() {
     let mut stream = Stream::open_with(&Configuration {
         shard_count: 4,
         ..configuration()
@@ -416,7 +415,7 @@ fn an_invalid_update_fails_the_stream() {
 
 // API-251, API-252
 #[test]
-fn an_invalid_update_behind_one_that_is_being_applied_fails_the_stream_after_its_acknowledgement() {
+fn a_queued_invalid_update_fails_the_stream_after_the_previous_one_is_acknowledged() {
     let mut stream = Stream::open();
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
     stream.update(1, &[], &[]).expect("not looked at yet");
@@ -427,7 +426,7 @@ fn an_invalid_update_behind_one_that_is_being_applied_fails_the_stream_after_its
 
 // API-281
 #[test]
-fn no_update_makes_more_topics_than_a_stream_may_have() {
+fn an_update_that_exceeds_the_stream_topic_limit_is_rejected() {
     let mut configuration = configuration();
     configuration.limits.max_stream_topics = 3;
     configuration.limits.max_update_adds = 3;
@@ -446,7 +445,7 @@ fn no_update_makes_more_topics_than_a_stream_may_have() {
 
 // API-281
 #[test]
-fn an_acknowledgement_longer_than_a_response_may_be_fails_the_stream() {
+fn an_acknowledgement_over_the_response_size_limit_fails_the_stream() {
     let mut configuration = configuration();
     configuration.limits.max_response_bytes = 100;
     let mut stream = Stream::open_with(&configuration);
@@ -460,7 +459,7 @@ fn an_acknowledgement_longer_than_a_response_may_be_fails_the_stream() {
 
 // API-258
 #[test]
-fn updates_and_pings_beyond_their_buckets_fail_the_stream_and_pongs_never_do() {
+fn updates_and_pings_are_rate_limited_but_pongs_are_not() {
     let mut configuration = configuration();
     configuration.limits.max_update_frames_per_second = 2;
     configuration.limits.max_update_burst = 5;
@@ -487,7 +486,7 @@ fn updates_and_pings_beyond_their_buckets_fail_the_stream_and_pongs_never_do() {
 
 // API-259
 #[test]
-fn a_client_that_ends_its_half_gets_what_it_asked_for_and_then_the_end() {
+fn a_half_closed_stream_finishes_after_acknowledging_pending_updates() {
     let mut stream = Stream::open();
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
     stream.update(2, &[], &[1]).expect("accepted");
@@ -508,7 +507,7 @@ fn a_client_that_ends_its_half_gets_what_it_asked_for_and_then_the_end() {
 
 // API-257, API-259
 #[test]
-fn a_client_that_ends_its_half_is_not_asked_to_answer_any_more() {
+fn a_half_closed_stream_sends_no_pings_and_does_not_require_a_pong() {
     let mut stream = Stream::open();
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
     stream.advance_ms(1_000);
@@ -527,7 +526,7 @@ fn a_client_that_ends_its_half_is_not_asked_to_answer_any_more() {
 
 // API-259
 #[test]
-fn a_client_that_ends_its_half_gets_no_more_deliveries() {
+fn a_half_closed_stream_delivers_no_further_envelopes() {
     let mut stream = registered_stream(&[(1, 0)], &[0]);
     stream.take_frames();
     stream.session.end_requests().expect("taken");
@@ -537,7 +536,7 @@ fn a_client_that_ends_its_half_gets_no_more_deliveries() {
 
 // API-259
 #[test]
-fn a_stream_without_topics_does_not_end() {
+fn a_stream_without_topics_stays_open() {
     let mut stream = Stream::open();
     for _ in 0..1_000 {
         stream.advance_ms(15_000);
@@ -547,7 +546,7 @@ fn a_stream_without_topics_does_not_end() {
 }
 
 #[test]
-fn what_waits_for_earlier_updates_is_bounded() {
+fn the_total_size_of_queued_updates_is_limited() {
     let mut stream = Stream::open();
     stream.update(1, &[(1, 0)], &[]).expect("accepted");
     assert!(stream.session.has_room_for_requests());

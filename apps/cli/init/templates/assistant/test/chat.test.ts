@@ -15,7 +15,9 @@ const model = createServer((_, response) => {
   response.writeHead(200, { "content-type": "text/event-stream" }).end(`data: ${JSON.stringify(chunk)}\n\n`);
 });
 
-test("the model proposes an order, and the user's yes places it", { timeout: 120_000 }, async (context) => {
+test("the model proposes an order, and the assistant places it when the user confirms", {
+  timeout: 120_000,
+}, async (context) => {
   await once(model.listen(0, "127.0.0.1"), "listening");
   context.after(() => model.close());
   const { port } = model.address() as AddressInfo;

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { contentText, Endpoint } from "@conclave/client";
 import { startApp } from "conclave/testing";
 
-test("the assistant signs a user's post, and answers it", { timeout: 120_000 }, async (context) => {
+test("the assistant certifies a user's post and replies to it", { timeout: 120_000 }, async (context) => {
   const app = await startApp();
   context.after(() => app.stop());
   const headers = { cookie: "stand-in-user=dana@example.org" };
@@ -13,7 +13,7 @@ test("the assistant signs a user's post, and answers it", { timeout: 120_000 }, 
   context.after(() => dana.close());
 
   const assistant = await (await app.fetch("/api/assistant", { method: "POST", headers })).json();
-  // This resolves when the post is certified.
+  // `send()` resolves once the post is certified.
   await dana.send(assistant, "Hello there");
 
   const { value: reply } = await dana.messages().next();

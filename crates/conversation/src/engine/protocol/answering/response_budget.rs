@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_agent_that_empties_the_pool_leaves_every_other_agent_its_own_budget() {
+    fn an_agent_that_exhausts_the_shared_pool_does_not_use_up_another_agents_budget() {
         let mallory = AgentId::from_bytes([1; 16]);
         let bob = AgentId::from_bytes([2; 16]);
         let mut budget = ResponseBudget::default();

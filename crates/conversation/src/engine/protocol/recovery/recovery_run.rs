@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_waits_for_every_member_makes_do_with_a_quorum_when_its_retries_end() {
+    fn recovery_that_requires_every_member_falls_back_to_a_quorum_when_retries_run_out() {
         let (mut run, others) = asking();
         run.on_vote_for_other_instance().unwrap();
         assert_eq!(run.on_incomplete_response(others[0]), Ok(RecoveryTask::Wait));
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_pause_no_vote_makes_a_run_wait_for_every_member() {
+    fn recovery_needs_only_a_quorum_if_a_reanchor_vote_arrives_after_retries_run_out() {
         let (mut run, others) = asking();
         use_up_retries(&mut run, RecoveryTask::Request);
         assert_eq!((run.on_timer(false), run.is_paused()), (RecoveryTask::Wait, true));
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn a_settled_run_gets_all_its_retries_again_and_activity_restarts_them() {
+    fn retries_are_reset_when_catch_up_ends_and_when_activity_resumes_a_paused_run() {
         let (mut run, _) = asking();
         use_up_retries(&mut run, RecoveryTask::Request);
         assert_eq!(run.on_timer(true), RecoveryTask::EndCatchUpEmpty);
