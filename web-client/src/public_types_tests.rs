@@ -38,7 +38,7 @@ fn declaration(start: &str, end: char) -> Option<String> {
     Some(code.split_once(end)?.0.to_owned())
 }
 
-/// Returns the fields of an interface, with those that it inherits from `Post`.
+/// Returns the fields of an interface, including those that it inherits from `Post`.
 fn fields(name: &str) -> Option<String> {
     match declaration(&format!("export interface {name} extends Post {{"), '}') {
         Some(own) => Some(fields("Post")? + &own),
@@ -113,7 +113,7 @@ fn read_with(event: &Value, pointer: &str, value: Value) -> Result<Event, serde_
 }
 
 #[test]
-fn every_code_of_the_module_is_a_public_code() {
+fn every_rust_error_code_is_declared_in_the_typescript_error_code_type() {
     for text in Code::TEXTS {
         assert!(
             SOURCES[0].contains(&format!("| \"{text}\"")),
@@ -123,7 +123,7 @@ fn every_code_of_the_module_is_a_public_code() {
 }
 
 #[test]
-fn a_failure_names_its_code_and_its_cause() {
+fn a_failure_serialises_with_its_code_and_nested_cause() {
     let cause = Failure::new(Code::QuotaExceeded, "full").retryable();
     assert_eq!(
         json!(Failure::new(Code::PersistenceFailed, "not stored").with_cause(cause)),
@@ -135,7 +135,7 @@ fn a_failure_names_its_code_and_its_cause() {
 }
 
 #[test]
-fn every_public_event_has_the_same_fields_in_rust() {
+fn every_typescript_event_round_trips_through_the_rust_event_type() {
     for sample in samples("EndpointEvent") {
         let event: Event =
             serde_json::from_value(sample.clone()).unwrap_or_else(|error| panic!("{sample}: {error}"));
@@ -144,7 +144,7 @@ fn every_public_event_has_the_same_fields_in_rust() {
 }
 
 #[test]
-fn an_event_in_rust_has_no_variant_and_no_null_that_the_public_type_lacks() {
+fn rust_events_have_the_same_variants_and_nullable_fields_as_the_typescript_types() {
     let events = samples("EndpointEvent");
     assert!(!events.is_empty());
     for event in &events {

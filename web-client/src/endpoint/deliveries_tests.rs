@@ -20,7 +20,7 @@ fn token(sequence: u64) -> DeliveryToken {
     DeliveryToken::from_bytes([sequence as u8; 32])
 }
 
-/// Reads all ready deliveries and returns their sequences.
+/// Reads all ready deliveries and returns their sequence numbers.
 fn read(deliveries: &mut DeliveryQueue, id: SubscriptionId) -> Vec<u64> {
     let mut sequences = Vec::new();
     while let Poll::Ready(Some(delivery)) = deliveries.poll_next(id, Waker::noop()) {
@@ -31,7 +31,7 @@ fn read(deliveries: &mut DeliveryQueue, id: SubscriptionId) -> Vec<u64> {
 
 // CONV-M10
 #[test]
-fn a_late_subscriber_gets_the_backlog_first_then_what_is_new_and_nothing_twice() {
+fn a_late_subscriber_receives_the_backlog_then_new_deliveries_without_duplicates() {
     let mut deliveries = DeliveryQueue::default();
     deliveries.add(delivery(0));
     deliveries.add(delivery(1));
@@ -44,7 +44,7 @@ fn a_late_subscriber_gets_the_backlog_first_then_what_is_new_and_nothing_twice()
 
 // CONV-M08
 #[test]
-fn a_second_subscriber_is_rejected_until_the_first_has_ended() {
+fn a_second_subscription_is_rejected_until_the_first_is_cancelled() {
     let mut deliveries = DeliveryQueue::default();
     let first = deliveries.subscribe().expect("the first");
     assert_eq!(deliveries.subscribe(), Err(AlreadySubscribedError));
@@ -55,7 +55,7 @@ fn a_second_subscriber_is_rejected_until_the_first_has_ended() {
 
 // CONV-M05
 #[test]
-fn a_new_subscriber_gets_again_what_was_not_acknowledged() {
+fn unacknowledged_deliveries_are_redelivered_to_a_new_subscriber() {
     let mut deliveries = DeliveryQueue::default();
     for sequence in 0..3 {
         deliveries.add(delivery(sequence));
@@ -69,7 +69,7 @@ fn a_new_subscriber_gets_again_what_was_not_acknowledged() {
 }
 
 #[test]
-fn a_closed_endpoint_ends_its_subscription_after_what_is_there() {
+fn closing_the_queue_ends_the_subscription_after_the_remaining_deliveries() {
     let mut deliveries = DeliveryQueue::default();
     let id = deliveries.subscribe().expect("the first");
     deliveries.add(delivery(0));
@@ -79,7 +79,7 @@ fn a_closed_endpoint_ends_its_subscription_after_what_is_there() {
 }
 
 #[test]
-fn cancelling_another_subscription_than_the_current_one_does_nothing() {
+fn cancelling_a_stale_subscription_does_not_affect_the_current_one() {
     let mut deliveries = DeliveryQueue::default();
     let first = deliveries.subscribe().expect("the first");
     deliveries.cancel(first);

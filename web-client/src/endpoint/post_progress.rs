@@ -266,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_content_under_one_post_id_replaces_the_first_unless_it_is_only_a_notice() {
+    fn an_intent_with_the_same_post_id_replaces_the_tracked_content_but_a_notice_does_not() {
         let author = AgentId::from_bytes([1; 16]);
         let mut tracker = ProgressTracker {
             local: author,

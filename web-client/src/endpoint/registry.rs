@@ -332,7 +332,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_named_by_its_thumbprint_or_by_itself() {
+    fn matches_key_accepts_the_keys_thumbprint_uri_or_its_jwk() {
         let key_of = |byte| conclave_crypto::AgentKey::from_seed([byte; 32]).public_key();
         let key = key_of(1);
         assert!(matches_key(&key.thumbprint_uri(), &key));

@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn every_spelling_of_an_address_shares_one_queue() {
+    fn equivalent_addresses_share_one_send_queue() {
         let mut queue = SendQueue::new();
         assert_eq!(queue.push(&to("group:bob,carol"), 1), Ok(QueuePosition::First));
         assert_eq!(queue.push(&to("agent:bob"), 2), Ok(QueuePosition::First));
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_queue_rejects_sends_to_its_own_destination_only() {
+    fn a_full_queue_rejects_sends_without_affecting_other_destinations() {
         let mut queue = SendQueue::new();
         let bob = to("agent:bob");
         for _ in 0..UNFINISHED_SENDS_MAX {

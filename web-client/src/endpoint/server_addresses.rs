@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_first_address_needs_no_confirmation_and_the_oldest_is_forgotten() {
+    fn only_the_first_address_is_trusted_without_confirmation_and_a_full_list_evicts_the_oldest() {
         let mut addresses = ServerAddresses(String::new())
             .with_confirmed_address("first", false)
             .unwrap()

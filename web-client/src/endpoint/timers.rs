@@ -75,7 +75,7 @@ mod tests {
 
     // CONV-N02
     #[test]
-    fn however_late_it_is_looked_at_a_timer_goes_off_once_and_in_order() {
+    fn overdue_timers_fire_once_and_in_deadline_order() {
         let mut timers = set(&[3_000, 1_000, 2_000]);
         assert_eq!(timers.next_ms(), Some(1_000));
         assert_eq!(timers.take_due(999), []);
@@ -90,7 +90,7 @@ mod tests {
 
     // CONV-N02
     #[test]
-    fn looking_early_or_often_makes_nothing_go_off_sooner() {
+    fn frequent_polling_does_not_fire_a_timer_before_its_deadline() {
         let mut timers = set(&[1_000]);
         for now_ms in (0..1_000).step_by(10) {
             assert_eq!(timers.take_due(now_ms), []);
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_timer_that_is_set_again_or_stopped_has_one_deadline_or_none() {
+    fn setting_a_timer_again_replaces_its_deadline_and_cancelling_removes_it() {
         let mut timers = set(&[1_000, 1_500]);
         timers.set(id(0), 2_000);
         timers.cancel(&id(1));
@@ -110,7 +110,7 @@ mod tests {
 
     // CONV-N02
     #[test]
-    fn a_clock_that_is_put_back_keeps_nobody_waiting_longer() {
+    fn setting_the_clock_back_does_not_delay_a_timer() {
         let mut timers = Timers::default();
         assert_eq!(timers.take_due(10_000_000), []);
         timers.set(id(0), 10_001_000);
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hidden_pages_slow_timers_are_no_sleep() {
+    fn timer_throttling_in_a_hidden_page_is_not_mistaken_for_system_sleep() {
         assert!(!is_overdue_from_sleep(1_000, 61_000));
         assert!(is_overdue_from_sleep(1_000, 3_600_000));
     }

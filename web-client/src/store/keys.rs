@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_whole_numbers_that_a_double_holds_exactly_are_key_parts() {
+    fn whole_number_accepts_only_non_negative_safe_integers() {
         assert_eq!(whole_number(0.0), Some(0));
         assert_eq!(
             whole_number(KeyPart::NUMBER_MAX as f64),

@@ -29,7 +29,7 @@ fn receipt(topic: &[u8], hash: &[u8]) -> EnvelopeMeta {
 }
 
 #[test]
-fn a_receipt_is_ours_by_topic_and_hash_and_otherwise_sends_us_to_read() {
+fn classify_receipt_returns_ours_only_when_both_topic_and_hash_match() {
     let topic = [0; 17];
     let envelope = envelope(b"data");
     let hash = Sha256::digest(envelope.encode_to_vec());
@@ -52,7 +52,7 @@ fn a_receipt_is_ours_by_topic_and_hash_and_otherwise_sends_us_to_read() {
 }
 
 #[test]
-fn a_rejection_of_another_router_instance_is_its_restart() {
+fn a_failed_precondition_from_a_different_router_instance_is_reported_as_a_restart() {
     let rejected = |router_instance| CallError {
         message: String::new(),
         kind: ErrorKind::FailedPrecondition,
@@ -76,7 +76,7 @@ fn a_rejection_of_another_router_instance_is_its_restart() {
 
 // API-284
 #[test]
-fn only_the_deployments_own_rejection_of_the_message_is_final() {
+fn a_rejection_is_permanent_but_other_publish_errors_are_transport_failures() {
     for (kind, outcome) in [
         (ErrorKind::Rejection, SendOutcome::MessageInvalid),
         (ErrorKind::RateLimited, SendOutcome::TransportFailure),
@@ -93,7 +93,7 @@ fn only_the_deployments_own_rejection_of_the_message_is_final() {
 }
 
 #[test]
-fn an_invitation_travels_under_the_key_its_topic_is_made_of() {
+fn an_invitation_is_sent_as_a_welcome_with_the_installation_key_from_its_topic() {
     let invitation = OutgoingEnvelope::new([&[1][..], &[3; 32]].concat(), b"sealed".to_vec());
     let Some(Payload::WelcomeMessage(welcome)) = to_envelope(&invitation).payload else {
         panic!("a welcome");

@@ -29,7 +29,7 @@ function arbitrary(schema, draw) {
   return Object.fromEntries(fields);
 }
 
-test("an envelope keeps every field of its .proto file, and no view of the response", () => {
+test("an envelope round-trips every protobuf field and does not alias the response buffer", () => {
   const draw = seededRandom(chooseSeed());
   for (let round = 0; round < 1_000; round += 1) {
     const bytes = encode(ClientEnvelopeSchema, arbitrary(ClientEnvelopeSchema, draw));
@@ -40,20 +40,20 @@ test("an envelope keeps every field of its .proto file, and no view of the respo
   }
 });
 
-test("an enum's value has its name in the API, or its number if this release does not know it", () => {
+test("a known enum value decodes to its name, and an unknown value to its number", () => {
   const welcome = (number) => Uint8Array.of(0x12, 4, 0x0a, 2, 0x20, number);
   assert.equal(read(welcome(2)).wrapperAlgorithm, "xwing-mlkem-768-draft-6");
   assert.equal(read(welcome(9)).wrapperAlgorithm, 9);
   assert.throws(() => encodeEnvelope({ kind: "welcome", wrapperAlgorithm: "rot-13" }), TypeError);
 });
 
-test("an action that this release does not know is seen, and cannot be published", () => {
+test("an unrecognised identity action decodes as `unknown` and cannot be re-encoded", () => {
   const update = read(Uint8Array.of(0x22, 6, 0x0a, 4, 0xfa, 0x01, 1, 0));
   assert.deepEqual(update.actions, [{ kind: "unknown" }]);
   assert.throws(() => encodeEnvelope(update), TypeError);
 });
 
-test("a stored envelope without metadata is refused", () => {
+test("decoding a query response fails if a stored envelope has no metadata", () => {
   const page = (stored) => QUERY.decode(encode(QueryService.method.query.output, { envelopes: [stored] }));
   assert.equal(page({ meta: {} }).envelopes.length, 1);
   assert.throws(() => page({}), WireError);

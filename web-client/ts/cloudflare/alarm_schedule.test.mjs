@@ -28,21 +28,21 @@ const closeFor = (seconds) => (schedule) => (
   schedule.recordOpenAttempt(), schedule.recordClose(Date.now() + seconds * 1_000)
 );
 
-test("an agent that always fails is opened ever more rarely, until it has closed well", (t) => {
+test("the alarm backs off exponentially after failures and resets after a clean close", (t) => {
   const after = object(t);
   const delays = Array.from({ length: 16 }, () => after(fail));
   assert.deepEqual([...delays.slice(0, 3), delays.at(-1)], [10, 20, 40, DAY_SECONDS]);
   assert.deepEqual([after(closeFor(60)), after(fail)], [60, 10]);
 });
 
-test("a webhook that comes while the agent closes opens it again at once", (t) => {
+test("a webhook that arrives while the agent is closing sets an immediate alarm", (t) => {
   const webhookArrived = (schedule) => (
     schedule.recordOpenAttempt(), schedule.onWebhook(), schedule.recordClose(Date.now() + 60_000)
   );
   assert.equal(object(t)(webhookArrived), 0);
 });
 
-test("an agent at rest has no alarm, also after a webhook, a call or a failure, until it is started", (t) => {
+test("a paused agent sets no alarm until it is resumed, even after a webhook or a failure", (t) => {
   const after = object(t);
   assert.equal(after(closeFor(60)), 60);
   for (const work of [(schedule) => schedule.pause(false), (schedule) => schedule.onWebhook(), closeFor(60), fail])
@@ -53,7 +53,7 @@ test("an agent at rest has no alarm, also after a webhook, a call or a failure, 
   );
 });
 
-test("an agent comes to rest when it has closed, and maintenance that ends later sets no alarm", (t) => {
+test("pausing an open agent takes effect when it closes, after which wakeNow() sets no alarm", (t) => {
   const seconds = object(t)((schedule) => {
     schedule.recordOpenAttempt();
     schedule.pause(true);
@@ -65,14 +65,14 @@ test("an agent comes to rest when it has closed, and maintenance that ends later
   assert.equal(seconds, Infinity);
 });
 
-test("resets delay the next opening only while no work is finished between them", (t) => {
+test("the alarm backs off after repeated crashes until resetCrashBackoff() is called", (t) => {
   const after = object(t);
   const open = (schedule) => schedule.recordOpenAttempt();
   assert.deepEqual([after(open), after(open), after(open)], [2, 4, 8]);
   assert.deepEqual([after((schedule) => (open(schedule), schedule.resetCrashBackoff())), after(open)], [2, 4]);
 });
 
-test("a message in which the object is reset again and again waits ever longer, and the others do not", async (t) => {
+test("CrashLoopGuard backs off a message that keeps crashing the object, but runs other messages", async (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
   const values = new Map();
   const kv = Object.assign(values, { put: values.set });
@@ -92,7 +92,7 @@ test("a message in which the object is reset again and again waits ever longer, 
   assert.equal(values.size, 0);
 });
 
-test("a message becomes a suspect at its second interruption, before it has to wait", async () => {
+test("CrashLoopGuard flags a message as suspect after two interruptions, but still runs it", async () => {
   const values = new Map();
   const guard = new CrashLoopGuard({ kv: Object.assign(values, { put: values.set }) });
   const isSuspectAfterReset = () => {
@@ -104,7 +104,7 @@ test("a message becomes a suspect at its second interruption, before it has to w
   assert.equal(guard.isSuspect("message"), false);
 });
 
-test("a timer shortens the wait after a failure, unless it is overdue", (t) => {
+test("an upcoming timer shortens the retry delay after a failure, but an overdue one does not", (t) => {
   const after = object(t);
   const failBefore = (seconds) => (schedule) => (
     schedule.recordOpenAttempt(), schedule.recordFailure(Date.now() + seconds * 1_000)
@@ -112,7 +112,7 @@ test("a timer shortens the wait after a failure, unless it is overdue", (t) => {
   assert.deepEqual([after(failBefore(3)), after(failBefore(0)), after(failBefore(600))], [3, 20, 40]);
 });
 
-test("a timer never postpones the alarm, and sets none at rest", async (t) => {
+test("setting a timer never postpones the alarm, and sets no alarm while the agent is paused", async (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
   const kv = Object.assign(new Map(), { put: (key, value) => kv.set(key, value) });
   let alarmMs = 500;

@@ -28,7 +28,7 @@ class Driver {
   }
 }
 
-test("a timer takes one slot like a message, and a waiting call gets the next free one", async () => {
+test("timers and messages share the concurrency limit, and a queued call gets the next free slot", async () => {
   const driver = new Driver(2);
   driver.call("ann", "user:ann");
   driver.call("timer");
@@ -39,7 +39,7 @@ test("a timer takes one slot like a message, and a waiting call gets the next fr
   assert.deepEqual(driver.log, ["ann", "timer", "ben"]);
 });
 
-test("draining waits for every running handler, and starts no other even if a slot is free", async () => {
+test("drain() waits for all running handlers and starts no new ones, even if a slot is free", async () => {
   const driver = new Driver(3);
   for (const name of ["ann", "ben"]) driver.call(name);
   void driver.slots.drain().then(() => driver.log.push("drained"));
@@ -52,7 +52,7 @@ test("draining waits for every running handler, and starts no other even if a sl
   assert.deepEqual(driver.log.slice(3), ["drained", "cem: closed"]);
 });
 
-test("an erasure waits for its user's call, even one without a slot yet, and for no other call", async () => {
+test("waitForSender() waits for that sender's running or queued call, but not for other calls", async () => {
   const driver = new Driver(2);
   driver.call("timer");
   driver.call("ben", "user:ben");

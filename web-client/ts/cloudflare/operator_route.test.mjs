@@ -41,12 +41,12 @@ async function assertRejected(status, code, options) {
   assert.partialDeepStrictEqual(await call(options), { status, code, retryable: false });
 }
 
-test("the operator's secret selects the agent, and a proxy's cookie does no harm", async () => {
+test("a request with the operator's secret reaches the agent, even if it also has a cookie", async () => {
   assert.deepEqual(await call({ headers: { cookie: "proxy=1" } }), { status: 200, name: "desk", erasure: ERASURE });
   assert.deepEqual(await call(HEALTH), { status: 200, name: "desk" });
 });
 
-test("other paths are left to the app, with their bodies unread", async () => {
+test("routeOperator() returns null for other paths without reading the request body", async () => {
   for (const path of ["/", "/conclave/agent-operator/erase/all", "/app/conclave/agent-operator/erase"]) {
     const request = new Request(`https://app.example${path}`, { method: "POST", headers: HEADERS, body: "{}" });
     assert.equal(await routeOperator(request, ECHOES, { authenticateOperator: assert.fail }), null);
@@ -54,7 +54,7 @@ test("other paths are left to the app, with their bodies unread", async () => {
   }
 });
 
-test("a wrong secret is refused, and so is every caller if the app's secret is missing or short", async () => {
+test("a request gets 401 if its secret is wrong or the configured secret is missing or too short", async () => {
   for (const authorization of ["", "Bearer desk", `Bearer ${SECRET}x`, SECRET])
     for (const target of [{}, HEALTH])
       await assertRejected(401, "unauthenticated", { ...target, headers: { authorization } });
@@ -67,14 +67,14 @@ test("a wrong secret is refused, and so is every caller if the app's secret is m
   }
 });
 
-test("a page, a cookie and a user are refused, even if the app would let them in", async () => {
+test("a browser, cookie-authenticated or end-user request is rejected even if the app allows it", async () => {
   await assertRejected(403, "permission-denied", { headers: { origin: "https://app.example" } });
   const byCookie = ({ headers }) => (headers.has("cookie") ? { agent: "desk" } : null);
   await assertRejected(401, "unauthenticated", { headers: { cookie: "session=1" }, authenticateOperator: byCookie });
   await assertRejected(403, "permission-denied", { authenticateOperator: () => ({ user: "ann" }) });
 });
 
-test("a wrong method, parameter, type or length is refused", async () => {
+test("a wrong method or content type, a query parameter or an oversized body is rejected", async () => {
   await assertRejected(405, "unimplemented", { path: "health" });
   await assertRejected(405, "unimplemented", { method: "GET", body: null });
   await assertRejected(400, "invalid-options", { path: "erase?dry-run" });
@@ -83,7 +83,7 @@ test("a wrong method, parameter, type or length is refused", async () => {
   await assertRejected(413, "too-large", { body: endless, duplex: "half" });
 });
 
-test("a body that does not name exactly one user and her devices is refused", async () => {
+test("an erase request is rejected unless its body has exactly one valid user and valid devices", async () => {
   const notUtf8 = Buffer.from('{"user":"user:\xff"}', "latin1");
   for (const body of [
     "",
@@ -102,7 +102,7 @@ test("a body that does not name exactly one user and her devices is refused", as
     await assertRejected(400, "invalid-address", { body: `{"user":"user:ann","devices":${devices}}` });
 });
 
-test("an error of the app or of the object is worth another call, and only the log gets its text", async (t) => {
+test("an internal error is logged and returns a retryable 503 that does not leak its message", async (t) => {
   const logged = t.mock.method(console, "error", () => undefined);
   const fail = () => Promise.reject(new Error("the app's own words"));
   for (const options of [{ authenticateOperator: fail }, { agents: { getByName: () => ({ conclaveErase: fail }) } }]) {

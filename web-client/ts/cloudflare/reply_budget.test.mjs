@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ReplyBudget } from "./reply_budget.ts";
 import { REPLY_BYTES } from "./rules/reply_budget.ts";
 
-test("parties that stay within their own budgets are held back once all together have used theirs", (t) => {
+test("a party within its own reply budget is throttled once the shared budget is exhausted", (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
   const rows = new Map();
   const budget = new ReplyBudget({ kv: { get: (key) => rows.get(key), put: (key, value) => rows.set(key, value) } });

@@ -8,7 +8,7 @@ import { MemoryObjectStorage } from "../../../tests/support/year/object_storage.
 
 const DAY_MS = 86_400_000;
 
-test("a successor does not ask for a successor while its predecessor's store fills the object", async () => {
+test("a successor agent does not report `quota-exceeded` while its predecessor's store is retained", async () => {
   const storage = new MemoryObjectStorage();
   const reports = [];
   const lineage = new AgentSuccessionStore(storage);

@@ -21,7 +21,7 @@ const fail = () => Promise.reject(new Error("planted"));
 /** Simulates a handler that is interrupted by an object reset. */
 const neverEnd = () => new Promise(() => {});
 
-test("timers fire once, in order and not early, and each name has only its latest time", async (t) => {
+test("timers fire once, in order and not early, and setting a name again replaces its time", async (t) => {
   const { timers, fire } = object(t);
   for (const [name, at] of Object.entries({ moved: 1, deleted: 2, kept: new Date(3) })) timers.set(name, at);
   timers.set("moved", 4);
@@ -34,7 +34,7 @@ test("timers fire once, in order and not early, and each name has only its lates
   assert.deepEqual([fired, timers.dueAt], [["kept 3", "moved 4"], Infinity]);
 });
 
-test("a handler can set or delete its own timer, also if it then fails", async (t) => {
+test("a handler can reschedule or delete its own timer, even if the handler then fails", async (t) => {
   const { timers, fire } = object(t);
   timers.set("own", 1);
   await fire(() => timers.set("own", 1));
@@ -45,7 +45,7 @@ test("a handler can set or delete its own timer, also if it then fails", async (
   assert.equal(timers.dueAt, Infinity);
 });
 
-test("a timer that fails is reported and comes again, and the others pass it", async (t) => {
+test("a failed timer is reported and rescheduled without blocking other timers", async (t) => {
   const { timers, errors, fire } = object(t);
   timers.set("bad", 0);
   timers.set("good", 1);
@@ -54,7 +54,7 @@ test("a timer that fails is reported and comes again, and the others pass it", a
   assert.deepEqual([errors, timers.dueAt], [["bad: planted"], 10_000]);
 });
 
-test("a timer that always resets its object backs off for almost a day, and is then deleted and reported", async (t) => {
+test("a timer that keeps crashing the object is deleted and reported after a day of backoff", async (t) => {
   const { timers, errors, fire } = object(t);
   timers.set("poison", 0);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) void fire(neverEnd);
@@ -63,7 +63,7 @@ test("a timer that always resets its object backs off for almost a day, and is t
   assert.deepEqual([new Date().getUTCHours(), timers.dueAt], [23, Infinity]);
 });
 
-test("an invalid timer or one too many is refused, and a full object can still move one", (t) => {
+test("set() rejects an invalid timer or a new one over the limit, but still allows rescheduling", (t) => {
   const { timers } = object(t);
   for (const name of ["", "x".repeat(257), 1]) assert.throws(() => timers.set(name, 1), { code: "invalid-options" });
   for (const at of [undefined, null, "1", Infinity, new Date("soon")])
@@ -74,7 +74,7 @@ test("an invalid timer or one too many is refused, and a full object can still m
   assert.equal(timers.dueAt, 2);
 });
 
-test("a name that ends in half an emoji is refused, and one with the whole emoji fires once", async (t) => {
+test("a timer name with a lone surrogate is rejected, but one with a complete emoji works", async (t) => {
   const { timers, fire } = object(t);
   const name = "remind 😀";
   const rejection = { code: "invalid-options", message: /a timer's name is not well-formed Unicode.* index 7/ };

@@ -9,7 +9,7 @@ import { Log } from "../rules/log/log.ts";
 import { Broadcast } from "../rules/util/broadcast.ts";
 import { reuseUnchanged, LiveValue } from "./live_value.ts";
 
-test("a snapshot keeps every object that has not changed, also one that has moved", () => {
+test("reuseUnchanged() preserves the identity of unchanged objects, even if they have moved", () => {
   const before = {
     rows: [
       { key: "a", files: [] },
@@ -48,7 +48,7 @@ function subscribed(read) {
   return { live, end };
 }
 
-test("a read that fails ends the wait with its error, and the next one that succeeds clears it", async () => {
+test("a failed read ends the loading state with an error, which the next successful read clears", async () => {
   const error = new ConclaveError("corrupt", "a row is damaged");
   let items;
   const { live } = subscribed(() => items ?? assert.fail(error));
@@ -58,7 +58,7 @@ test("a read that fails ends the wait with its error, and the next one that succ
   assert.deepEqual(await live.load(), { isLoading: false, error: undefined, items });
 });
 
-test("a value keeps its data and gets the error when its endpoint fails, but not when the app closes it", async () => {
+test("LiveValue keeps its data and reports an error if its endpoint fails, but not on a normal close", async () => {
   const error = new ConclaveError("closed", "the store was deleted");
   const closed = subscribed(() => ["a"]);
   const failed = subscribed(() => ["a"]);

@@ -23,14 +23,14 @@ async function loaded(t) {
   return { cache, store, signers, reads: history.mock };
 }
 
-test("a new post and a late signature need no read", async (t) => {
+test("a new post or a late signature updates the cache without reading the store", async (t) => {
   const { cache, store, signers, reads } = await loaded(t);
   cache.update(store(6, 3));
   cache.update(store(4, 4));
   assert.deepEqual([await signers(), reads.callCount()], ["3333433", 0]);
 });
 
-test("the event after a gap brings the missed post and the missed signature, also if the first read fails", async (t) => {
+test("the cache reloads missed posts and signatures after a gap in events, even if one read fails", async (t) => {
   const { cache, store, signers, reads } = await loaded(t);
   store(2, 4);
   store(6, 3);
@@ -40,7 +40,7 @@ test("the event after a gap brings the missed post and the missed signature, als
   assert.equal(await signers(), "33433334");
 });
 
-test("the posts above the window are read in growing steps up to a limit, and kept while they are right above it", async () => {
+test("readEarlier() loads growing batches up to a limit and drops them when the window jumps away", async () => {
   const stored = Array.from({ length: 100 }, (_, position) => ({ position, content: [] }));
   const history = async (_, after, limit) => ({ entries: stored.slice(after, after + limit), total: stored.length });
   const source = { history, historyTail: history };
@@ -61,7 +61,7 @@ test("the posts above the window are read in growing steps up to a limit, and ke
   assert.deepEqual(cache.earlierPosts, []);
 });
 
-test("few long posts are read above the window, also behind many short ones", async () => {
+test("readEarlier() stops early when it reaches long posts, even after many short ones", async () => {
   const stored = Array.from({ length: 600 }, (_, position) => ({
     position,
     content: [{ type: "text", text: "a".repeat(position < 334 ? 30_000 : 1) }],

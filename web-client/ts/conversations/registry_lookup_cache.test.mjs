@@ -9,7 +9,7 @@ import { Log } from "../rules/log/log.ts";
 
 const endpointWith = (connection) => ({ log: new Log({}), clock: new Clock(), state: { connection } });
 
-test("a reader goes on without a late or failed answer, and is told when to ask again", async (context) => {
+test("get() returns undefined for a slow or failed lookup, and signals when to call it again", async (context) => {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const changed = [];
   const answers = new LookupCache(endpointWith({ state: "online" }), (key) => changed.push(key));
@@ -27,7 +27,7 @@ test("a reader goes on without a late or failed answer, and is told when to ask 
   assert.deepEqual([await answers.get("failing", async () => "again"), changed], ["again", ["slow", "failing"]]);
 });
 
-test("a failed lookup is repeated only when the endpoint is online again", async (context) => {
+test("a lookup that fails while offline is not retried until resume() is called", async (context) => {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const changed = [];
   const answers = new LookupCache(endpointWith({ state: "offline" }), (key) => changed.push(key));

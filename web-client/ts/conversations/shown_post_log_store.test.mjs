@@ -1,4 +1,4 @@
-// Tests when a recollection (the record of uncertified posts shown to the user) is written, and how tabs that share a
+// Tests when a `ShownPostLog` (the record of uncertified posts shown to the user) is written, and how tabs that share a
 // store keep it consistent.
 
 import assert from "node:assert/strict";
@@ -73,7 +73,7 @@ class Profile {
   }
 }
 
-test("a post that is only announced is stored at once, and the certificates above it hurry no write", async () => {
+test("an announced post causes an immediate write, but certifying an earlier post does not", async () => {
   const profile = new Profile();
   const show = profile.openTab();
   const announced = { ...QUESTION, progress: { stage: "sent" } };
@@ -84,7 +84,7 @@ test("a post that is only announced is stored at once, and the certificates abov
   assert.deepEqual([profile.writes, profile.entries[0].posts.length], [1, 2]);
 });
 
-test("proposed posts that stay uncertified cost one late write, and another when they are certified", async () => {
+test("proposed posts cause one deferred write while uncertified, and another once certified", async () => {
   const profile = new Profile();
   const show = profile.openTab();
   await show([], [OFFER]);
@@ -96,7 +96,7 @@ test("proposed posts that stay uncertified cost one late write, and another when
   assert.deepEqual([profile.writes, profile.entries], [2, undefined]);
 });
 
-test("a post that is certified in time costs no write", async () => {
+test("a post that is certified before the write timer fires causes no write", async () => {
   const profile = new Profile();
   const show = profile.openTab();
   await show([], [OFFER]);
@@ -104,14 +104,14 @@ test("a post that is certified in time costs no write", async () => {
   assert.deepEqual([profile.writes, profile.timers.size], [0, 0]);
 });
 
-test("a tab finds a change of what another has shown, also above its window", async () => {
+test("a tab detects that a post shown in another tab was replaced, even outside its loaded window", async () => {
   const profile = new Profile();
   await profile.openTab()([], [OFFER]);
   await profile.fireTimers();
   assert.deepEqual(await profile.openTab()([OTHER_OFFER, QUESTION]), [`${BEN} offer`]);
 });
 
-test("two tabs come to rest without a warning, although one is behind", async () => {
+test("two tabs converge without a warning when one lags behind the other", async () => {
   const profile = new Profile();
   const ahead = profile.openTab();
   const behind = profile.openTab();
@@ -125,7 +125,7 @@ test("two tabs come to rest without a warning, although one is behind", async ()
   assert.deepEqual([await showBoth(), profile.timers.size, profile.entries.length], [[], 0, 1]);
 });
 
-test("a failed write is logged, and only the next read tries it again", async (t) => {
+test("a failed write is logged and is not retried until the view next records its rows", async (t) => {
   const profile = new Profile();
   const show = profile.openTab();
   t.mock.method(profile, "beforeWrite", () => Promise.reject(new Error("no room")), { times: 1 });
@@ -137,7 +137,7 @@ test("a failed write is logged, and only the next read tries it again", async (t
   assert.equal(profile.writes, 1);
 });
 
-test("a read-only store gets no write, and its tab still warns", async () => {
+test("a tab with a read-only store schedules no write but still detects a replaced post", async () => {
   const profile = new Profile();
   profile.connection.isReadOnly = true;
   const show = profile.openTab();
@@ -145,7 +145,7 @@ test("a read-only store gets no write, and its tab still warns", async () => {
   assert.deepEqual([await show([OTHER_OFFER]), profile.timers.size], [[`${BEN} offer`], 0]);
 });
 
-test("a closed endpoint leaves no timer", async () => {
+test("closing the endpoint cancels the pending write timer", async () => {
   const profile = new Profile();
   const closing = new AbortController();
   await profile.openTab(closing.signal)([], [OFFER]);
@@ -153,7 +153,7 @@ test("a closed endpoint leaves no timer", async () => {
   assert.equal(profile.timers.size, 0);
 });
 
-test("a conversation that is forgotten before its write gets none", async () => {
+test("a pending write is skipped if the conversation has been forgotten", async () => {
   const profile = new Profile();
   await profile.openTab()([], [OFFER]);
   profile.forget();
@@ -161,7 +161,7 @@ test("a conversation that is forgotten before its write gets none", async () => 
   assert.equal(profile.writes, 0);
 });
 
-test("a conversation that another tab forgets during the write leaves nothing behind", async (t) => {
+test("nothing is stored if another tab forgets the conversation during the write", async (t) => {
   const profile = new Profile();
   await profile.openTab()([], [OFFER]);
   t.mock.method(profile, "beforeWrite", () => profile.forget(), { times: 1 });

@@ -44,7 +44,7 @@ function announced(count, length, clock = { monotonic: () => 0 }) {
   return { endpoint, memberCache, sources: { current: () => source } };
 }
 
-test("a line costs the rules for text the same for 40 long posts as for a short one", async () => {
+test("a conversation summary does the same text processing for 40 long posts as for one short post", async () => {
   async function stepsOfLine(count, length) {
     let line;
     const read = async () =>
@@ -59,7 +59,7 @@ test("a line costs the rules for text the same for 40 long posts as for a short 
   assert.equal(await stepsOfLine(40, 30_000), await stepsOfLine(1, 300));
 });
 
-test("a view lets the page run between slow posts", async (t) => {
+test("ConversationLoader yields to the event loop between slow posts", async (t) => {
   globalThis.scheduler = { yield: t.mock.fn(async () => undefined) };
   t.after(() => delete globalThis.scheduler);
   let now = 0;
@@ -71,7 +71,7 @@ test("a view lets the page run between slow posts", async (t) => {
 const hashOf = (number) => `pit_${String(number).padStart(43, "0")}`;
 const context = (fields) => ({ type: "data", value: { conclave: "context", at: 1, after: null, ...fields } });
 
-test("a view lets the page run between the quotations of posts above its rows", async (t) => {
+test("ConversationLoader yields to the event loop between quotations of posts outside the window", async (t) => {
   let turn = 0;
   globalThis.scheduler = { yield: async () => void (turn += 1) };
   t.after(() => delete globalThis.scheduler);
@@ -95,7 +95,7 @@ test("a view lets the page run between the quotations of posts above its rows", 
   assert.deepEqual([rows[0].quotation.text, new Set(lastReadIn).size], ["slow", 5]);
 });
 
-test("a line costs the same however many posts a stranger's contexts list", async () => {
+test("the cost of a conversation summary does not grow with the size of a stranger's post contexts", async () => {
   async function stepsOfLine(count) {
     const services = announced(40, 0);
     const hashes = Array.from({ length: count }, (_, at) => hashOf(at));

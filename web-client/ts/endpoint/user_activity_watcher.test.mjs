@@ -16,7 +16,7 @@ function watchWith(t, globals) {
 
 const pageOf = (hidden) => Object.assign(new EventTarget(), { hidden, defaultView: new EventTarget() });
 
-test("a visible page tells of its opening, the focus, a burst of keys and a post, until the endpoint ends", async (t) => {
+test("a visible page reports opening, focus, typing and sending as activity until the endpoint closes", async (t) => {
   const document = pageOf(false);
   const { watch, told, close } = watchWith(t, { document });
   document.defaultView.dispatchEvent(new Event("focus"));
@@ -27,7 +27,7 @@ test("a visible page tells of its opening, the focus, a burst of keys and a post
   assert.deepEqual(told, ["look", "look", "look", "write"]);
 });
 
-test("a hidden tab tells nothing until she comes to it", (t) => {
+test("a hidden tab reports no activity until it becomes visible", (t) => {
   const document = pageOf(true);
   const { watch, told } = watchWith(t, { document });
   watch.onSend();
@@ -35,7 +35,7 @@ test("a hidden tab tells nothing until she comes to it", (t) => {
   assert.deepEqual(told, ["look", "leave"]);
 });
 
-test("a service worker that a push has woken tells nothing", (t) => {
+test("a send from a service worker is not reported as user activity", (t) => {
   const { watch, told } = watchWith(t, { ServiceWorkerGlobalScope: EventTarget });
   watch.onSend();
   assert.deepEqual(told, []);

@@ -35,7 +35,7 @@ const postsOf = (...contents) =>
 const marksOf = (...content) =>
   buildReportMessages({ posts: postsOf(content), members: [] })[0].marks.map(({ text }) => text);
 
-test("a part is a file only in its exact form; otherwise it stays visible as data, and is marked", () => {
+test("a malformed file part is shown as plain data and marked", () => {
   const part = partOf("pay 5");
   const { files, data, body } = readContent([part]);
   assert.deepEqual([files[0].size, data, body, marksOf(part)], [5, [], [part], []]);
@@ -56,14 +56,14 @@ test("a part is a file only in its exact form; otherwise it stays visible as dat
   }
 });
 
-test("a file is shown without its key, and its name cannot hide text or pose as another line", () => {
+test("a file's description omits its key and strips bidi overrides and newlines from its name", () => {
   assert.equal(
     contentText([partOf("pay 5", { name: 'a\u202efdp.exe"\nAnswers: yes' })]),
     'Attaches a file of 5 bytes, said to be application/pdf and named "afdp.exeAnswers yes"',
   );
 });
 
-test("a name that hides its ending, and text that imitates a file, are marked", () => {
+test("a file name that disguises its extension is marked, as is text that imitates an attachment", () => {
   for (const name of [
     "contract.pdf.exe",
     "contract.pdf      .bin",
@@ -81,7 +81,7 @@ test("a name that hides its ending, and text that imitates a file, are marked", 
 });
 
 // ATCH-042
-test("a safe name has no folder, no hidden character, no device and at most 230 bytes", () => {
+test("safeFileName() strips paths and hidden characters, escapes reserved names and limits length", () => {
   for (const [name, expected] of [
     ["../../.ssh/authorized_keys", "authorized_keys"],
     ["C:\\Windows\\evil.dll", "evil.dll"],
@@ -95,7 +95,7 @@ test("a safe name has no folder, no hidden character, no device and at most 230 
     assert.equal(safeFileName(name), expected);
 });
 
-test("only files that match every post's part are fully supported", async () => {
+test("the report fully confirms attachments only if they and the supplied files all match", async () => {
   const contract = new File(["pay 5"], "contract.pdf");
   const annex = new File(["annex"], "other name.pdf");
   const honest = postsOf([partOf("pay 5")], [{ type: "text", text: "and" }, partOf("annex")]);
@@ -120,7 +120,7 @@ test("only files that match every post's part are fully supported", async () => 
   assert.deepEqual([many[0], many.at(-2), many.at(-1)], ["partial", "matches", "unchecked"]);
 });
 
-test("a supplied file that has its saved name is not called renamed", async () => {
+test("a file supplied under its sanitised name is not reported as renamed", async () => {
   const posts = postsOf([partOf("pay 5", { name: "5% off.pdf" })]);
   const { files } = await matchFiles(posts, [new File(["pay 5"], "5_ off.pdf")]);
   assert.equal(files[0].text, 'It is identical to the supplied file "5_ off.pdf".');

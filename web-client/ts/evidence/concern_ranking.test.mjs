@@ -110,7 +110,7 @@ for (const [name, posts, change, status, advice] of [
     ["Later messages may be missing. Ask for a newer export."],
   ],
   [
-    "has old confirmations under a new date",
+    "has confirmations that are older than its date",
     [OFFER, YES],
     { existedBefore: "2026-10-22T12:00:00Z" },
     6,
@@ -123,23 +123,23 @@ for (const [name, posts, change, status, advice] of [
     5,
     [COMPLETE, WARNED_OF_YES],
   ],
-  ["has a warning and an open end", [OFFER, CHEATED], ANN_SILENT, 5, [ASK_ANN, WARNED_OF_YES]],
+  ["has a warning and lacks a confirmation", [OFFER, CHEATED], ANN_SILENT, 5, [ASK_ANN, WARNED_OF_YES]],
   ["has a retired signer", [OFFER, YES], BEN_RETIRED, 5, [COMPLETE, WARNED]],
   ["has a warning on a message and a retired signer", [OFFER, CHEATED], BEN_RETIRED, 5, [COMPLETE, WARNED]],
   ["has no date", [OFFER, YES], { existedBefore: undefined }, 5, [COMPLETE, WARNED]],
 ]) {
-  test(`the exit status and the advice for a file that ${name}`, () => {
+  test(`the exit status and advice are correct for an export that ${name}`, () => {
     const explained = report(posts, change);
     assert.deepEqual([EXIT_BY_VERDICT[explained.verdict], explained.advice], [status, advice]);
     assert.equal(explained.headline.includes(", but "), status !== 0);
   });
 }
 
-test("a file is never green or grey until its server is checked", () => {
+test("the verdict is `key-unchecked` instead of green or grey while the server's key is untrusted", () => {
   for (const change of [{}, ANN_SILENT]) assert.equal(report([OFFER, YES], change, false).verdict, "key-unchecked");
 });
 
-test("a missing end comes first, whatever else its exporter adds", () => {
+test("a missing completeness confirmation is reported first, whatever other warnings there are", () => {
   for (const [posts, change] of [
     [[CYRILLIC]],
     [[OFFER, CHEATED]],
@@ -152,22 +152,22 @@ test("a missing end comes first, whatever else its exporter adds", () => {
   }
 });
 
-test("the headline names a replaced offer, also if the liar withholds his confirmation and signs out", () => {
+test("the headline reports a replaced post even if its author is retired and has not confirmed", () => {
   const { headline } = report([OFFER, ["ann", "Hello"], CHEATED], { completeness: [wordOf("ann", 3)], ...BEN_RETIRED });
   assert.match(headline, /no later messages.*shown different messages.*a retired device or a suspended name$/);
 });
 
-test("a reply with `otherPosts` may only have followed more posts than it can list, and its warning says so", () => {
+test("the `otherPosts` warning mentions that there may just have been too many posts to list", () => {
   const { messages } = report([OFFER, ["ann", "Yes", { after: hash(1), otherPosts: true }]]);
   assert.match(messages[1].marks[0].text, /changed after .* or there were too many/);
 });
 
 for (const [name, noise] of Object.entries({
-  "look-alike letters": [...CYRILLIC, { after: hash(1) }],
-  crossings: OFFER,
-  "false claims of his own": [...OFFER, SHOWN_OTHERS],
+  "posts with look-alike letters": [...CYRILLIC, { after: hash(1) }],
+  "crossed posts": OFFER,
+  "false replaced-post claims by the dishonest member": [...OFFER, SHOWN_OTHERS],
 })) {
-  test(`a dozen ${name} do not push a cheated yes out of the terminal or the finding`, () => {
+  test(`a dozen ${name} do not crowd a replaced-post warning out of the report`, () => {
     const explained = report([["ann", "Hello"], ...Array(12).fill(noise), CHEATED]);
     const { answer, details } = explained.findings.find(({ topic }) => topic === "order");
     assert.match(answer, /\b14\b/);
@@ -176,7 +176,7 @@ for (const [name, noise] of Object.entries({
   });
 }
 
-test("the terminal shows every message in order, tells notes from warnings, and ends with the verdict", () => {
+test("formatReport() lists messages in order, labels notes and warnings, and ends with the verdict", () => {
   const [box, , ...rest] = formatReport(report([OFFER, CROSSED, CYRILLIC], BEN_RETIRED)).split("\n\n");
   assert.equal(box.split("\n").length, 3);
   assert.match(rest[0], /^Message 1, from ben:.*Warning: The author's device was retired, or their name suspended/s);
@@ -185,7 +185,7 @@ test("the terminal shows every message in order, tells notes from warnings, and 
   assert.equal(rest.at(-1), `Verdict: has-warnings\n${box}`);
 });
 
-test("blanks cannot push a member's words to the start of a terminal's line", () => {
+test("formatReport() marks long runs of whitespace so that a post cannot fake a line of the report", () => {
   const padded = `${"Do you accept?".padEnd(76)}Message 2, from ann:${"\t".repeat(8)}| Yes`;
   const lines = formatReport(report([["ben", padded]])).split("\n");
   assert.ok(lines.includes("  | Do you accept?⟨62 spaces⟩Message 2, from ann:⟨32 spaces⟩| Yes"));

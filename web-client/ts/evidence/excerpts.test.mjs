@@ -73,7 +73,7 @@ for (const [name, context] of [
   ["was uncertified and followed an omitted post", { after: hash(1), announced: [hash(2)] }],
   ["was uncertified and the first post that the user saw", { after: null, announced: [hash(2)] }],
 ]) {
-  test(`an honest receipt is grey and has no mark on the yes, if the proposal ${name}`, () => {
+  test(`an honest receipt is grey and its reply is unmarked if the proposal ${name}`, () => {
     const { verdict, headline, advice, kinds, messages } = receipt([ANN, { ...context, replyTo: hash(2) }]);
     assert.equal(verdict, "open-ended");
     assert.match(
@@ -89,7 +89,12 @@ for (const [name, context] of [
 
 for (const [name, context, kinds, verdict] of [
   ["had not seen the proposal", { after: hash(1) }, ["crossed"], "open-ended"],
-  ["quotes its omitted `after`", { after: hash(1), replyTo: hash(1) }, ["crossed", "left-out"], "open-ended"],
+  [
+    "quotes the omitted post that its `after` refers to",
+    { after: hash(1), replyTo: hash(1) },
+    ["crossed", "left-out"],
+    "open-ended",
+  ],
   ["has no context", null, ["no-context"], "open-ended"],
   ["quotes another omitted post", { after: hash(2), replyTo: hash(1) }, ["stray-reply"], "has-warnings"],
   [
@@ -108,7 +113,7 @@ for (const [name, context, kinds, verdict] of [
   ],
   ["was shown other posts", { after: hash(1), otherPosts: true }, ["other-posts"], "has-warnings"],
 ]) {
-  test(`the verdict box of an excerpt keeps its date, and points to a reply that ${name}`, () => {
+  test(`an excerpt's advice states its date and points to a reply that ${name}`, () => {
     const explained = receipt([ANN, context], [SHOP, { after: hash(3) }]);
     assert.deepEqual([explained.kinds[1], explained.verdict], [kinds, verdict]);
     assert.equal(explained.advice[0], SCOPE);
@@ -116,25 +121,25 @@ for (const [name, context, kinds, verdict] of [
   });
 }
 
-test("every message before the first change of author may answer an omitted one", () => {
+test("an excerpt's messages are marked `left-out` until the first change of author", () => {
   const history = historyOf(REQUEST, [SHOP, { after: hash(1) }], [SHOP, null], [ANN, { after: hash(3) }]);
   assert.deepEqual(report(excerptOf(history, 1)).kinds, [["left-out"], ["left-out"], []]);
   assert.deepEqual(report(excerptOf(history, 1, 2)).kinds, [["left-out"], ["left-out"]]);
 });
 
-test("the finding on a receipt's order does not suggest that messages crossed", () => {
+test("the order finding for a receipt does not suggest that messages crossed", () => {
   const { details } = receipt(YES).findings.find(({ topic }) => topic === "order");
   assert.doesNotMatch(details.join(" "), /cross|slip/);
 });
 
-test("an excerpt that starts with the first post is grey too, and has no `left-out` note", () => {
+test("an excerpt that starts at the first post is still grey, but has no `left-out` note", () => {
   const { verdict, headline, advice, kinds, findings } = report(excerptOf(historyOf(REQUEST, PROPOSAL, YES), 0));
   assert.deepEqual([verdict, advice, kinds], ["open-ended", [SCOPE], [[], [], []]]);
   assert.match(headline, /, but the file is only an excerpt$/);
   assert.match(findings[0].answer, /it is an excerpt$/);
 });
 
-test("relabelling a whole export as an excerpt erases no warning", () => {
+test("relabelling a full export as an excerpt does not remove its warnings", () => {
   const history = historyOf(REQUEST, [SHOP, { after: REPLACED, replyTo: REPLACED }]);
   for (const result of [wholeExportOf(history), excerptOf(history, 0)]) {
     const { verdict, kinds } = report(result);
@@ -142,7 +147,7 @@ test("relabelling a whole export as an excerpt erases no warning", () => {
   }
 });
 
-test("the verdict box says that a member who signed nothing in an excerpt may never have joined", () => {
+test("the advice notes that a member who signed nothing in an excerpt may never have joined", () => {
   const history = historyOf(REQUEST, PROPOSAL, YES);
   const adviceFrom = (from) => report(excerptOf(history, from, 2, [SHOP, ANN, EVE])).advice;
   assert.deepEqual(adviceFrom(1), [
@@ -151,7 +156,7 @@ test("the verdict box says that a member who signed nothing in an excerpt may ne
   assert.deepEqual(adviceFrom(0), [SCOPE]);
 });
 
-test("a post's proof from version 0.7.0, which has no timestamp, is yellow", () => {
+test("a single-post proof from version 0.7.0 gets a yellow verdict because it has no timestamp", () => {
   const proof = { ...excerptOf(historyOf(REQUEST, PROPOSAL), 1), existedBefore: undefined, states: [] };
   assert.equal(report(proof).verdict, "has-warnings");
 });
@@ -190,7 +195,7 @@ const orderWarningsOf = (result) =>
     marks.filter(({ topic, isWarning }) => topic === "order" && isWarning).map(({ kind }) => kind),
   );
 
-test("no cut removes an order warning from an honest author's message", async () => {
+test("excerpting a history never removes an order warning from an honest author's message", async () => {
   const keepsWarnings = fc.property(arbitraryPosts, (posts) => {
     const history = historyOf(...posts);
     const uncut = orderWarningsOf(wholeExportOf(history));

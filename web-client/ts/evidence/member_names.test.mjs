@@ -14,7 +14,7 @@ const DANA = {
 };
 const OTHER = { ...DANA, agent: "agent:u-77777777777777777777777774", agentId: "agt______________________w" };
 
-test("a report shows no user id as a program's name, and warns of one that is missing, unusual or like another", () => {
+test("a report distinguishes users from agents, and flags missing, unusual or look-alike user ids", () => {
   const shop = { agent: "agent:shop", agentId: DANA.agentId };
   const names = (...members) => formatNames(members, members);
   assert.equal(names({ ...DANA, user: "user:shop" }, shop), 'shop and user "shop"');
@@ -32,7 +32,7 @@ test("a report shows no user id as a program's name, and warns of one that is mi
   assert.deepEqual(devicesFinding([shop]), []);
 });
 
-test("a user id cannot hide a character, close its quotes or pass for an agent's address", () => {
+test("user ids are quoted and escaped so that they cannot hide characters or pose as an agent", () => {
   for (const [id, shown, support] of [
     ["\u00e4nn@example.org", String.raw`user "\u00e4nn@example.org"`, "partial"],
     ["ann@example.org\u200b", String.raw`user "ann@example.org\u200b"`, "partial"],
@@ -44,7 +44,7 @@ test("a user id cannot hide a character, close its quotes or pass for an agent's
   }
 });
 
-test("names that look alike are found", () => {
+test("findLookalikes() returns members with visually confusable names", () => {
   const members = ["alice", "a1ice", "bob", "agent-1", "agent-2"].map((name) => ({ agent: `agent:${name}` }));
   assert.deepEqual(findLookalikes(members), members.slice(0, 2));
 });

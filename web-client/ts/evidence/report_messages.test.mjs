@@ -41,17 +41,17 @@ const OWN = ["bob", text("Hello"), context(1)];
 for (const [name, posts, expected] of [
   ["follows its author's own posts", [CHAT, OWN, OWN], /^$/],
   [
-    "replies to an older post, and was shown the newer",
+    "replies to an older post although its author saw a newer one",
     [CHAT, CHAT, ["bob", text("Yes"), context(2, { replyTo: hash(1) })]],
     /^$/,
   ],
   [
-    "is older than its author's previous one",
+    "is dated before its author's previous post",
     [CHAT, ["eve", text("I cancel"), context(null, { at: NOW - 1e7 })]],
     /earlier than message 1/,
   ],
   [
-    "spreads a gap over its parts",
+    "spreads a run of blank lines across several parts",
     [["eve", text("Open?"), ...Array(3).fill(text("\n".repeat(9))), text("Pay?")]],
     /hidden/,
   ],
@@ -78,31 +78,39 @@ for (const [name, posts, expected] of [
     ],
     /^$/,
   ],
-  ["was shown nothing", [CHAT, ["bob", text("Yes"), context(null)]], /^Written without seeing message 1\. That/],
+  [
+    "was written before its author saw any post",
+    [CHAT, ["bob", text("Yes"), context(null)]],
+    /^Written without seeing message 1\. That/,
+  ],
   ["was overtaken twice", [CHAT, OWN, OWN, CHAT, CHAT, OWN], /^Written without seeing message 4, .* up to message 5\./],
   [
-    "follows a notice that was never certified",
+    "follows a post that was announced but never certified",
     [CHAT, ["bob", text("Yes"), context(9)]],
     /not appear above it in this file/,
   ],
   [
-    "replies to such a notice",
+    "replies to a post that was announced but never certified",
     [CHAT, ["bob", text("Yes"), context(1, { replyTo: hash(9) })]],
     /^Replies to a message that does not/,
   ],
-  ["has no context, below two posts of another member", [CHAT, CHAT, ["bob", text("Yes")]], /as a reply to message 1/],
-  ["has no context, and is a reply", [CHAT, ["bob", text("Yes")]], /^The author's app did not record which messages/],
-  ["has no context, and is no reply", [CHAT, ["eve", text("Anybody?")]], /^$/],
   [
-    "was shown two posts in the other order",
+    "has no context and follows two posts by another member",
+    [CHAT, CHAT, ["bob", text("Yes")]],
+    /as a reply to message 1/,
+  ],
+  ["has no context and is a reply", [CHAT, ["bob", text("Yes")]], /^The author's app did not record which messages/],
+  ["has no context and is not a reply", [CHAT, ["eve", text("Anybody?")]], /^$/],
+  [
+    "was written after its author saw two posts in reverse order",
     [CHAT, CHAT, CHAT, CHAT, ["bob", text("Yes"), context(2, { announced: [hash(4), hash(3)] })]],
     /^The author's app showed the messages in the order 4, 3\. That/,
   ],
   ["has two contexts", [CHAT, ["bob", text("Yes"), context(null), context(1)]], /older, newer or invalid/],
-  ["is older than its author", [["bob", text("I cancel"), context(null, { at: 0 })]], /date is wrong/],
-  ["is newer than the file", [["bob", text("I cancel"), context(null, { at: 2 * NOW })]], /date is wrong/],
+  ["is dated before its author was registered", [["bob", text("I cancel"), context(null, { at: 0 })]], /date is wrong/],
+  ["is dated after the export", [["bob", text("I cancel"), context(null, { at: 2 * NOW })]], /date is wrong/],
 ]) {
-  test(`the marks of a post that ${name}`, () => {
+  test(`a report shows the correct note or warning, if any, for a post that ${name}`, () => {
     assert.match(
       report(...posts)
         .at(-1)
@@ -117,29 +125,29 @@ const MINUTE = 60_000;
 const dated = (author, minutesAgo, after) => [author, text("Hi"), context(after, { at: NOW - minutesAgo * MINUTE })];
 const dateMarks = (...posts) => report(...posts).map(({ marks }) => marks.find(({ topic }) => topic === "dates")?.text);
 
-test("a date before that of the post it follows marks both posts alike, because either author can be the liar", () => {
+test("a reply dated before the post that it follows puts the same date mark on both posts", () => {
   const [question, answer] = dateMarks(dated("eve", 0, null), dated("bob", 3 * 24 * 60, 1));
   assert.match(answer, /^Message 2 follows message 1, but has an earlier date\. .* does not show which\.$/);
   assert.equal(question, answer);
 });
 
-test("a date that the server or its own author contradicts costs the other member no mark", () => {
+test("a date contradicted by the server or by its own author does not mark the other member's post", () => {
   const whichOf = (...posts) => dateMarks(...posts).map(Boolean);
   assert.deepEqual(whichOf(dated("eve", -60, null), dated("bob", 1, 1)), [true, false]);
   assert.deepEqual(whichOf(dated("ida", 0, null), dated("bob", 61, 1)), [true, false], "she confirmed an hour ago");
   assert.deepEqual(whichOf(dated("bob", 9, null), dated("eve", 8, 1), dated("bob", 60, 2)), [false, false, true]);
 });
 
-test("clocks that differ by minutes, and a post that waited for the network, contradict no date", () => {
+test("small clock skew or a post delayed while offline causes no date mark", () => {
   assert.deepEqual(dateMarks(dated("eve", 0, null), dated("bob", 4, 1)), [undefined, undefined]);
   assert.deepEqual(dateMarks(dated("eve", 0, null), dated("bob", 600, null)), [undefined, undefined]);
 });
 
-test("an author's date is not stated as a fact", () => {
+test("a report labels the author's date as not proven", () => {
   assert.equal(report(CHAT)[0].claimedTime, "Dated 21 October 2026, 12:00:00 UTC by its author (not proven).");
 });
 
-test("a soft hyphen gets a mark in data, and none in a text", () => {
+test("a soft hyphen is marked in a data part but stripped from a text part", () => {
   const word = "Auftrags\xadbestätigung";
   const [prose, value] = report(["eve", text(word)], ["eve", data(word)]);
   assert.deepEqual([prose.parts[0].text, prose.marks], ["Auftragsbestätigung", []]);
@@ -147,18 +155,18 @@ test("a soft hyphen gets a mark in data, and none in a text", () => {
   assert.match(report(["eve", text("pay\xad\u0440al")])[0].marks[0].text, /look-alike letters/);
 });
 
-test("the harmless characters of pasted text are forgiven in a text, and nowhere else", () => {
+test("harmless invisible characters from pasted text are allowed in text parts but marked in data", () => {
   const isMarked = (part) => report(["eve", part])[0].marks.some((mark) => mark.text.includes("hidden characters"));
   for (const [pasted] of PASTED)
     assert.deepEqual([text(pasted), data(pasted), data({ [pasted]: 1 })].map(isMarked), [false, true, true], pasted);
   for (const smuggled of SMUGGLED) assert.ok(isMarked(text(smuggled)), smuggled);
 });
 
-test("a gap that is spread over several parts is marked where they are joined", () => {
+test("contentText() marks a run of blank lines that is spread over several parts", () => {
   assert.match(contentText([text("Open?"), ...Array(12).fill(text("")), text("Pay?")]), /^Open\?⟨U\+000A.*⟩Pay\?$/);
 });
 
-test("a post that is quoted in part says so", () => {
+test("a truncated quotation is labelled as shortened", () => {
   const [, { repliesTo }] = report(
     ["eve", text(`Open?${" Thanks.".repeat(99)} And pay?`)],
     ["bob", text("Yes"), context(1, { replyTo: hash(1) })],

@@ -13,11 +13,11 @@ const members = ["ann", "bob"].map((name) => ({ agent: `agent:${name}`, agentId:
 const findingFor = (states) =>
   signerStatesFinding({ members, existedBefore: TIME, states: signerStates(members, { states, time: TIME }) })[0];
 
-test("active signers have full support, whatever the state of an agent that has not signed", () => {
+test("the report fully confirms the signers if all are active, whatever the state of non-signers", () => {
   assert.equal(findingFor({ ann: ACTIVE, bob: ACTIVE, eve: { state: "retired", since: TIME } }).support, "full");
 });
 
-test("a signer in any other state is named, with the reason", () => {
+test("the signer finding names a signer that is not active and gives the reason", () => {
   for (const [bob, reason] of [
     [{ state: "retired", since: TIME }, /device of bob was retired on 2 January 2027/],
     [{ state: "suspended", since: null }, /had suspended bob/],
@@ -31,7 +31,7 @@ test("a signer in any other state is named, with the reason", () => {
   }
 });
 
-test("a malformed state counts as none, and throws nothing", () => {
+test("a malformed signer state is treated as missing instead of throwing", () => {
   const retired = [null, 5, "soon", "2027-02-30T00:00:00Z"].map((since) => ({ state: "retired", since }));
   for (const bob of [null, "active", { ...ACTIVE, state: "fine" }, { ...ACTIVE, since: TIME }, ...retired])
     assert.match(findingFor({ ann: ACTIVE, bob }).details[1], /does not say whether bob/);

@@ -29,7 +29,7 @@ const post = (hash, text) => ({ hash, address: "agent:alice", content: [{ text }
 const careless = ({ content }) => ({ title: content[0].text.trim(), body: "" });
 const titles = () => Array.from(showing.values(), ({ title }) => title);
 
-test("a click opens only a page of the app, whatever address the deployment has pushed", async () => {
+test("a notification click opens the app's home page if the pushed URL has another origin", async () => {
   const foreign = ["https://evil.example/", "https://app.example.org/", "https://app.example@evil.example/", "//a/", 7];
   for (const navigate of ["https://app.example/inbox", ...foreign]) {
     await (await push(navigate)).update(unseen([post("a", "hello")]), careless);
@@ -41,13 +41,13 @@ test("a click opens only a page of the app, whatever address the deployment has 
   );
 });
 
-test("a device's link names that device too, so that it opens no conversation for anybody else", async () => {
+test("a notification's link includes the receiving device in the conversation address", async () => {
   const own = `u-${"a".repeat(26)}`;
   await (await push(HOME)).update(unseen([post("a", "hello")]), careless, `agent:${own}`);
   assert.equal(showing.get("conclave a").navigate, `${HOME}#conversation=group%3Aalice%2C${own}`);
 });
 
-test("the app can choose a post's page, but none of another site, and its own fragment stays", async () => {
+test("the app can set a notification's URL only within its origin, and an existing fragment is kept", async () => {
   const byText = ({ content }) => ({ title: "Alice", body: "", navigate: content[0].text });
   const posts = [post("a", "deals/7"), post("b", "//evil.example/"), post("c", undefined)];
   await (await push(`${HOME}#/inbox`)).update(unseen(posts), byText);
@@ -68,7 +68,7 @@ function withWindows(...windows) {
   return focused;
 }
 
-test("a click focuses the app at any address, and no other page of its origin", async () => {
+test("a notification click focuses the app's window at any path, but no other same-origin page", async () => {
   const blog = { path: "/blog" };
   const order = { path: "/orders/7", isApp: true };
   const frozen = { path: "/chat/#top" };
@@ -84,7 +84,7 @@ test("a click focuses the app at any address, and no other page of its origin", 
   }
 });
 
-test("a visible page hides a notification only if it is the app", async () => {
+test("a visible page suppresses a notification only if that page is the app", async () => {
   withWindows({ path: "/orders/7", isApp: true, visibilityState: "visible" });
   await push(HOME);
   assert.deepEqual(titles(), []);
@@ -93,13 +93,13 @@ test("a visible page hides a notification only if it is the app", async () => {
   assert.deepEqual(titles(), ["News"]);
 });
 
-test("a click on the app's own notification is left to the app, also if its tag begins like ours", async () => {
+test("handleClick() ignores the app's own notification, even if its tag starts with `conclave`", async () => {
   await registration.showNotification("Update", { tag: "conclave-update", data: null });
   await Tray.handleClick(showing.get("conclave-update"));
   assert.deepEqual([titles(), opened], [["Update"], []]);
 });
 
-test("a post that the app cannot word keeps the plain notification, and hides no other post", async () => {
+test("if formatting a post throws, the generic notification stays and other posts are still shown", async () => {
   await (await push(HOME)).update(unseen([post("a", undefined), post("b", "hello")]), careless);
   assert.deepEqual([titles(), reported], [["hello"], ["TypeError"]]);
 
@@ -109,7 +109,7 @@ test("a post that the app cannot word keeps the plain notification, and hides no
   assert.deepEqual(titles(), ["hello", "News"]);
 });
 
-test("one push does not list the notifications while another shows one, because Chromium would forget that one", async () => {
+test("a push does not list notifications while another push is showing one (Chromium workaround)", async () => {
   const first = await push(HOME);
   const second = await push(HOME);
   const { showNotification, getNotifications } = registration;

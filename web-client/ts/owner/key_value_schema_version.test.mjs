@@ -42,7 +42,7 @@ async function migrate(database, fatalCommit) {
   return commits;
 }
 
-test("only the versions from the baseline to the current one open, and only the current one may be read early", () => {
+test("a store opens if its version is supported, and needs migration unless that version is current", () => {
   for (const [stored, code, isReadable] of [
     [undefined, undefined, false],
     [{ version: VALUES_BASELINE - 1 }, "schema-too-old", false],
@@ -59,13 +59,13 @@ test("only the versions from the baseline to the current one open, and only the 
     );
 });
 
-test("a new store gets the current version in one commit, and its next opening writes nothing", async () => {
+test("a new store gets the current version in one commit, and reopening it writes nothing", async () => {
   const database = storeOf(undefined);
   assert.deepEqual([await migrate(database), await migrate(database)], [1, 0]);
   assert.equal((await versionOf(database)).version, RELEASED + 2);
 });
 
-test("each migration rewrites each value once and counts its bytes, whichever commit fails", async () => {
+test("migrations rewrite each value once and keep the byte count correct, whichever commit fails", async () => {
   const numbers = Array.from({ length: 100 }, (_, at) => 100 + at);
   const expected = [["old", '"kept"'], ...numbers.map((number) => [`renamed/${number}`, `"${number}!"`])];
   const bytes = expected.flat().join("").length;

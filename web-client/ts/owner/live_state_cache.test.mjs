@@ -14,8 +14,8 @@ const stall = { kind: "stall", address: ADDRESS, waitingFor: { for: "votes", mis
 const unavailable = { kind: "conversation", address: ADDRESS, state: "unavailable", detail: "because" };
 const post = (stage) => ({ kind: "post", address: ADDRESS, author: "agent:alice", postId: "pst_1", stage });
 
-describe("the present of an endpoint", () => {
-  test("is the latest event of each subject, and nothing of what is at rest", () => {
+describe("LiveStateCache", () => {
+  test("the cache keeps the latest event for each subject and drops subjects that have been resolved", () => {
     const live = new LiveStateCache();
     for (const event of [online, unavailable, recovery, stall, post("recorded"), post("stored")]) {
       assert.deepEqual(live.apply(event), [event]);
@@ -43,7 +43,7 @@ describe("the present of an endpoint", () => {
     assert.deepEqual(live.currentEvents(), [online]);
   });
 
-  test("ends the waits for invitations and quotas when another tab takes over", () => {
+  test("invitation, quota and member-full states are cleared when another tab takes over", () => {
     const live = new LiveStateCache();
     const invitation = { kind: "invitation", address: ADDRESS, isWaiting: true };
     const quota = { kind: "quota", address: ADDRESS, usedUpBy: ADDRESS };
@@ -62,13 +62,13 @@ describe("the present of an endpoint", () => {
     assert.deepEqual(live.apply(START_EVENT), [...ends, { kind: "missed" }]);
   });
 
-  test("passes a write to the store on, and keeps nothing of it", () => {
+  test("store change events are forwarded but not cached", () => {
     const live = new LiveStateCache();
     for (const change of [{ kind: "value", key: "k" }, { kind: "acknowledgment", ids: ["1"] }, { kind: "contacts" }])
       assert.deepEqual([live.apply(change), live.currentEvents()], [[change], []]);
   });
 
-  test("begins anew with the endpoint of another tab, and what the one before waited for has ended", () => {
+  test("the cache resets and ends pending recoveries and stalls when another tab takes over", () => {
     const live = new LiveStateCache();
     for (const event of [online, unavailable, recovery, stall, post("stored")]) live.apply(event);
     assert.deepEqual(live.apply(START_EVENT), [
@@ -81,8 +81,8 @@ describe("the present of an endpoint", () => {
   });
 });
 
-describe("the use of the storage", () => {
-  test("is full when a write was refused, or one behind another failure was", () => {
+describe("StorageUseMonitor", () => {
+  test("storage is reported as full after a `quota-exceeded` error or an error caused by one", () => {
     const pressures = [];
     const use = new StorageUseMonitor({}, "a store", ({ pressure }) => pressures.push(pressure));
     const rejected = new ConclaveError("quota-exceeded", "no room");
@@ -107,11 +107,11 @@ describe("the content of an uncertified post", () => {
     return posts;
   }
 
-  test("is never kept parsed in a Durable Object", async () => {
+  test("an uncertified post's content is parsed on every access in lazy mode (Durable Objects)", async () => {
     for (const event of await reported(true)) assert.notEqual(event.content, event.content);
   });
 
-  test("is parsed once anywhere else", async () => {
+  test("an uncertified post's content is parsed once and shared when lazy mode is off", async () => {
     const [event, kept] = await reported(false);
     assert.equal(event.content, kept.content);
   });

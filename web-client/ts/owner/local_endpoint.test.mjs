@@ -7,7 +7,7 @@ import { LocalEndpoint } from "./local_endpoint.ts";
 import { createValues } from "../endpoint/key_value_store.ts";
 import { ConclaveError } from "../rules/errors.ts";
 
-test("a call that finds the store closed names the failure that has ended the endpoint, if there is one", async () => {
+test("a call on a closed store rejects with the failure that closed the endpoint, if any", async () => {
   const transact = () => Promise.reject(new ConclaveError("closed", "the store is closed"));
   for (const failure of [undefined, { code: "key-used-elsewhere", message: "a copy has signed", retryable: false }]) {
     const events = new EventHub({}, "a store");
@@ -17,7 +17,7 @@ test("a call that finds the store closed names the failure that has ended the en
   }
 });
 
-test("a full store refuses a value, unless that is exempt from the quota", async () => {
+test("put() fails with `quota-exceeded` on a full store unless the value is exempt from the quota", async () => {
   const written = [];
   const transact = async (_isWrite, _tables, lookups, decide) => written.push(...decide(lookups.map(() => [])));
   const endpoint = new LocalEndpoint({
@@ -30,7 +30,7 @@ test("a full store refuses a value, unless that is exempt from the quota", async
   assert.equal(written.length, 1);
 });
 
-test("a list of deliveries is acknowledged with one event, which has only those that were stored", async () => {
+test("acknowledging a batch of deliveries emits one event with only the ids that succeeded", async () => {
   const reported = [];
   const events = new EventHub({}, "a store");
   events.onStoreChange = ({ ids }) => reported.push(ids);

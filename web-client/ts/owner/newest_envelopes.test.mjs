@@ -27,20 +27,20 @@ async function search(topic, received = 128) {
   return { found: found.length, queries };
 }
 
-test("a topic that has arrived in full needs no query", async () => {
+test("findNewest() makes no query if the whole topic has already been received", async () => {
   assert.deepEqual(await search(topicOf([100, 7])), { found: 100, queries: 0 });
 });
 
-test("an even topic needs one query, however long it is and however busy the others are", async () => {
+test("findNewest() needs one query for evenly spaced sequence ids, whatever their number or spacing", async () => {
   assert.deepEqual(await search(topicOf([140, 1])), { found: 128, queries: 1 });
   for (const gap of [1, 1_000_000]) assert.deepEqual(await search(topicOf([5_000, gap])), { found: 96, queries: 1 });
 });
 
-test("a topic that ends in a burst, or that has become quiet, needs one more", async () => {
+test("findNewest() needs two queries for a topic that ends in a burst or has slowed down", async () => {
   assert.deepEqual(await search(topicOf([1_000, 500], [2_000, 1])), { found: 96, queries: 2 });
   assert.deepEqual(await search(topicOf([1_000, 1], [2_000, 20])), { found: 92, queries: 2 });
 });
 
-test("the search ends after a few queries, with what it has", async () => {
+test("findNewest() returns a partial result after NEWEST_QUERIES_MAX queries", async () => {
   assert.deepEqual(await search(topicOf([1_000, 1], [2, 1e9])), { found: 1, queries: NEWEST_QUERIES_MAX });
 });

@@ -12,7 +12,7 @@ function begin(gate, method) {
   return () => Promise.all([resolve(), ended]);
 }
 
-test("a tab that prepares a send delays the gate's closing, but cannot open it again", async () => {
+test("a send in preparation delays closing the sign-out gate, but cannot reopen a closed gate", async () => {
   const gate = new SignOutSendGate();
   const endUpload = begin(gate, "delayClosingUntil");
   const failSignOut = begin(gate, "closeUntil");

@@ -7,14 +7,18 @@ import { decideSubscriptionAction } from "./push_subscription.ts";
 const USUAL = { stored: "own", current: "own", isGone: false, isRetired: false, isServed: true };
 
 for (const [what, facts, step] of [
-  ["a subscription that matches the store is kept", {}, "keep"],
-  ["one that the push service has ended is replaced", { current: undefined }, "replace"],
-  ["one that the push service or another agent has made is replaced", { current: "other" }, "replace"],
-  ["one that the deployment has dropped is replaced", { isGone: true }, "replace"],
-  ["a retired device ends its subscription", { isRetired: true, isServed: false }, "end"],
-  ["a retired device makes no new one", { isRetired: true, current: undefined }, "keep"],
-  ["a user without push ends the subscription of the user before", { stored: undefined }, "end"],
-  ["an agent that the service worker does not open leaves it alone", { stored: undefined, isServed: false }, "keep"],
-  ["an agent without push makes none", { stored: undefined, current: undefined }, "keep"],
+  ["a subscription that matches the stored URL is kept", {}, "keep"],
+  ["a subscription that the push service has cancelled is replaced", { current: undefined }, "replace"],
+  ["a subscription that differs from the stored URL is replaced", { current: "other" }, "replace"],
+  ["a subscription that the deployment has dropped is replaced", { isGone: true }, "replace"],
+  ["a retired device cancels its subscription", { isRetired: true, isServed: false }, "end"],
+  ["a retired device does not resubscribe", { isRetired: true, current: undefined }, "keep"],
+  ["a user with push disabled cancels the previous user's subscription", { stored: undefined }, "end"],
+  [
+    "an agent that the service worker does not open never cancels another agent's subscription",
+    { stored: undefined, isServed: false },
+    "keep",
+  ],
+  ["an agent with push disabled does not subscribe", { stored: undefined, current: undefined }, "keep"],
 ])
   test(what, () => assert.equal(decideSubscriptionAction({ ...USUAL, ...facts }), step));

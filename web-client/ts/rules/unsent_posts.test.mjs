@@ -10,14 +10,14 @@ const RECOVERING = { conversations: [{ address: BOB }] };
 
 const stateOf = (posts, more) => ({ connection: { state: "online" }, conversations: [], posts, ...more });
 
-test("a reported post is not reported again, but a later post of its conversation is", () => {
+test("conversationsWithUnsent() skips already reported posts but includes a newer unsent post", () => {
   const posts = [recorded("first"), recorded("second")];
   const reported = [...newestUnsentPostIds(stateOf(posts), ANN).values()];
   assert.deepEqual(conversationsWithUnsent(stateOf(posts), ANN, reported), []);
   assert.deepEqual(conversationsWithUnsent(stateOf([...posts, recorded("third")]), ANN, reported), [BOB]);
 });
 
-test("a proposed post is unsent until its signature is published, and again while its conversation recovers", () => {
+test("a proposed post counts as unsent while it is being signed or its conversation is recovering", () => {
   const signed = { ...SIGNING, isSigning: false };
   assert.deepEqual(conversationsWithUnsent(stateOf([SIGNING]), ANN), [BOB]);
   assert.deepEqual(conversationsWithUnsent(stateOf([signed]), ANN), []);
@@ -25,7 +25,7 @@ test("a proposed post is unsent until its signature is published, and again whil
   assert.deepEqual(conversationsWithUnsent(stateOf([{ ...signed, author: BOB }], RECOVERING), ANN), []);
 });
 
-test("a page asks before leaving only if staying would publish a signature", () => {
+test("isAboutToSign() is true only when online and signing a post that is not blocked by recovery", () => {
   assert.equal(isAboutToSign(stateOf([SIGNING])), true);
   assert.equal(isAboutToSign(stateOf([recorded("queued")])), false);
   assert.equal(isAboutToSign(stateOf([SIGNING], { connection: { state: "offline" } })), false);

@@ -9,7 +9,8 @@ import { TabClient } from "./tab_client.ts";
 const never = () => new Promise(() => undefined);
 
 /**
- * Creates fake `PeerConnector` whose channels deliver faster than any port. Only the worker requests the store's lock.
+ * Creates a fake `PeerConnector` whose channels deliver faster than any port. Only the worker requests the store's
+ * lock.
  */
 function fastPeers() {
   const channels = new Set();
@@ -63,13 +64,13 @@ async function pageWithWorker(t) {
   return { page, peers, workerPort, endEndpoint: close };
 }
 
-test("a page's calls to its own worker, and their answers, take no channel", async (t) => {
+test("calls between a page and its own worker bypass the broadcast channel", async (t) => {
   const { page, peers } = await pageWithWorker(t);
   assert.equal(await page.call("name", []), "name");
   assert.deepEqual(new Set(peers.posted), new Set(["hello", "owner"]));
 });
 
-test("a page gets its worker's last answer before it learns that the worker leaves", async (t) => {
+test("a page receives its worker's final response before the worker's shutdown notification", async (t) => {
   const { page, workerPort, endEndpoint } = await pageWithWorker(t);
   await page.call("name", []);
   const left = new Promise((resolve) => page.watch(([{ role }]) => role === "waiting" && resolve("left")));

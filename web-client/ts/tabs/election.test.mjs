@@ -26,7 +26,7 @@ function serving(epoch, isShared = true) {
   return election;
 }
 
-test("a tab leaves its owner when that one leaves or another has the lock, and not for a former owner's goodbye", () => {
+test("a tab disconnects when the owning tab leaves or is replaced, but not when a former one leaves", () => {
   for (const [message, steps, epoch] of [
     [owner("present", "open"), ["stop-timer"], "present"],
     [owner("former", "leaving"), ["stop-timer"], "present"],
@@ -39,13 +39,13 @@ test("a tab leaves its owner when that one leaves or another has the lock, and n
   }
 });
 
-test("a tab takes answers only from its present owner", () => {
+test("a tab accepts responses only from the current store owner", () => {
   const election = attachedTo("present");
   const answer = (epoch) => kinds(election.onOwnerMessage({ kind: "response", epoch, number: 1, result: null }));
   assert.deepEqual([answer("present"), answer("former")], [["receive"], []]);
 });
 
-test("an owner accepts tabs only while it serves, and is silent once it has released the lock", () => {
+test("a store owner accepts tabs only while serving and sends nothing after releasing the lock", () => {
   const election = serving("own");
   assert.deepEqual(election.onStoreMessage(HELLO), [{ kind: "accept", tab: "other", ownership }]);
   election.onStoppedServing();
@@ -54,20 +54,20 @@ test("an owner accepts tabs only while it serves, and is silent once it has rele
   assert.deepEqual([election.onStoreMessage(HELLO), election.announce("leaving")], [[], []]);
 });
 
-test("an owner ignores a late welcome from the owner before it", () => {
+test("a store owner ignores a late welcome message from the previous owner", () => {
   const election = serving("own");
   assert.deepEqual(election.onOwnerMessage(welcome("former")), []);
   assert.equal(election.ownership, ownership);
 });
 
-test("every tab gives way to a newer release, except an owner that does not share", () => {
+test("a tab yields to a newer release unless it owns the store with sharing disabled", () => {
   const steps = [attachedTo("present"), serving("own"), serving("own", false)].map((tab) =>
     kinds(tab.onStoreMessage("newer")),
   );
   assert.deepEqual(steps, [["end"], ["resign"], []]);
 });
 
-test("a tab ends once, stays silent if it still gets the lock, and keeps its endpoint for closing", () => {
+test("a tab that has left the election stays silent if it gets the lock, but can still clean up", () => {
   const election = serving("own");
   assert.deepEqual([election.end(), election.end()], [true, false]);
   election.onLockAcquired("late");

@@ -18,19 +18,19 @@ async function sentFor(messages) {
   return sent;
 }
 
-test("a watch's events are joined, and no response overtakes them", async () => {
+test("EventBatcher batches events per watch and flushes them before sending a response", async () => {
   const response = { kind: "response", epoch: "e", number: 3, result: "" };
   const sent = await sentFor([events(1, "a"), events(2, "a"), events(1, "b"), response, events(1, "c")]);
   assert.deepEqual(sent, [events(1, "a", "b"), events(2, "a"), response, events(1, "c")]);
 });
 
-test("a burst is split into messages of a bounded size", async () => {
+test("EventBatcher splits a burst of events into messages of at most 64 events", async () => {
   const sent = await sentFor(Array.from({ length: 150 }, (_, at) => events(1, at)));
   const sizes = sent.map((message) => message.events.length);
   assert.deepEqual(sizes, [64, 64, 22]);
 });
 
-test("a watch that has lost a message begins again with the next one", async () => {
+test("a watch restarts from the current state when it detects a lost message", async () => {
   const watchers = new Set();
   const owner = {
     watch(watcher) {

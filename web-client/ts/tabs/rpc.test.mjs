@@ -52,7 +52,7 @@ const connectTo = (endpoint, epoch = "epoch", flushLocks = async () => undefined
 const delivery = (letter) => [`dlv_${letter.repeat(43)}`, JSON.stringify({ postId: letter })];
 
 describe("messages between tabs", () => {
-  test("every message of the protocol is read back as it was", () => {
+  test("every protocol message round-trips through parseTabMessage()", () => {
     for (const message of [
       { kind: "hello", tab: "a" },
       { kind: "owner", epoch: "e", state: "opening" },
@@ -70,7 +70,7 @@ describe("messages between tabs", () => {
     }
   });
 
-  test("anything else is nothing, and another protocol shows only its owners and its hellos", () => {
+  test("parseTabMessage() ignores malformed messages and detects tabs on other protocol versions", () => {
     const good = withVersion({ kind: "response", epoch: "e", number: 1, result: "" });
     for (const data of [
       undefined,
@@ -97,7 +97,7 @@ describe("messages between tabs", () => {
     assert.equal(parseTabMessage({ protocol: 1, kind: "hello" }), "older-hello");
   });
 
-  test("the protocol's number stands for these operations and this version of the values", () => {
+  test("the protocol version is pinned to the list of operations and the version of stored values", () => {
     assert.deepEqual(
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
@@ -116,8 +116,8 @@ describe("messages between tabs", () => {
   });
 });
 
-describe("an RPC client of the owner", () => {
-  test("answers come to their own calls, whatever their order", async () => {
+describe("RPC between a tab and the store owner", () => {
+  test("out-of-order responses are matched to the right calls", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const one = rpc.call("history", ["1"]);
@@ -127,7 +127,7 @@ describe("an RPC client of the owner", () => {
     assert.deepEqual(await Promise.all([one, two]), ["first", "second"]);
   });
 
-  test("a failure crosses with its class, code, words, retryability and cause", async () => {
+  test("an error keeps its class, code, message, retryable flag and cause across RPC", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const sending = rpc.call("send", []);
@@ -141,7 +141,7 @@ describe("an RPC client of the owner", () => {
     assert.ok(failure.cause.cause instanceof RangeError);
   });
 
-  test("an abort rejects with the signal's reason at once and reaches the owner", async () => {
+  test("aborting a call rejects it with the signal's reason and propagates to the store owner", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const controller = new AbortController();
@@ -151,7 +151,7 @@ describe("an RPC client of the owner", () => {
     assert.ok(endpoint.asked[0].signal.aborted);
   });
 
-  test("the owner sends no answer to a call that was aborted", async () => {
+  test("the store owner does not respond to an aborted call", async () => {
     const endpoint = new Scripted();
     const answered = [];
     const session = connectTo(endpoint).server.accept(({ number }) => answered.push(number));
@@ -162,7 +162,7 @@ describe("an RPC client of the owner", () => {
     assert.deepEqual(answered, [2]);
   });
 
-  test("a call that waits while the owner's endpoint ends gets no answer, and is left for the next owner", async () => {
+  test("a call pending when the store owner's endpoint closes stays pending until the tab disconnects", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const outcome = rpc.call("peek", [0, true]).catch((reason) => reason);
@@ -172,7 +172,7 @@ describe("an RPC client of the owner", () => {
     assert.equal(await outcome, DISCONNECTED);
   });
 
-  test("what waits when the owner is gone is to be asked again, and a late answer is nobody's", async () => {
+  test("pending and new calls reject with DISCONNECTED after a disconnect, despite a late response", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const sending = rpc.call("send", []);
@@ -182,7 +182,7 @@ describe("an RPC client of the owner", () => {
     assert.equal(await rpc.call("send", []).catch((reason) => reason), DISCONNECTED);
   });
 
-  test("a tab has no more than its quota of calls open, on either side", async () => {
+  test("both the RPC client and the server enforce the limit on pending calls per tab", async () => {
     const endpoint = new Scripted();
     const { rpc, server } = connectTo(endpoint);
     const waiting = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", []));
@@ -206,7 +206,7 @@ describe("an RPC client of the owner", () => {
     );
   });
 
-  test("a call beyond what the owner still carries out of given up ones is refused and not left without an answer", async () => {
+  test("aborted calls count toward the pending call limit until the store owner finishes them", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const controller = new AbortController();
@@ -223,13 +223,13 @@ describe("an RPC client of the owner", () => {
     assert.equal(await taken, "page");
   });
 
-  test("a failure with a code that is not known here is a failure all the same", () => {
+  test("deserializeError() preserves an unknown error code in a ConclaveError", () => {
     const failure = deserializeError({ code: "of-a-later-release", message: "away", retryable: true });
     assert.ok(failure instanceof ConclaveError);
     assert.deepEqual([failure.code, failure.message, failure.retryable], ["of-a-later-release", "away", true]);
   });
 
-  test("a watch begins with the present state and ends on both sides", async () => {
+  test("watch() delivers the current state first, and stopping it removes the store owner's listener", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const received = [];
@@ -242,7 +242,7 @@ describe("an RPC client of the owner", () => {
   });
 });
 
-describe("the readers of several tabs", () => {
+describe("message readers in multiple tabs", () => {
   /**
    * A fake endpoint that follows the wasm module's rules: it has one subscriber, which starts at the oldest
    * unacknowledged delivery.
@@ -297,7 +297,7 @@ describe("the readers of several tabs", () => {
   };
 
   // CONV-M08
-  test("a second reader is refused unless it takes over, and then the first waits for it to leave", async () => {
+  test("a second reader is rejected unless it takes over, and the first resumes when it leaves", async () => {
     const { endpoint, tab } = owner();
     const first = tab();
     const rejected = tab();
@@ -311,7 +311,7 @@ describe("the readers of several tabs", () => {
     assert.deepEqual(first.got, ["a"], "it was not acknowledged");
   });
 
-  test("a reader finishes its message before a newer one gets any", async () => {
+  test("a newer reader receives no messages until the previous reader finishes its current one", async () => {
     const { endpoint, tab } = owner();
     for (const letter of "ab") endpoint.add(letter);
     const older = tab(1);
@@ -325,7 +325,7 @@ describe("the readers of several tabs", () => {
     assert.deepEqual([older.got, newer.got], [["a"], ["b"]]);
   });
 
-  test("the newest reader has the turn, in whatever order the readers reach a new owner", async () => {
+  test("the newest reader receives the messages regardless of the order in which readers connect", async () => {
     const { endpoint, tab } = owner();
     const middle = tab(2);
     const newest = tab(3);
@@ -339,7 +339,7 @@ describe("the readers of several tabs", () => {
     assert.deepEqual(oldest.got, [undefined], "a waiting reader can end");
   });
 
-  test("a delivery that is on its way to a cancelled reader is not handed out", async () => {
+  test("a subscription discards an in-flight delivery when it is cancelled", async () => {
     const { rpc } = connectTo({ call: async (operation) => (operation === "next" ? delivery("a") : 1) });
     const late = { call: (...args) => rpc.call(...args).finally(() => args[0] === "next" && taken.cancel()) };
     const taken = new TabSubscription(
@@ -349,7 +349,7 @@ describe("the readers of several tabs", () => {
     assert.equal(await taken.next(), undefined);
   });
 
-  test("a reader that died just now does not keep the next one out, and one that leaves meanwhile takes no turn", async () => {
+  test("readers whose tabs have just closed do not block the next reader from receiving messages", async () => {
     const { endpoint, tab } = owner(async () => {
       for (const gone of [dead, leaving]) gone.leave();
     });
@@ -363,7 +363,7 @@ describe("the readers of several tabs", () => {
   });
 });
 
-describe("a subscription over several owners", () => {
+describe("a subscription across changes of store owner", () => {
   /** Creates a subscription, and lets the test start each successive store owner. */
   const subscription = () => {
     let arrived;
@@ -393,7 +393,7 @@ describe("a subscription over several owners", () => {
     };
   };
 
-  test("what was given out and not acknowledged is not given out again; what was on its way is not lost", async () => {
+  test("a change of store owner neither duplicates delivered messages nor loses in-flight ones", async () => {
     const { taken, comes, goes } = subscription();
     const read = () => taken.next();
     const one = read();
@@ -411,7 +411,7 @@ describe("a subscription over several owners", () => {
     assert.deepEqual(await two, delivery("b"));
   });
 
-  test("an endpoint that ends elsewhere does not end the iteration; to cancel it does", async () => {
+  test("a subscription survives the store owner's endpoint closing, and ends when cancelled", async () => {
     const { taken, comes, goes } = subscription();
     const reading = taken.next();
     const first = await comes();
@@ -428,7 +428,7 @@ describe("a subscription over several owners", () => {
     await cancelled;
   });
 
-  test("a cancelled wait for the next owner ends at once", async () => {
+  test("cancelling a subscription that is waiting for a new store owner ends it immediately", async () => {
     const { taken, comes, goes } = subscription();
     const reading = taken.next();
     await comes();
@@ -478,7 +478,7 @@ describe("a subscription over several owners", () => {
     }
   }
 
-  test("an iteration that is ended while it begins is not in the way of the next", async () => {
+  test("a DeliveryIterator aborted while subscribing does not block the next iterator", async () => {
     const client = clientOver(() => delivery("a"));
     const controller = new AbortController();
     const first = new DeliveryIterator(client, controller).next();
@@ -488,7 +488,7 @@ describe("a subscription over several owners", () => {
     assert.deepEqual(await first, { done: true, value: undefined });
   });
 
-  test("an iteration that failed is not in the way of the next", async () => {
+  test("a DeliveryIterator that failed does not block the next iterator", async () => {
     const client = clientOver((subscription) => {
       if (subscription === 1) throw new ConclaveError("unknown", "a stored message does not decode");
       return delivery("a");
@@ -497,7 +497,7 @@ describe("a subscription over several owners", () => {
     assert.equal((await new DeliveryIterator(client).next()).value.message.postId, "a");
   });
 
-  test("what has ended listens to its signal no longer", async () => {
+  test("Broadcast and DeliveryIterator remove their abort listeners when iteration ends", async () => {
     const { signal } = new AbortController();
     await new Broadcast().subscribe([], signal).return();
     await new DeliveryIterator(clientOver(), { signal }).return();

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ValueCache } from "./key_value_cache.ts";
 
-test("a tab reads its own write, even if it misses the event", async () => {
+test("ValueCache returns the updated value after its own write, even without a change event", async () => {
   let stored = 1;
   const values = { get: async () => stored, update: async (_, change) => (stored = change(stored)) };
   const cache = new ValueCache({ values, onEvent: () => undefined, closed: new Promise(() => undefined) });

@@ -60,12 +60,12 @@ class Driver {
   }
 }
 
-test("a flooding sender delays another by one handler, in however many conversations it writes", () => {
+test("a sender who floods several conversations delays another sender by only one handler call", () => {
   const driver = new Driver().add("known", "eve 1", "eve 2", "eve 3 a", "eve 4 b", "ann 1", "ann 2");
   assert.deepEqual(driver.order(), ["eve 1", "ann 1", "eve 3 a", "ann 2", "eve 4 b", "eve 2"]);
 });
 
-test("the ranks take turns, preferred and known senders first, so neither a crowd nor a known sender starves the others", () => {
+test("preferred, known and unknown senders take turns in that order, so no rank starves", () => {
   const driver = new Driver().add("stranger", "s1 1", "s2 1", "s3 1").add("known", "ann 1", "ann 2", "ann 3");
   assert.deepEqual(driver.add("preferred", "boss 1").order(), [
     "boss 1",
@@ -78,27 +78,27 @@ test("the ranks take turns, preferred and known senders first, so neither a crow
   ]);
 });
 
-test("senders who keep coming back do not overtake one who waits", () => {
+test("a newly arrived sender does not overtake a sender who is already waiting", () => {
   const driver = new Driver().add("known", "ann 1", "eve 1", "ann 2");
   driver.end(driver.settle()[0], "advance", "finish");
   driver.end(driver.settle()[0], "advance", "finish");
   assert.deepEqual(driver.add("known", "mal 1").order(), ["ann 2", "mal 1"]);
 });
 
-test("one sender and one conversation each take only one slot, and a conversation keeps its order", () => {
+test("each sender and each conversation uses at most one slot, and conversations stay in order", () => {
   const driver = new Driver(4).add("known", "ann 1 team", "ann 2 team", "bob 1 team", "ann 3", "cem 1");
   assert.deepEqual(driver.settle(), ["ann 1 team", "cem 1"]);
   const inTeam = driver.order().filter((name) => name.endsWith("team"));
   assert.deepEqual(inTeam, ["ann 1 team", "ann 2 team", "bob 1 team"]);
 });
 
-test("strangers' lookups are limited, and no known sender waits for them", () => {
+test("at most four checks of strangers run concurrently, and they do not block known senders", () => {
   const driver = new Driver().add("stranger", ...Array.from({ length: 9 }, (_, at) => `s${at} 1`));
   assert.deepEqual([driver.settle(/^s/), driver.running.size], [[], 4]);
   assert.deepEqual(driver.add("known", "ann 1", "ann 2").order(/^s/), ["ann 1", "ann 2"]);
 });
 
-test("a failing message holds up only its sender's later ones there, and comes again with exponential backoff", () => {
+test("a failed message backs off exponentially, blocking only its sender in that conversation", () => {
   const driver = new Driver().add("known", "eve 1 team", "eve 2 team", "ann 1 team", "eve 3");
   const waits = [driver.end(driver.settle()[0], "fail", driver.now)];
   assert.deepEqual(driver.order(), ["ann 1 team", "eve 3"]);
@@ -115,7 +115,7 @@ test("a failing message holds up only its sender's later ones there, and comes a
   assert.deepEqual([driver.settle(), driver.end("eve 2 team", "fail", driver.now)], [["eve 2 team"], 1_000]);
 });
 
-test("a failed handler is checked again, and a failed reply does not run the handler again", () => {
+test("a failed handler is retried from the check step, and a failed reply from the finish step", () => {
   const driver = new Driver().add("known", "ann 1");
   const stepAfterFailure = () => {
     driver.now += driver.end("ann 1", "fail", driver.now);
@@ -129,7 +129,7 @@ test("a failed handler is checked again, and a failed reply does not run the han
   assert.equal(stepAfterFailure(), "finish");
 });
 
-test("a release ends the wait of a held message, and not that of a failed one", () => {
+test("releaseHeld() resumes a held message but not a failed one", () => {
   const driver = new Driver().add("known", "ann 1", "bob 1");
   driver.settle(/./);
   driver.end("ann 1", "hold", 0);
@@ -138,7 +138,7 @@ test("a release ends the wait of a held message, and not that of a failed one", 
   assert.deepEqual(driver.order(), ["ann 1"]);
 });
 
-test("a message that waits for a device is tried once a day in the end, and at once after a release", () => {
+test("a message held for a device backs off to daily retries, and runs at once on releaseHeld()", () => {
   const driver = new Driver().add("known", "ann 1");
   for (let count = 0; count < 20; count++) {
     driver.now = count === 0 ? 0 : driver.scheduler.nextRetryAt;
@@ -150,7 +150,7 @@ test("a message that waits for a device is tried once a day in the end, and at o
   assert.deepEqual(driver.order(), ["ann 1"]);
 });
 
-test("a message that is read twice is handled once", () => {
+test("a message that is added twice is handled once", () => {
   const driver = new Driver().add("known", "ann 1");
   driver.scheduler.add({ name: "again", sender: "ann", conversation: "ann", sequence: 0 }, "known");
   assert.deepEqual(
@@ -159,13 +159,13 @@ test("a message that is read twice is handled once", () => {
   );
 });
 
-test("a user with many devices delays another by one handler", () => {
+test("a user with many devices delays another user by only one handler call", () => {
   const driver = new Driver().add("known", "eve:a 1", "eve:b 1", "eve:c 1", "eve:a 2", "ann:a 1", "ann:a 2");
   assert.deepEqual(driver.order(), ["eve:a 1", "ann:a 1", "eve:b 1", "ann:a 2", "eve:c 1", "eve:a 2"]);
   assert.equal(driver.scheduler.isBusy, false);
 });
 
-test("a step does not look at the other conversations that wait", () => {
+test("starting and completing a job does not scan the other waiting conversations", () => {
   const scheduler = new FairScheduler(1, 1_000);
   let looks = 0;
   for (let at = 0; at < 1_000; at++) {
@@ -177,7 +177,7 @@ test("a step does not look at the other conversations that wait", () => {
   assert.ok(looks < 10, `${looks} looks`);
 });
 
-test("the devices of one user take one slot for checks, so slow checks of theirs delay nobody else", () => {
+test("a user's devices share one check slot, so their slow checks do not block other senders", () => {
   const driver = new Driver();
   for (const [sequence, sender] of ["ann:a", "ann:b", "ann:c", "ann:d"].entries())
     driver.scheduler.add({ name: sender, sender, conversation: sender, sequence: 100 + sequence }, "known", "ann");
@@ -185,7 +185,7 @@ test("the devices of one user take one slot for checks, so slow checks of theirs
   assert.deepEqual([...driver.running.keys()], ["ann:a", "ben 1"]);
 });
 
-test("interrupted messages are handled one at a time, and those that wait keep no slot from a new message", () => {
+test("interrupted messages are recovered one at a time, leaving other slots free for new messages", () => {
   const driver = new Driver(2).add("known", "ann 1", "ben 1", "cem 1");
   driver.interrupted = new Set(["ann 1", "ben 1", "cem 1"]);
   assert.deepEqual(driver.settle(), ["ann 1"]);
@@ -196,7 +196,7 @@ test("interrupted messages are handled one at a time, and those that wait keep n
   assert.deepEqual(driver.settle(), ["eve 1", "ben 1"]);
 });
 
-test("an interrupted message needs a free slot, and keeps its conversation's order", () => {
+test("an interrupted message waits for a free slot and keeps its place in its conversation", () => {
   const driver = new Driver().add("known", "ann 1", "ben 1 team", "cem 1 team");
   driver.interrupted.add("ben 1 team");
   assert.deepEqual(driver.settle(), ["ann 1"]);

@@ -38,7 +38,7 @@ async function attempts(failures, credential = numbered("token")) {
   return lines;
 }
 
-test("a call renews its proof once and its token once", async () => {
+test("a call is retried once with a new proof and once with a new token", async () => {
   assert.deepEqual(await attempts([PROOF, TOKEN, TOKEN]), [
     "token1 proof1 retry",
     "token1 proof2 retry",
@@ -46,11 +46,11 @@ test("a call renews its proof once and its token once", async () => {
   ]);
 });
 
-test("a proof that is refused twice ends the call with a failure that may pass", async () => {
+test("a call fails with `unavailable` after its proof is rejected twice", async () => {
   assert.deepEqual(await attempts([PROOF, PROOF]), ["token1 proof1 retry", "token1 proof2 unavailable"]);
 });
 
-test("a fixed token, a retired device and any other failure get no second attempt", async () => {
+test("a call is not retried for a rejected fixed token, a retired device or an internal error", async () => {
   assert.deepEqual(await attempts([TOKEN], "fixed"), ["fixed proof1 unauthenticated"]);
   assert.deepEqual(await attempts([rejection("permission-denied", "DEVICE_RETIRED")]), ["token1 proof1 unavailable"]);
   assert.deepEqual(await attempts([rejection("internal")]), ["token1 proof1 internal"]);

@@ -22,7 +22,7 @@ function read(pieces) {
   return { messages, end: reader.finish() };
 }
 
-describe("frames of a response", () => {
+describe("FrameReader", () => {
   const trailers = "grpc-status:3\r\ngrpc-message:a%20%C3%A9\r\ngrpc-status-details-bin:AQI\r\n";
   const body = Buffer.concat([frame(text("one")), frame(text("")), frame(text("three")), frame(text(trailers), 0x80)]);
   const whole = {
@@ -30,7 +30,7 @@ describe("frames of a response", () => {
     end: { code: "invalid-argument", message: "a é", details: new Uint8Array([1, 2]), isFromServer: true },
   };
 
-  test("a body is read the same however it is cut in two or three", () => {
+  test("parsing gives the same result wherever a body is split into two or three chunks", () => {
     for (let first = 0; first <= body.length; first += 1) {
       for (let second = first; second <= body.length; second += 1) {
         const pieces = [body.subarray(0, first), body.subarray(first, second), body.subarray(second)];
@@ -39,22 +39,22 @@ describe("frames of a response", () => {
     }
   });
 
-  test("a body is read the same byte by byte", () => {
+  test("parsing gives the same result when a body arrives one byte at a time", () => {
     assert.deepEqual(read([...body].map((byte) => [byte])), whole);
   });
 
-  test("a body that ends before its trailers is of unknown outcome", () => {
+  test("a body truncated before the end of its trailers gives a local `unavailable` status", () => {
     for (let length = 0; length < body.length; length += 1) {
       const { end } = read([body.subarray(0, length)]);
       assert.deepEqual([end.code, end.isFromServer], ["unavailable", false], `${length}`);
     }
   });
 
-  test("what comes after the trailers is not read", () => {
+  test("frames after the trailers are ignored", () => {
     assert.deepEqual(read([body, frame(text("late"))]), whole);
   });
 
-  test("any bytes are read or refused, the same however they are cut", () => {
+  test("random bytes give the same result whether or not they are split into chunks", () => {
     const draw = seededRandom(chooseSeed(7));
     for (let round = 0; round < 2_000; round += 1) {
       const garbage = Array.from({ length: draw(40) }, () => [0, 0, 0, 1, 0x80, draw(256)][draw(6)]);
@@ -63,7 +63,7 @@ describe("frames of a response", () => {
     }
   });
 
-  test("a frame that is too long, compressed or of an unknown flag ends the call, and not by the server's word", () => {
+  test("an oversized, compressed or unknown frame ends the call with a local `internal` status", () => {
     const tooLong = Buffer.alloc(5);
     tooLong.writeUInt32BE(MESSAGE_BYTES_MAX + 1, 1);
     for (const bytes of [
@@ -78,15 +78,15 @@ describe("frames of a response", () => {
     }
   });
 
-  test("a written frame is one that is read", () => {
+  test("framed() encodes a message as a gRPC-Web frame", () => {
     assert.deepEqual(Buffer.from(framed(text("hello"))), frame(text("hello")));
   });
 });
 
-describe("a status", () => {
+describe("gRPC status parsing", () => {
   const status = (fields) => parseStatus((name) => fields[name]);
 
-  test("is what the header says, and a code that is none is unknown", () => {
+  test("parseStatus() reads `grpc-status` and maps an invalid code to `unknown`", () => {
     assert.equal(status({}), undefined);
     assert.equal(status({ "grpc-status": "0" }).code, "ok");
     assert.equal(status({ "grpc-status": " 14 " }).code, "unavailable");
@@ -94,7 +94,7 @@ describe("a status", () => {
       assert.equal(status({ "grpc-status": none }).code, "unknown", none);
   });
 
-  test("follows from the head of a response as the table shared with the gateway says", () => {
+  test("statusFromResponseHead() matches the table of cases shared with the gateway", () => {
     const table = readFileSync(new URL("../../../../tests/support/status_by_head.txt", import.meta.url), "utf8");
     for (const row of table.match(/^\d.*/gm)) {
       const [http, contentType, grpcStatus, code] = row.split(/ +/);
@@ -108,7 +108,7 @@ describe("a status", () => {
     }
   });
 
-  test("keeps escapes that are none, and details with padding or without", () => {
+  test("parseStatus() keeps invalid percent escapes and decodes padded or unpadded details", () => {
     assert.equal(status({ "grpc-status": "2", "grpc-message": "100% %zz %4" }).message, "100% %zz %4");
     for (const details of ["AQ==", "AQ"]) {
       assert.deepEqual(status({ "grpc-status": "2", "grpc-status-details-bin": details }).details, new Uint8Array([1]));
@@ -116,7 +116,7 @@ describe("a status", () => {
     assert.equal(status({ "grpc-status": "2", "grpc-status-details-bin": "ä!" }).details.length, 0);
   });
 
-  test("a trailer whose name is none becomes no status", () => {
+  test("trailers with an invalid name are ignored", () => {
     const reader = new FrameReader();
     reader.push(new Uint8Array(frame(text("grpc- status:0\r\n:0\r\ngrpc-status:5\r\n"), 0x80)));
     assert.equal(reader.finish().code, "not-found");

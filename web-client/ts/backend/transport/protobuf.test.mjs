@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { FOLDER, generate } from "../../../tools/wire_types.mjs";
 
-test("the generated code is current", () => {
+test("the committed protobuf code matches the generator's output", () => {
   const names = fs.globSync("**/*.ts", { cwd: FOLDER });
   const committed = new Map(names.map((name) => [name, fs.readFileSync(path.join(FOLDER, name), "utf8")]));
   assert.ok(

@@ -13,15 +13,15 @@ function waitsOf(waiter, delayMs) {
 }
 const counts = (delayMs) => ["app", "joining", "running"].map((waiter) => waitsOf(waiter, delayMs).length);
 
-test("only a running endpoint waits more than ten times", () => {
+test("only a running endpoint retries a rate-limited call more than ten times", () => {
   assert.deepEqual(counts(10_000), [10, 10, 20]);
 });
 
-test("only a joining endpoint refuses to wait more than ten seconds", () => {
+test("only a joining endpoint gives up when the rate limit's delay exceeds ten seconds", () => {
   assert.deepEqual(counts(10_001), [10, 0, 20]);
 });
 
-test("each wait is the limit's delay and a growing back-off", (t) => {
+test("each retry waits for the rate limit's delay plus an exponential backoff", (t) => {
   t.mock.method(Math, "random", () => 0.5);
   assert.deepEqual(waitsOf("app", 1_000).slice(0, 3), [1_100, 1_200, 1_400]);
 });

@@ -1,4 +1,4 @@
-// Tests when a connection suspects, tries and avoids WebSockets.
+// Tests how `SocketHealth` decides when to test whether WebSockets are blocked, and when to avoid them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ function suspect() {
   return health;
 }
 
-test("a failed socket is suspect but not blocked, and gets one trial when a body works", () => {
+test("after a WebSocket fails, a working HTTP stream triggers exactly one trial socket", () => {
   const health = suspect();
   assert.deepEqual([health.isSuspect, health.isBlocked(0)], [true, false]);
   assert.deepEqual(
@@ -21,13 +21,13 @@ test("a failed socket is suspect but not blocked, and gets one trial when a body
   assert.deepEqual([health.isSuspect, health.onHttpStreamWorked()], [false, undefined]);
 });
 
-test("a dropped suspicion needs no trial", () => {
+test("no trial socket is requested after clearSuspicion()", () => {
   const health = suspect();
   health.clearSuspicion();
   assert.deepEqual([health.isSuspect, health.onHttpStreamWorked()], [false, undefined]);
 });
 
-test("a network that comes and goes during a trial starts no second one", () => {
+test("another WebSocket failure does not start a second trial socket while one is pending", () => {
   const health = suspect();
   health.onHttpStreamWorked();
   health.clearSuspicion();
@@ -36,7 +36,7 @@ test("a network that comes and goes during a trial starts no second one", () => 
   assert.deepEqual([health.isSuspect, health.onHttpStreamWorked()], [true, undefined]);
 });
 
-test("a block lasts ten minutes, even if a socket gets through meanwhile", () => {
+test("WebSockets stay blocked for ten minutes, even if one connects in the meantime", () => {
   const health = suspect();
   health.onHttpStreamWorked();
   health.block(1_000);

@@ -8,7 +8,7 @@ import { decode, encode, definedFields, toSafeInteger, toSizedMessage, WireError
 
 const envelope = (kind, value) => encode(ClientEnvelopeSchema, { payload: { case: kind, value } });
 
-test("a field is refused if it would be sent as another value", () => {
+test("encode() rejects a field value that would be coerced or truncated", () => {
   for (const [kind, field, right, ...wrong] of [
     ["groupMessage", "shouldPush", true, 1],
     ["groupMessage", "data", Uint8Array.of(1), [1], "a"],
@@ -21,7 +21,7 @@ test("a field is refused if it would be sent as another value", () => {
   }
 });
 
-test("a sized message has the length of its encoding, and keeps its bytes when the caller changes them", () => {
+test("toSizedMessage() returns the encoded length and copies the caller's bytes", () => {
   const data = Buffer.of(1, 2, 3);
   const bytes = envelope("groupMessage", { data });
   const { message, length } = toSizedMessage(ClientEnvelopeSchema, {
@@ -31,11 +31,11 @@ test("a sized message has the length of its encoding, and keeps its bytes when t
   assert.deepEqual([encode(ClientEnvelopeSchema, message), length], [bytes, bytes.length]);
 });
 
-test("empty bytes of another realm are omitted like any others", () => {
+test("encode() omits an empty Uint8Array from another JavaScript realm", () => {
   assert.deepEqual(envelope("groupMessage", { data: runInNewContext("new Uint8Array()") }), Uint8Array.of(0x0a, 0));
 });
 
-test("an unknown field is skipped, and a malformed one is refused", () => {
+test("decode() skips unknown fields and rejects malformed ones", () => {
   const unknown = [0x7d, 1, 2, 3, 4, 0x79, 1, 2, 3, 4, 5, 6, 7, 8, 0x7a, 1, 9, 0x78, 5];
   const read = decode(PublishErrorSchema, Uint8Array.of(...unknown, 0x08, 7, ...unknown));
   assert.deepEqual(definedFields(read), { index: 7, reason: 0, message: "" });
@@ -53,13 +53,13 @@ test("an unknown field is skipped, and a malformed one is refused", () => {
   }
 });
 
-test("a field that ends outside its message is refused", () => {
+test("decode() rejects a field that extends past the end of its enclosing message", () => {
   const { output } = QueryService.method.query;
   assert.equal(decode(output, Uint8Array.of(0x12, 2, 0x08, 1)).continuation.hasMore, true);
   assert.throws(() => decode(output, Uint8Array.of(0x12, 1, 0x08, 1)), WireError);
 });
 
-test("a number is refused, not rounded", () => {
+test("toSafeInteger() rejects an unsafe integer instead of rounding it", () => {
   assert.equal(toSafeInteger(2n ** 53n - 1n), Number.MAX_SAFE_INTEGER);
   assert.throws(() => toSafeInteger(2n ** 53n), WireError);
 });

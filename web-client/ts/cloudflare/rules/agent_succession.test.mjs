@@ -17,7 +17,7 @@ const opened = (lineage, name, previousNames = []) =>
 const first = opened(EMPTY_AGENT_HISTORY, "shop");
 const second = opened(first, "shop-2", ["shop"]);
 
-test("a changed name needs the present one in `previousNames`, and a former name never opens again", () => {
+test("renaming an agent requires its current name in `previousNames`, and old names cannot be reused", () => {
   for (const previousNames of [[], ["shpo"]])
     assert.throws(() => selectAgentStore(first, "shop-2", previousNames), /previousNames: \["shop"\]/);
   for (const previousNames of [[], ["shop-2"]])
@@ -27,13 +27,13 @@ test("a changed name needs the present one in `previousNames`, and a former name
     assert.throws(() => parseFormerNames("shop-2", given), { code: "invalid-options" });
 });
 
-test("an agent keeps its store, whatever `previousNames` says later", () => {
+test("an agent keeps its store when `previousNames` changes later", () => {
   assert.deepEqual(selectAgentStore(first, "shop", ["other"]), first.current);
   assert.deepEqual(selectAgentStore(second, "shop-2", []), second.current);
   assert.notEqual(second.current.prefix, first.current.prefix);
 });
 
-test("a former store goes after 30 days, or when the successor needs its room", () => {
+test("a former agent's store is due for deletion after 30 days, or at once when storage runs low", () => {
   assert.equal(deletionDueAt(first, 9e9), Infinity);
   assert.equal(deletionDueAt(second, 8e9), 5 + 30 * DAY_MS);
   assert.equal(deletionDueAt(second, 8.5e9), 0);

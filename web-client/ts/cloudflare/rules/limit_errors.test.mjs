@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LimitErrorDeduplicator } from "./limit_errors.ts";
 
-test("each limit is reported once, its end and a short wait are not, and strangers cannot crowd out the agent's own", () => {
+test("each limit is reported once, and a flood of invitations cannot suppress a storage error", () => {
   const reports = new LimitErrorDeduplicator(true);
   const codeOf = (event) => reports.errorToReport({ ...event }, 0)?.code;
   const address = "agent:ann";
@@ -20,7 +20,7 @@ test("each limit is reported once, its end and a short wait are not, and strange
   assert.equal(codeOf({ kind: "storage", pressure: "full" }), "quota-exceeded");
 });
 
-test("an invitation that waits for the app's choice is no limit", () => {
+test("an invitation that is waiting for the app's decision is not reported as a limit error", () => {
   const invitation = { kind: "invitation", address: "agent:ann", from: "agent:ann", isWaiting: true };
   assert.equal(new LimitErrorDeduplicator(false).errorToReport(invitation, 0), undefined);
 });

@@ -35,14 +35,14 @@ class Agent {
   }
 }
 
-test("an agent sweeps daily, and scrubs after every seventh sweep", () => {
+test("maintenance runs the sweep job daily and the scrub job after every seventh sweep", () => {
   const agent = new Agent();
   assert.deepEqual(agent.run(), ["sweep", "sweep m", "scrub", "scrub m"]);
   const slices = Array.from({ length: 7 }, () => agent.sleep().run().length);
   assert.deepEqual([slices, agent.now], [[2, 2, 2, 2, 2, 2, 4], START + 7 * DAY_MS]);
 });
 
-test("a new round of subscriptions begins the sweep again at once, and a scrub then goes on", () => {
+test("a new subscription round restarts the sweep at once, and an interrupted scrub then resumes", () => {
   const agent = new Agent();
   agent.run(3);
   agent.round = 2;
@@ -51,7 +51,7 @@ test("a new round of subscriptions begins the sweep again at once, and a scrub t
   assert.deepEqual(agent.run(), ["sweep", "sweep m", "scrub m"]);
 });
 
-test("a slice that does not end is repeated after a pause", () => {
+test("an interrupted maintenance slice is retried after ten minutes", () => {
   const agent = new Agent();
   agent.run(1);
   agent.state = stateBeforeSlice(agent.state, agent.now);

@@ -6,7 +6,7 @@ import { addUsage, REPLY_BYTES, exhaustedBudget } from "./reply_budget.ts";
 
 const DAY_MS = 86_400_000;
 
-test("a party's replies end at its budget, at its reserve when all have used theirs, and begin again the next day", () => {
+test("a party's daily reply budget shrinks to a small reserve once the shared budget is exhausted", () => {
   let all;
   const flood = () => {
     let own;

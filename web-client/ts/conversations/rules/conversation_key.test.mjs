@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { SORT_POSITION_PREFIX } from "../../rules/conversation_keys.ts";
 import { conversationValueKey } from "./conversation_key.ts";
 
-test("two large groups that differ only in their last letter have two keys, which the store takes", () => {
+test("long group addresses that differ in their last letter get distinct keys within the size limit", () => {
   for (let length = 980; length < 1_060; length++) {
     const [one, other] = ["a", "b"].map((last) =>
       conversationValueKey(SORT_POSITION_PREFIX, "group:".padEnd(length, "member,") + last),

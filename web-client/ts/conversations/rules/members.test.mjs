@@ -13,7 +13,7 @@ const formsOf = (address) => toConversationAddresses(parseAddress(address, OWN),
 const groupOf = (count) => `group:${Array.from({ length: count }, (_, at) => `name-${at}`)}`;
 const member = (name, user, device = "ok") => ({ agent: `agent:${name}`, user: user && `user:${user}`, device });
 
-test("every way to write a conversation gives the same two addresses", () => {
+test("every spelling of a conversation address normalises to the same `address` and `sharedAddress`", () => {
   for (const address of ["agent:bob", "group:bob", "group:own,bob"])
     assert.deepEqual(formsOf(address), { address: "agent:bob", sharedAddress: "group:bob,own" });
   for (const address of ["group:zoe,bob", "group:zoe,own,bob"])
@@ -21,7 +21,7 @@ test("every way to write a conversation gives the same two addresses", () => {
   assert.equal(membersOf(parseAddress(groupOf(31), OWN), OWN).length, 32);
 });
 
-test("an invalid address is refused with its fault", () => {
+test("parseAddress() rejects an invalid address with a message that explains the problem", () => {
   for (const [address, message] of [
     ["user:ann", /"user:ann" is not a conversation address.*addressWith/],
     ["room:eyJ9", /"room:eyJ9" is not a conversation address/],
@@ -36,7 +36,7 @@ test("an invalid address is refused with its fault", () => {
     assert.throws(() => parseAddress(address, OWN), { code: "invalid-address", message });
 });
 
-test("a device is no member of a group that names another device of its user in its place", () => {
+test("checkMembership() rejects a group that lists only another device of the same user", () => {
   const viewer = { address: "agent:phone", user: "user:ann" };
   const own = [member("laptop", "ann"), member("phone", "ann")];
   const members = [member("desk", "ben"), ...own];
@@ -51,7 +51,7 @@ test("a device is no member of a group that names another device of its user in 
   checkMembership("group:bob", [member("bob"), member("own")], { address: OWN, user: undefined });
 });
 
-test("a conversation that has begun bears as many retired members as its quorum leaves out, and a new one none", () => {
+test("a conversation ends if retirements make a quorum impossible or happen before the first post", () => {
   const ending = (size, retired, posts) => {
     const others = Array.from({ length: size - 1 }, (_, at) =>
       member(`d${at}`, `u${at}`, at < retired ? "retired" : "ok"),
@@ -77,7 +77,7 @@ test("a conversation that has begun bears as many retired members as its quorum 
 
 const NOW = 1_800_000_000_000;
 
-test("a wait is shown after five seconds, and not while a backlog is being certified", () => {
+test("pending members are shown after a five-second grace period, which restarts on progress", () => {
   const grace = new PendingMembersGracePeriod();
   grace.end();
   assert.equal(grace.needsStartTime, false);
@@ -87,14 +87,14 @@ test("a wait is shown after five seconds, and not while a backlog is being certi
   assert.equal(grace.recordWaitAndGetRemainingMs(8, NOW + 9_000), 0);
 });
 
-test("a view that opens shows an old wait at once, and any other within five seconds", () => {
+test("a newly opened view counts the time already waited towards the five-second grace period", () => {
   const remaining = [-60_000, -1_000, 60_000].map((ms) =>
     new PendingMembersGracePeriod().recordWaitAndGetRemainingMs(7, NOW, NOW + ms),
   );
   assert.deepEqual(remaining, [0, 4_000, 5_000]);
 });
 
-test("a retired member is awaited only if it alone holds up a proposed post", () => {
+test("a retired member is listed as pending only if no one else's signature is missing", () => {
   const members = [member("own"), member("ann", "ann", "retired"), member("ben"), member("cem")];
   assert.deepEqual(pendingMembersToShow({ for: "proposal", members: ["agent:ann"] }, members), []);
   assert.deepEqual(pendingMembersToShow({ for: "signatures", members: ["agent:ann", "agent:ben"] }, members), [
@@ -103,7 +103,7 @@ test("a retired member is awaited only if it alone holds up a proposed post", ()
   assert.deepEqual(pendingMembersToShow({ for: "signatures", members: ["agent:ann"] }, members), ["agent:ann"]);
 });
 
-test("a group names a move only if the other members cannot end the wait", () => {
+test("a member's device switch is reported only if the other members cannot certify the post", () => {
   function movesOf({ moved, awaited = "bcd", retired = "", posts = 1 }) {
     const members = ["a", "b", "c", "d"].map((name) => ({
       ...member(name, name, name === retired ? "retired" : "ok"),

@@ -76,21 +76,21 @@ const YES = yesBelow([HELLO], [FIVE, ASIDE, ACCEPT]);
 
 for (const [name, posts, kinds] of [
   ["are certified as they were shown", [FIVE, ASIDE, ACCEPT, YES], []],
-  ["interleave in another way", [ASIDE, FIVE, ACCEPT, YES], ["reordered"]],
-  ["have one replaced", [THREE, ASIDE, ACCEPT, YES], ["missing"]],
+  ["are interleaved differently", [ASIDE, FIVE, ACCEPT, YES], ["reordered"]],
+  ["include one that was replaced", [THREE, ASIDE, ACCEPT, YES], ["missing"]],
   ["are reordered", [ACCEPT, ASIDE, FIVE, YES], ["reordered"]],
-  ["have one slipped in", [FIVE, THREE, ASIDE, ACCEPT, YES], ["crossed"]],
-  ["have one repeated", [FIVE, ASIDE, ACCEPT, FIVE, YES], ["crossed"]],
-  ["have one withheld", [ASIDE, ACCEPT, YES], ["missing"]],
-  ["are followed by one that she has not seen", [FIVE, ASIDE, ACCEPT, THREE, YES], ["crossed"]],
+  ["have another post inserted among them", [FIVE, THREE, ASIDE, ACCEPT, YES], ["crossed"]],
+  ["include one that is certified twice", [FIVE, ASIDE, ACCEPT, FIVE, YES], ["crossed"]],
+  ["include one that is withheld", [ASIDE, ACCEPT, YES], ["missing"]],
+  ["are followed by one that its author has not seen", [FIVE, ASIDE, ACCEPT, THREE, YES], ["crossed"]],
   ["are certified after it", [FIVE, ASIDE, YES, ACCEPT], ["overtaking"]],
 ]) {
-  test(`the marks of a yes to announced posts that ${name}`, () => {
+  test(`a reply is marked only for discrepancies when the announced posts it answers ${name}`, () => {
     assert.deepEqual(marksOf(YES, [HELLO, ...posts]), kinds);
   });
 }
 
-test("a note names exactly the posts that were slipped in or have changed places", () => {
+test("`crossed` and `reordered` marks identify exactly the inserted or reordered posts", () => {
   const markBelow = (...posts) => rowsOf(certified([HELLO, ...posts, YES])).at(-1).marks;
   assert.deepEqual(markBelow(FIVE, THREE, ASIDE, ACCEPT), [{ kind: "crossed", isWarning: false, first: 3, last: 3 }]);
   assert.deepEqual(markBelow(FIVE, ACCEPT, ASIDE), [{ kind: "reordered", isWarning: false, order: [4, 3] }]);
@@ -99,7 +99,7 @@ test("a note names exactly the posts that were slipped in or have changed places
   ]);
 });
 
-test("a restored draft names no post that arrived after its first keystroke, wherever the loaded rows start", () => {
+test("a restored draft's `after` ignores posts certified since typing began, whichever page is loaded", () => {
   const history = certified([HELLO, FIVE, THREE, ACCEPT]);
   const reachedUpTo = lastCertifiedBeforeGap(rowsOf([...history.slice(0, 2), ...announced([THREE])]));
   assert.deepEqual(reachedUpTo, { position: 1, hash: FIVE.hash });
@@ -113,7 +113,7 @@ test("a restored draft names no post that arrived after its first keystroke, whe
   for (const start of [0, 3]) assert.equal(contextBelow(rowsFrom(start), { reachedUpTo: START }).after, null);
 });
 
-test("a context names the last certified post of another member, and lists the uncertified ones as they were shown", () => {
+test("a context lists the last certified post from others, then their uncertified posts in order", () => {
   const history = certified([HELLO, post(ANN, "Hi")]);
   assert.deepEqual(contextBelow([]), { after: null, announced: [], meanwhile: [] });
   const present = rowsOf([...history, ...announced([ASIDE, YES, FIVE, ACCEPT, THREE])]);
@@ -124,21 +124,21 @@ test("a context names the last certified post of another member, and lists the u
   });
 });
 
-test("a yes is marked, whatever becomes of a post that was announced while she wrote", () => {
+test("a reply is marked if a post was announced while it was typed, wherever that post ends up", () => {
   const yes = yesTo(rowsOf(announced([THREE])), { present: rowsOf(announced([THREE, FIVE])) });
   assert.deepEqual(marksOf(yes, [THREE, FIVE, yes]), ["crossed"]);
   assert.deepEqual(marksOf(yes, [THREE, yes, FIVE]), ["overtaking"]);
   assert.deepEqual(marksOf(yes, [THREE, yes]), ["missing"]);
 });
 
-test("a yes below a failed post does not seem to answer the one before", () => {
+test("a reply written below a failed post is marked `missing`", () => {
   const members = [{ agent: BEN, device: "retired" }];
   const rows = rowsOf([...certified([THREE]), ...announced([FIVE])], { members });
   assert.equal(rows[1].status, "failed");
   assert.deepEqual(marksOf(yesTo(rows), [THREE, yesTo(rows)]), ["missing"]);
 });
 
-test("a yes below a gap is marked, whether the app, a held device or a preview made it", () => {
+test("a reply written below a gap is marked `crossed`, whatever caused the gap", () => {
   const history = [HELLO, ASIDE, ACCEPT];
   const [preview] = announced([ACCEPT]);
   const held = rowsOf(certified(history), { members: [{ agent: CEM, device: "unaccepted" }] });
@@ -152,7 +152,7 @@ test("a yes below a gap is marked, whether the app, a held device or a preview m
     assert.deepEqual(marksOf(yesTo(rows), [...history, yesTo(rows)]), ["crossed"]);
 });
 
-test("a yes below unread posts in an older page is noted from the first of them", () => {
+test("a reply's `crossed` mark starts at the first unread post, even if that post is not loaded", () => {
   const history = [HELLO, FIVE, THREE, ACCEPT];
   const [row] = rowsOf(certified(history).slice(3), { start: 3 });
   // The result must not depend on `followsGap`, which is not set on rows that were read while the store was still being
@@ -167,12 +167,12 @@ test("a yes below unread posts in an older page is noted from the first of them"
   assert.equal(contextBelow(typedEarlier, { lastRead: { position: 1, hash: FIVE.hash } }).after, HELLO.hash);
 });
 
-test("a post in a preview is not called a replacement for what the gap lacks", () => {
+test("a previewed reply is marked `unchecked` if posts in its context may be in the gap", () => {
   const preview = announced([ACCEPT, YES]);
   assert.deepEqual(kindsOf(YES, rowsOf([...certified([HELLO]), ...preview], { belowGap: preview[0] })), ["unchecked"]);
 });
 
-test("a page without the start does not judge a list of posts that may reach above it", () => {
+test("a reply is marked `unchecked` if its context may list posts before the loaded page", () => {
   const yes = yesBelow([], [FIVE, ACCEPT]);
   const history = certified([FIVE, ACCEPT, yes]);
   assert.deepEqual(kindsOf(yes, rowsOf(history.slice(1), { start: 1 })), ["unchecked"]);
@@ -181,20 +181,20 @@ test("a page without the start does not judge a list of posts that may reach abo
   assert.deepEqual(kindsOf(yes, rowsOf(belowSlipped, { start: 1 })), ["unchecked"]);
 });
 
-test("a page without the start does not pass off a missing post as a crossing", () => {
+test("with partial history, a reply to a possibly missing post is marked `unchecked`, not `crossed`", () => {
   const yes = post(ANN, "yes", { after: FIVE.hash });
   const page = (...below) => rowsOf(certified([HELLO, THREE, yes, ...below]).slice(1), { start: 1 });
   assert.deepEqual([kindsOf(yes, page()), kindsOf(yes, page(FIVE))], [["unchecked"], ["missing"]]);
   assert.ok(needsEarlierPosts(page(), false));
 });
 
-test("a reply does not quote a hidden post", () => {
+test("a reply does not quote a hidden post from an unaccepted device", () => {
   const reply = post(BEN, "No", { after: ASIDE.hash, replyTo: ASIDE.hash });
   const [row] = rowsOf(certified([ASIDE, reply]), { members: [{ agent: CEM, device: "unaccepted" }] });
   assert.deepEqual([row.quotation, row.marks], ["not-shown", []]);
 });
 
-test("on a page of her own posts, the next one follows what the last did", () => {
+test("if only the user's own posts are loaded, a new post's context continues from the last one's", () => {
   const plain = certified([HELLO, yesBelow([HELLO], [])]);
   assert.equal(contextBelow(rowsOf(plain.slice(1))).after, HELLO.hash);
   const history = certified([HELLO, FIVE, ASIDE, ACCEPT, YES]);
@@ -202,7 +202,7 @@ test("on a page of her own posts, the next one follows what the last did", () =>
   assert.equal(contextBelow(rowsOf(history, { start: 4 }), { earlier: history.slice(0, 4) }).after, ACCEPT.hash);
 });
 
-test("a yes to more announced posts than a context lists gets a warning", () => {
+test("a reply to more than 64 announced posts gets the `other-posts` warning", () => {
   for (const [length, kinds] of [
     [64, []],
     [65, ["other-posts"]],
@@ -226,7 +226,7 @@ const othersIn = (posts) => posts.filter(({ author }) => author !== ANN);
  */
 const LIES = fc.array(fc.tuple(fc.nat(5), fc.nat(1), fc.array(fc.nat(11), { maxLength: 1 })), { maxLength: 3 });
 
-test("whatever liars have certified, a yes is unmarked only below what its author was shown", () => {
+test("under random tampering, a reply is unmarked exactly when earlier posts match those shown", () => {
   const property = (history, pending, lies, place, start) => {
     const yes = yesBelow(history, pending);
     const stock = [THREE, ASIDE, ...pending, ...history];
@@ -257,7 +257,7 @@ test("whatever liars have certified, a yes is unmarked only below what its autho
   return fc.assert(fc.property(postsNamed("old"), postsNamed("new"), LIES, fc.nat(12), fc.nat(8), property), RUNS);
 });
 
-test("honest posts get only notes, however they interleave and cross", () => {
+test("honest posts get notes but no warnings, however they are interleaved", () => {
   const property = (history, pending, later, turns) => {
     const yes = yesBelow(history, pending);
     const queues = Object.groupBy([...pending, yes, ...later], ({ author }) => author);
@@ -294,7 +294,7 @@ function* screensAfter(history) {
       yield { posts, history: posts.slice(0, total), pending: posts.slice(total) };
 }
 
-/** Returns the recollection and rows of Ann's view after it has shown one more screen. */
+/** Returns the `ShownPostLog` and the rows of Ann's view after it has shown one more screen. */
 function showScreen({ shownLog }, { history, pending }) {
   const passed =
     shownLog.start < history.length ? shownLog.reconcileWithCertified(history.slice(shownLog.start)) : shownLog;
@@ -329,7 +329,7 @@ function* answers() {
   }
 }
 
-test("in every small history, no change goes unmarked and no honest one gets a warning", () => {
+test("in every small history, all tampering is marked and honest posts get no warning", () => {
   const byAuthor = (posts) => [BEN, CEM].map((author) => posts.filter((one) => one.author === author));
   /** Returns whether, for each author, the posts in `before` are a prefix of those in `after`. */
   const continues = (before, after) =>

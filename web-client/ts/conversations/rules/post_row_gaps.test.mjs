@@ -18,19 +18,19 @@ const PAGE = {
 };
 const UNREAD_ABOVE = { ...PAGE, unread: new Set(["older", "loaded"]), allDeliveries: [post("older"), post("loaded")] };
 
-test("a post in an older page is a gap until it is marked as read", () => {
+test("an unread post in an unloaded older page counts as a gap until it is marked as read", () => {
   assert.deepEqual([gapIn(UNREAD_ABOVE), gapIn(PAGE)], ["unread", undefined]);
 });
 
-test("an own post does not close the gap, because it may have been written below that gap too", () => {
+test("the user's own post does not close a gap of unread posts above it", () => {
   assert.equal(gapIn({ ...UNREAD_ABOVE, rows: [{ mine: true, marks: [] }] }), "unread");
 });
 
-test("no older page is offered for a preview, although its gap is above the first row", () => {
+test("the gap above a preview is reported as `loading`", () => {
   assert.equal(gapIn({ ...PAGE, rows: [{ followsGap: true }], preview: [post("newest")] }), "loading");
 });
 
-test("no older page is offered for the posts of a new device, unless it also has unread ones", () => {
+test("a gap from an unaccepted device is reported as `hidden`, unless there are also unread posts", () => {
   const members = [{ agent: "agent:phone", device: "unaccepted" }];
   const withHeld = (page) => ({
     ...page,

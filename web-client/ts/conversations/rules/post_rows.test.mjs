@@ -38,7 +38,7 @@ const reportOf = (posts) =>
 
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
 
-test("the rows keep the certified order, whatever times the posts claim, and the uncertified posts follow", () => {
+test("rows list certified posts in certified order regardless of their dates, then uncertified posts", () => {
   const pending = [dated("c", 1, { stage: "sent" }), dated("d", 0, { stage: "recorded", author: OWN })];
   const shown = rows(history(dated("a", 4e12), dated("b", 5)), pending);
   assert.deepEqual(lines(shown), ["a certified", "b certified", "c sent", "d waiting"]);
@@ -48,7 +48,7 @@ test("the rows keep the certified order, whatever times the posts claim, and the
   );
 });
 
-test("a row has every field that the report shows of its post", () => {
+test("a row has the same text as the export report, plus the post's date and `replyTo`", () => {
   const entries = history(
     post("a", { content: [...textPart("pay\u202e 01"), { type: "data", value: { sum: 10 } }] }),
     post("b"),
@@ -71,7 +71,7 @@ test("a row has every field that the report shows of its post", () => {
   assert.match(shown[0].text, /U\+202E/);
 });
 
-test("a part in a form that Conclave no longer has is shown whole, as data, in a row and in the report", () => {
+test("a content part in an obsolete format is shown as raw JSON in both rows and reports", () => {
   const words = "and-the-house";
   for (const value of [
     { conclave: "hello" },
@@ -95,7 +95,7 @@ test("a part in a form that Conclave no longer has is shown whole, as data, in a
   }
 });
 
-test("an announced post gives way to the one that is certified under its id, and keeps its key", () => {
+test("a certified post replaces the announced post with the same id and keeps its row key", () => {
   const announced = post("a", { stage: "sent", hash: hashOf("lie"), content: textPart("a lie") });
   const [before] = rows([], [announced]);
   const after = rows(history(post("a")), [announced]);
@@ -103,7 +103,7 @@ test("an announced post gives way to the one that is certified under its id, and
   assert.equal(after[0].key, before.key);
 });
 
-test("nobody hides a row by taking another author's id, and each key leads to its post", () => {
+test("posts with the same id from different authors get distinct row keys that parse back", () => {
   const shown = rows(history(post("a"), post("a", { author: OWN })));
   assert.deepEqual(
     shown.map(({ key }) => parseRowKey(key)),
@@ -115,7 +115,7 @@ test("nobody hides a row by taking another author's id, and each key leads to it
   assert.equal(parseRowKey("anything"), undefined);
 });
 
-test("a post that cannot be certified any more is failed, and never shown as a wait", () => {
+test("a post that can no longer be certified is shown as failed instead of pending", () => {
   const pending = [
     post("b", { stage: "proposed", signedBy: [] }),
     post("c", { stage: "sent" }),
@@ -127,7 +127,7 @@ test("a post that cannot be certified any more is failed, and never shown as a w
   assert.deepEqual(lines(rows([], pending, { device: "retired" })), ["b sent", "c failed", "d waiting"]);
 });
 
-test("a row names its author's user, marks a retired device, and hides one that is not accepted", () => {
+test("rows name the author's user, flag retired devices and omit posts from unaccepted devices", () => {
   const entries = history(post("a", { author: "agent:phone" }), post("b"), post("c"), post("d"));
   const checks = new Map([
     [entries[2], "retired"],
@@ -143,7 +143,7 @@ test("a row names its author's user, marks a retired device, and hides one that 
   );
 });
 
-test("the others' posts are unread until they are acknowledged or seen, except those of a held device", () => {
+test("unreadHashes() excludes seen posts, the user's own posts and posts from unaccepted devices", () => {
   const members = [
     { agent: BOB, user: undefined, device: "ok" },
     { agent: "agent:held", user: "user:bob", device: "unaccepted" },
@@ -161,7 +161,7 @@ test("the others' posts are unread until they are acknowledged or seen, except t
   assert.deepEqual([...unread], [hashOf("a"), hashOf("b")]);
 });
 
-test("reading rows finishes the pages before them, and no row that was not shown", () => {
+test("marking rows as read also acknowledges older pages, but not unshown rows or newer pages", () => {
   const unread = new Set(["a", "b", "c", "announced"].map(hashOf));
   const loaded = rows(history(post("a"), post("b"), post("c")), [post("announced", { stage: "sent" })], { unread });
   const marks = (read, hasNewer, more = []) => {
@@ -174,13 +174,13 @@ test("reading rows finishes the pages before them, and no row that was not shown
   assert.deepEqual(marks(["a", "b"], true, ["newer"]), [[], ["older", "a", "b"]]);
 });
 
-test("reading a post that was certified after the inbox was read stores its hash", () => {
+test("marking a post as read stores its hash if its delivery has not been loaded yet", () => {
   const loaded = rows(history(post("a")), [post("a", { stage: "sent" })], { unread: new Set([hashOf("a")]) });
   const marks = planMarkRead(new Set([hashOf("a")]), { rows: loaded, hasNewer: false, deliveries: [] });
   assert.deepEqual(marks, { see: [hashOf("a")], acknowledge: [] });
 });
 
-test("a line shows the newest post, and no announced post that later ones have passed", () => {
+test("pickLastPost() prefers an announced post only if it is newer and not dated in the future", () => {
   const last = (entries, at) => pickLastPost(rows(entries, [dated("announced", at, { stage: "sent" })]), 100)?.text;
   const entries = history(dated("certified", 50));
   assert.deepEqual(
@@ -190,7 +190,7 @@ test("a line shows the newest post, and no announced post that later ones have p
   assert.equal(last([], 200), "announced");
 });
 
-test("the list goes by the backend's time of a post, whatever date its author gives", () => {
+test("the conversation list uses a post's backend arrival time instead of its author's date", () => {
   const arrivals = new Map([
     [hashOf("postdated"), 50],
     [hashOf("backdated"), 60],
@@ -200,7 +200,7 @@ test("the list goes by the backend's time of a post, whatever date its author gi
   assert.equal(nextSortPosition(undefined, shown[1], 1, 100).time, 60);
 });
 
-test("a window follows the end of the history, except after a jump, and stays inside the history", () => {
+test("the window tracks the newest posts except after a jump, and is clamped to the history", () => {
   const after = (...moves) =>
     Object.values(moves.reduce((window, move) => moveWindow(window, move, 100, 10), undefined));
   assert.deepEqual(after("stay"), [90, Infinity]);
@@ -213,7 +213,7 @@ test("a window follows the end of the history, except after a jump, and stays in
   assert.deepEqual(moveWindow(undefined, "older", 0, 10), { start: 0, end: Infinity });
 });
 
-test("no author stays on top of the list by a false time, or sinks a conversation by one", () => {
+test("a false post date cannot pin a conversation to the top of the list or move it down", () => {
   const first = nextSortPosition(undefined, { hash: "a", at: 9_000 }, 1, 100);
   assert.deepEqual(first, { posts: 1, hash: "a", time: 100 });
   assert.equal(nextSortPosition(first, { hash: "a", at: 9_000 }, 1, 500).time, 100);
@@ -225,7 +225,7 @@ test("no author stays on top of the list by a false time, or sinks a conversatio
   assert.ok(sortingTime(undefined, true) > Date.now());
 });
 
-test("a preview has only the posts of its conversation that the endpoint has not read, whatever text it gave them", () => {
+test("a preview omits posts from other conversations and posts that the endpoint already has", () => {
   const read = post("read", { address: BOB });
   const newest = post("newest", { address: BOB });
   const previews = [
@@ -235,7 +235,7 @@ test("a preview has only the posts of its conversation that the endpoint has not
   assert.deepEqual(uncertifiedPosts({ posts: [read], previews }, BOB), { pending: [read], preview: [newest] });
 });
 
-test("rows that are marked as read after a jump to an older page acknowledge no post between the two pages", () => {
+test("marking rows as read after jumping to an older page does not acknowledge skipped posts", () => {
   const deliveries = ["offer", "correction", "question"].map((hash) => ({ hash }));
   const { acknowledge } = planMarkRead(new Set(["question"]), {
     rows: [{ hash: "offer" }],

@@ -22,20 +22,20 @@ function pausesOf(wait, count) {
   });
 }
 
-test("the pause doubles from a minute up to a day, or up to an hour while a post waits", () => {
+test("the poll interval doubles from a minute up to a day, or up to an hour while a post is pending", () => {
   assert.deepEqual(pausesOf("none", 14), [1, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 1440, 1440]);
   assert.deepEqual(pausesOf("post", 9), [1, 1, 2, 4, 8, 16, 32, 60, 60]);
   assert.deepEqual(pausesOf("first-post", 6), [1, 1, 1, 1, 1, 1.25]);
 });
 
-test("a wait that ends within a minute causes no poll, and does not restart the backoff", () => {
+test("a post that is pending for under a minute neither triggers a poll nor resets the backoff", () => {
   const schedule = new LookupSchedule(0);
   schedule.recordLookup(60 * MINUTE);
   assert.equal(schedule.scheduleNext("post", 70 * MINUTE), MINUTE);
   assert.equal(schedule.scheduleNext("none", 70.5 * MINUTE), 49.5 * MINUTE);
 });
 
-test("a poll that cannot be made stays due, without a busy loop", () => {
+test("a poll that could not run stays due and is rescheduled without busy looping", () => {
   const schedule = new LookupSchedule(0);
   schedule.markDueIfElapsed(schedule.scheduleNext("none", 0));
   assert.deepEqual([schedule.scheduleNext("none", MINUTE), schedule.isDue], [MINUTE, true]);

@@ -21,7 +21,7 @@ const post = (name) => ({
 });
 const history = (length) => Array.from({ length }, (_, position) => ({ ...post(position), position }));
 
-test("a new post makes one row, however many are loaded", () => {
+test("appending a post builds one new row and reuses all the others", () => {
   const cache = new RowCache();
   const posts = history(100);
   const before = new Set(cache.buildRows(posts.slice(0, -1), FACTS));
@@ -32,7 +32,7 @@ test("a new post makes one row, however many are loaded", () => {
   );
 });
 
-test("after any change of the posts or the facts, the rows are those that an empty cache makes", () => {
+test("cached rows equal freshly built rows after any change to the inputs", () => {
   const [a, b, c] = history(3);
   const announced = { ...post(2), stage: "sent" };
   const states = Object.entries({

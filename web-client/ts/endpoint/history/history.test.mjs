@@ -37,15 +37,15 @@ const clientOf = (...sizes) => {
 };
 const read = (client) => new History(client, new HistorySnapshotCache(), "agent:bob", {});
 
-describe("pages of a history", () => {
-  test("an export has everything, however many items a page has", async () => {
+describe("history pagination", () => {
+  test("an export contains the whole history regardless of page size", async () => {
     for (const sizes of [[items.length], [1, items.length - 1], items.map(() => 1)]) {
       assert.equal(await (await exportHistory(clientOf(...sizes), "agent:bob", undefined)).text(), file);
       assert.equal((await read(clientOf(...sizes))).entries.length, end[0]);
     }
   });
 
-  test("in a Durable Object, posts of deeply nested data take about the memory of their text", async () => {
+  test("a lazy History keeps deeply nested posts in less than twice the memory of their JSON", async () => {
     const count = 100;
     const content = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{"":'.repeat(58)}0${"}".repeat(58)}`)) }];
     const record = JSON.parse(items[0]);
@@ -71,7 +71,7 @@ describe("pages of a history", () => {
     assert.deepEqual(entries[count - 1].content, content);
   });
 
-  test("a page that is empty before the end fails the reading: what is missing is not passed over in silence", async () => {
+  test("reading or exporting a history fails with `corrupt` if a page is empty before the end", async () => {
     for (const sizes of [[0], [1, 0]]) {
       for (const reading of [
         () => exportHistory(clientOf(...sizes), "agent:bob", undefined),
@@ -99,7 +99,7 @@ describe("exporting a range", () => {
     },
   });
 
-  test("includes the re-anchors between its records, but none before or after them", async () => {
+  test("exportRange() includes re-anchors between its records, but none before or after them", async () => {
     const [first, second, reanchor, third] = items;
     const ranges = [
       [0, 0, [first]],
@@ -115,7 +115,7 @@ describe("exporting a range", () => {
     }
   });
 
-  test("fails if the range ends after the last post", async () => {
+  test("exportRange() fails with `not-found` if the range ends after the last post", async () => {
     for (const from of [0, 3])
       await assert.rejects(exportRange(storeOf(25), "agent:bob", from, 3), { code: "not-found" });
   });

@@ -28,12 +28,12 @@ function tabOn(t, device) {
 }
 
 for (const [what, ahead, change] of [
-  ["a fast clock is set right", 2, { ahead: 0 }],
-  ["a slow clock is set right", -2, { ahead: 0 }],
-  ["a clock is set back", 0, { ahead: -72 }],
+  ["a fast device clock is corrected", 2, { ahead: 0 }],
+  ["a slow device clock is corrected", -2, { ahead: 0 }],
+  ["the device clock is set back", 0, { ahead: -72 }],
   ["the device sleeps", 2, { slept: 8 }],
 ])
-  test(`a post has the deployment's time at once, and offline, after ${what}`, async (t) => {
+  test(`the deployment clock stays correct while offline after ${what}`, async (t) => {
     const device = { ahead };
     const tab = tabOn(t, device);
     tab.connect();
@@ -42,7 +42,7 @@ for (const [what, ahead, change] of [
     assert.deepEqual([tab.error(), await tab.checkedError()], [0, 0]);
   });
 
-test("a clock that is set ahead looks like a sleep, so a post waits for the deployment's time", async (t) => {
+test("checkedNow() resynchronises with the deployment after the device clock jumps forward", async (t) => {
   const device = { ahead: 0 };
   const tab = tabOn(t, device);
   tab.connect();
@@ -51,14 +51,14 @@ test("a clock that is set ahead looks like a sleep, so a post waits for the depl
   assert.deepEqual([await tab.checkedError(), tab.error()], [0, 0]);
 });
 
-test("a clock that is set right before the first connection needs no correction", (t) => {
+test("no offset is applied if the device clock is corrected before the first connection", (t) => {
   const device = { ahead: 2, isOffline: true };
   const tab = tabOn(t, device);
   device.ahead = 0;
   assert.equal(tab.error(), 0);
 });
 
-test("an answer that a jump has overtaken is not used", async (t) => {
+test("a clock offset is discarded if the device clock jumps while it is being fetched", async (t) => {
   const device = { ahead: 2 };
   const tab = tabOn(t, device);
   tab.connect();

@@ -29,7 +29,7 @@ async function statesOf(sends) {
   return sends.map(({ state }) => state).join();
 }
 
-test("a send that is cancelled while it waits ends at once, and the others keep their order", async () => {
+test("cancelling a queued send rejects it at once and preserves the order of the others", async () => {
   const pending = create();
   const cancel = new AbortController();
   const sends = [undefined, cancel.signal, undefined].map((signal) => begin(pending, "agent:bob", signal));
@@ -39,7 +39,7 @@ test("a send that is cancelled while it waits ends at once, and the others keep 
   assert.equal(await statesOf(sends), "stored,cancelled,storing");
 });
 
-test("only a missing network also fails the sends that wait behind, and only in that conversation", async () => {
+test("a network failure fails the sends queued in the same conversation, but other errors do not", async () => {
   const pending = create();
   const sends = ["bob", "bob", "bob", "eve"].map((name) => begin(pending, `agent:${name}`));
   sends[0].store.reject(new ConclaveError("content-invalid", "too long"));
@@ -48,13 +48,13 @@ test("only a missing network also fails the sends that wait behind, and only in 
   assert.equal(await statesOf(sends), "content-invalid,network-unavailable,network-unavailable,storing");
 });
 
-test("a full list refuses a send", async () => {
+test("a send is rejected when IN_FLIGHT_MAX sends are already pending", async () => {
   const pending = create();
   const sends = Array.from({ length: IN_FLIGHT_MAX + 1 }, () => begin(pending, "agent:bob"));
   assert.equal(await statesOf(sends.slice(-2)), "waiting,certification-unavailable");
 });
 
-test("`settled` also waits for a send that begins during its quiet time", async () => {
+test("waitUntilIdle() also waits for a send that starts during its quiet period", async () => {
   const pending = create();
   let send;
   const client = { call: async () => void (send ??= begin(pending, "agent:bob")) };
@@ -64,7 +64,7 @@ test("`settled` also waits for a send that begins during its quiet time", async 
   assert.equal(await stateAtEnd, "stored");
 });
 
-test("a device's sends share one announcement, and a send repeats one that has failed or ended", async () => {
+test("pending sends share one `announceSends` call, which a later send restarts if it has ended", async () => {
   const calls = [];
   const call = (_operation, _args, signal) => new Promise((_, reject) => calls.push({ signal, reject }));
   const pending = new PendingSends({ call }, { canSignOut: true });

@@ -19,7 +19,7 @@ function sendFailingAt(step, error) {
   return sendOnce(client, new PendingSends(client, { canSignOut: false }), "agent:bob", "key", "hello", {});
 }
 
-test("a `sendOnce` that is turned away after its post is stored says that the post is pending", async () => {
+test("sendOnce() fails with `delivery-pending` if it is interrupted after storing the post", async () => {
   const closed = new EndpointEndReason(undefined).errorFor("sendOnce", false);
   const signingOut = new ConclaveError("certification-unavailable", "this device is signing out", { retryable: true });
   for (const cause of [closed, signingOut, tooManyCallsError("sendOnce")]) {
@@ -28,7 +28,7 @@ test("a `sendOnce` that is turned away after its post is stored says that the po
   }
 });
 
-test("a `sendOnce` whose stored post can never be certified keeps its error", async () => {
+test("sendOnce() rethrows the original error if the stored post can never be certified", async () => {
   const ended = new ConclaveError("certification-unavailable", "the conversation has ended");
   await assert.rejects(sendFailingAt("wait", ended), (error) => error === ended);
 });

@@ -6,7 +6,7 @@ import { Endpoint } from "../../endpoint/endpoint.ts";
 import { HOST, selectHost } from "../select_host.ts";
 import { browser } from "./browser.ts";
 
-test("`deleteStore` refuses a store that another tab is using, and deletes it once that tab has left", async (t) => {
+test("deleteStore() fails with `store-locked` until another tab has released the store", async (t) => {
   const remove = t.mock.fn(async () => undefined);
   const destroy = t.mock.fn(async () => undefined);
   const options = { [HOST]: { ...browser, remove, vault: () => ({ destroy }) } };

@@ -1,5 +1,5 @@
-// Tests the client's push `PushRecipient` against a model of the backend, with crashes, lost responses and restores
-// from backup.
+// Tests the client's `PushRecipient` against a model of the backend, with crashes, lost responses and restores from
+// backup.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -111,7 +111,7 @@ class World {
 }
 
 // PUSH-201, PUSH-238, PUSH-260, PUSH-265
-test("after any crashes, lost answers and restores, one update leaves exactly the wanted subscriptions", async () => {
+test("one update repairs the subscriptions after any mix of crashes, lost responses and restores", async () => {
   for (let seed = 1; seed <= 300; seed += 1) {
     const world = new World();
     const draw = seededRandom(seed);
@@ -155,7 +155,7 @@ test("after any crashes, lost answers and restores, one update leaves exactly th
 });
 
 // PUSH-255, PUSH-264
-test("only differences are sent, 1,000 at a time, and an idle recipient is renewed at each opening and after six hours", async () => {
+test("update() sends only changes, in batches of 1,000, and renews on reopening and after six hours", async () => {
   const world = new World();
   const recipient = await world.enabled(WEBHOOK);
   const callsOf = async (updated) => (await updated.update(), world.calls.splice(0).length);
@@ -169,7 +169,7 @@ test("only differences are sent, 1,000 at a time, and an idle recipient is renew
   assert.equal(world.topics.length, 2_001);
 });
 
-test("an update that sees a few topics leaves the others alone, and its row does not grow with them", async () => {
+test("a partial update leaves other topics subscribed and keeps the stored row small", async () => {
   const world = new World();
   world.wanted = range(500);
   await world.enabled(WEBHOOK);
@@ -187,7 +187,7 @@ test("an update that sees a few topics leaves the others alone, and its row does
   );
 });
 
-test("the topics of a call without an answer keep their subscriptions until an update sees them", async () => {
+test("topics from an unanswered call stay subscribed until an update covers them", async () => {
   const world = new World();
   world.wanted = range(3);
   const recipient = await world.enabled(WEBHOOK);
@@ -204,7 +204,7 @@ test("the topics of a call without an answer keep their subscriptions until an u
 });
 
 // PUSH-262
-test("at the deployment's limit, a contact takes the place of a stranger", async () => {
+test("at the subscription limit, a higher-priority topic evicts the lowest-priority one", async () => {
   const world = new World();
   const recipient = await world.enabled(WEBHOOK);
   [world.topicsMax, world.wanted] = [4, range(4)];
@@ -215,7 +215,7 @@ test("at the deployment's limit, a contact takes the place of a stranger", async
 });
 
 // PUSH-262
-test("a refusal stops all calls, also in the next opening, until push is enabled again", async () => {
+test("a rejected registration stops all calls, even after reopening, until push is enabled again", async () => {
   const world = new World();
   world.fault = (method) => {
     if (method === "Register") throw rejection("failed-precondition");
@@ -230,7 +230,7 @@ test("a refusal stops all calls, also in the next opening, until push is enabled
 });
 
 // PUSH-266
-test("after disabling, the recipient is unregistered before it is registered again", async () => {
+test("disabling and re-enabling push unregisters the recipient before registering it again", async () => {
   const world = new World();
   const recipient = await world.enabled(WEBHOOK);
   await recipient.disable();
@@ -239,7 +239,7 @@ test("after disabling, the recipient is unregistered before it is registered aga
   assert.deepEqual(world.calls, ["Unregister", "Register", "UpdateSubscriptions"]);
 });
 
-test("a dropped webhook is reported once, and a dropped browser until it has another subscription", async () => {
+test("if the backend drops a push target, a webhook re-registers but a browser gets `target-gone`", async () => {
   const world = new World();
   await world.enabled(WEBHOOK);
   world.backend = undefined;
@@ -254,7 +254,7 @@ test("a dropped webhook is reported once, and a dropped browser until it has ano
   await world.enabled({ ...BROWSER, url: "https://push.example/b" });
 });
 
-test("a browser that stops allowing anybody's invitation subscribes again, so that the backend has the key of its allowlist", async () => {
+test("a browser recipient resubscribes its topics when it turns off `requests`", async () => {
   const world = new World();
   world.wanted = range(1);
   const recipient = await world.enabled({ ...BROWSER, requests: true });

@@ -14,7 +14,7 @@ function fail() {
 
 const say = (label) => (typeof label === "function" ? label("agent:shop", "a", "b") : label);
 
-test("every label falls back to its default if it has another type, returns one, or throws", () => {
+test("a custom label falls back to its default if it throws or yields a value of the wrong type", () => {
   for (const [name, fallback] of Object.entries(CHAT_LABELS)) {
     const values = [undefined, null, 1, {}, () => null, () => ({}), async () => "late", fail];
     values.push(typeof fallback === "string" ? () => "text" : "text");
@@ -27,7 +27,7 @@ test("every label falls back to its default if it has another type, returns one,
   }
 });
 
-test("a label that fails for one user still names the others, and a tag may be left out", () => {
+test("`displayName` falls back only for the user that it fails on, and `nameTag` may return undefined", () => {
   const { show, invalid } = presenterOf({
     labels: { displayName: (id) => ({ "user:a": "Ann" })[id], nameTag: () => undefined },
   });
@@ -38,7 +38,7 @@ test("a label that fails for one user still names the others, and a tag may be l
   assert.deepEqual(invalid, ["labels.displayName"]);
 });
 
-test("the message of a label's error is not reported, because it may quote a name or a file", () => {
+test("a label's error is reported without its message, which may contain a user or file name", () => {
   const reasons = [];
   new ChatPresenter({ labels: { displayName: fail } }, new Date(0), (_, reason) => reasons.push(reason)).formatName(
     "user:a",
@@ -46,7 +46,7 @@ test("the message of a label's error is not reported, because it may quote a nam
   assert.deepEqual(reasons, ["it threw Error"]);
 });
 
-test("an invalid locale, or labels that are no object, give the defaults", () => {
+test("an invalid `locale` or non-object `labels` is reported and falls back to the defaults", () => {
   const textsOf = ({ show }) => [show.formatTime(1), show.formatSize(1_500), show.formatNames(["user:a", "user:b"])];
   for (const props of [{ locale: "de_CH" }, { locale: "" }, { locale: null }, { labels: null }, { labels: "de" }]) {
     const made = presenterOf(props);
@@ -55,7 +55,7 @@ test("an invalid locale, or labels that are no object, give the defaults", () =>
   }
 });
 
-test("a time that is no date is shown as unknown", () => {
+test("formatTime() shows a question mark for an invalid time", () => {
   const { show, invalid } = presenterOf({});
   assert.deepEqual([show.formatTime(NaN), show.formatTime(9e15)], ["?", "?"]);
   assert.deepEqual(invalid, ["time", "time"]);

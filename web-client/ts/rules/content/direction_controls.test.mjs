@@ -33,7 +33,7 @@ function passing(pieces, start = "") {
   return texts;
 }
 
-test("the marks in data are judged as they are drawn, from left to right", () => {
+test("direction marks in a data part are checked assuming left-to-right rendering", () => {
   const value = ["\u200f-50 \u05d0\u05d1"];
   const json = JSON.stringify(value);
   assert.deepEqual([markHidden(json), drawn(json, "ltr").includes("50-")], [json, true]);
@@ -43,12 +43,12 @@ test("the marks in data are judged as they are drawn, from left to right", () =>
   assert.deepEqual(detectPostSpoofing(reading, parts, parts[0].text, new HiddenTextMarker()), ["hidden-text"]);
 });
 
-test("honest right-to-left text is neither marked nor warned of", () => {
+test("legitimate right-to-left text gets no marks or warnings", () => {
   assert.deepEqual(HONEST.filter((text) => markHidden(text) !== text || warningsOf(text) !== "").map(escape), []);
   assert.equal(warningsOf("", [{ name: "پیش\u200cفاکتور.pdf" }]), "");
 });
 
-test("a Hebrew, Arabic or Persian price is no attack, also in a sentence of another language", () => {
+test("prices formatted for right-to-left locales are not flagged, even inside other-language text", () => {
   for (const locale of ["he", "ar", "ar-EG", "ar-MA", "fa", "ur", "ckb"])
     for (const currency of ["ILS", "USD", "EGP", "SAR", "CNY", "IRR"])
       for (const price of [1234.5, -40].map(new Intl.NumberFormat(locale, { style: "currency", currency }).format))
@@ -56,7 +56,7 @@ test("a Hebrew, Arabic or Persian price is no attack, also in a sentence of anot
           assert.deepEqual([markHidden(text), warningsOf(text)], [text, ""], `${locale} ${currency}`);
 });
 
-test("marks that reorder a text are warned of, and none of them is left in it", () => {
+test("direction marks that reorder text cause a warning and are all replaced with visible markers", () => {
   for (const text of ATTACKS) {
     assert.match(warningsOf(text), /hidden-text/, markHidden(text));
     assert.doesNotMatch(markHidden(text), /\p{Cf}/u);
@@ -65,7 +65,7 @@ test("marks that reorder a text are warned of, and none of them is left in it", 
 
 const PIECES = [..."aa111   .,-$<<>«{]}", "{1}", "[a}"];
 
-test("marks that pass keep the order of the letters, and of the digits, in a Latin sentence", () => {
+test("accepted direction marks never reorder the letters or the digits of a Latin sentence", () => {
   // Compare letters and digits separately, because a unit may appear on either side of its number.
   const order = (text) => text.replace(/[^a-z]/g, "") + text.replace(/\D/g, "");
   for (const text of passing(PIECES, "a ")) assert.equal(order(drawn(text)), order(text), escape(text));
@@ -73,7 +73,7 @@ test("marks that pass keep the order of the letters, and of the digits, in a Lat
 
 const MIXED = [...PIECES, " \u05d0\u05d0 ", " \u0628\u062a "];
 
-test("marks that pass show no amount that the text does not have without them, and keep each Latin word whole", () => {
+test("accepted direction marks never change a displayed amount or break up a Latin word", () => {
   const amountsOf = (text) => text.match(/-?\d+(?:[.,]\d+)*/g) ?? [];
   for (const text of ["a ", "\u05d0 "].flatMap((start) => passing(MIXED, start))) {
     const honest = [visible(text), drawn(visible(text))].flatMap(amountsOf);
@@ -82,7 +82,7 @@ test("marks that pass show no amount that the text does not have without them, a
   }
 });
 
-test("if marks move nothing in a line, they move nothing in another line of its shape", () => {
+test("lines with the same bidiStructureKey() agree on whether their direction marks reorder text", () => {
   const LONGER = { a: "ab c", 1: "123", "\u05d0": "\u05d0\u05d1 \u05d2", "\u0628": "\u0628 \u062c" };
   /** Returns the logical indices of the visible characters, in visual order. */
   const orderOf = (text, direction) =>
@@ -100,11 +100,11 @@ test("if marks move nothing in a line, they move nothing in another line of its 
     }
 });
 
-test("a tower of accents is warned of, and so is a key that looks like another", () => {
+test("stacked combining accents and look-alike object keys cause spoofing warnings", () => {
   for (const accent of "\u0301\u05c4\u0610\u06d6\u0e49") assert.match(warningsOf(`a${accent.repeat(9)}`), /hidden/);
   for (const key of "\u037e\u01f3\u2f00\u{1fbf1}") assert.match(warningsOf({ [key]: 1 }), /look-alike/);
 });
 
-test("Hebrew signs that look like quotes do not make a line right-to-left", () => {
+test("Hebrew punctuation that looks like quotes does not suppress the `swapped-numbers` warning", () => {
   assert.match(warningsOf("\u05f3\u05f3 100 500 to Ann"), /swapped-numbers/);
 });

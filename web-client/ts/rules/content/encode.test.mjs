@@ -17,28 +17,28 @@ const rejects = (content, message) =>
     },
   );
 
-describe("the content of a post", () => {
+describe("encodeContent()", () => {
   const cycle = {};
   cycle.self = cycle;
   for (const [name, value, message] of [
     ["a Map", new Map([["a", 1]]), " is not JSON: an instance of Map"],
     ["a reactive Set", reactive({ tags: new Set([1]) }), ".tags is not JSON: an instance of Set"],
     ["a promise", Promise.resolve(1), " is not JSON: a promise"],
-    ["bytes", [new Uint8Array(2)], "[0] is not JSON: an instance of Uint8Array"],
+    ["a Uint8Array", [new Uint8Array(2)], "[0] is not JSON: an instance of Uint8Array"],
     ["a Date", { "sent at": new Date(0) }, '["sent at"] is not JSON: an instance of Date'],
     ["an instance of a class", new (class Point {})(), " is not JSON: an instance of Point"],
     ["`__proto__` in a literal", { __proto__: { a: 1 } }, " is not JSON: an object with its own prototype"],
     ["`__proto__` as an own key", JSON.parse('{"__proto__":1}'), ".__proto__ is not allowed"],
     ["`toJSON`", { toJSON: () => 1 }, ".toJSON is not JSON: function"],
     ["a symbol key", { [Symbol()]: 1 }, " has a symbol"],
-    ["a hole", new Array(2 ** 31), "[0] is not JSON: undefined"],
+    ["a sparse array", new Array(2 ** 31), "[0] is not JSON: undefined"],
     ["a named property of an array", "a".match(/a/), ".index is a named property"],
     ["a bigint", 1n, " is not JSON: bigint"],
-    ["a rounded id", JSON.parse('{"order":1917043659912705296}'), ".order is an integer beyond"],
-    ["the first number that may be rounded", [-(2 ** 53)], "[0] is an integer beyond"],
+    ["an integer that has lost precision", JSON.parse('{"order":1917043659912705296}'), ".order is an integer beyond"],
+    ["the first unsafe integer", [-(2 ** 53)], "[0] is an integer beyond"],
     ["Infinity", Infinity, " is not JSON: Infinity"],
-    ["half a character in a key", { "\ud800": 1 }, '["\\ud800"] is not well-formed'],
-    ["a cycle", cycle, ".self contains itself"],
+    ["a lone surrogate in a key", { "\ud800": 1 }, '["\\ud800"] is not well-formed'],
+    ["a circular reference", cycle, ".self contains itself"],
     [
       "a getter that throws",
       {
@@ -49,16 +49,17 @@ describe("the content of a post", () => {
       ".a cannot be read",
     ],
   ]) {
-    test(`is refused with the place of ${name}`, () => rejects(data(value), `content[0].value${message}`));
+    test(`encodeContent() rejects ${name} and reports its path`, () =>
+      rejects(data(value), `content[0].value${message}`));
   }
 
-  test("must be an array of objects", () => {
+  test("encodeContent() rejects content that is not an array of objects", () => {
     rejects(Promise.resolve("hi"), "content is not JSON: a promise");
     rejects({ type: "text", text: "hi" }, "content must be");
     rejects([["text", "hi"]], "content[0] must be");
   });
 
-  test("is refused after bounded work when it is huge or deep", () => {
+  test("encodeContent() rejects huge or deeply nested content without traversing all of it", () => {
     rejects(
       data(
         Array(60)
@@ -77,7 +78,7 @@ describe("the content of a post", () => {
     );
   });
 
-  test("may be reactive, come from another realm, lack a prototype or use an object twice", () => {
+  test("encodeContent() accepts reactive, cross-realm, null-prototype and shared objects", () => {
     const shared = { a: [1, null, "é😀", true] };
     for (const value of [
       reactive(shared),

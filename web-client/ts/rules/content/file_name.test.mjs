@@ -11,7 +11,7 @@ import { filePart } from "../../../../tests/support/hostile_texts.mjs";
 import { seededRandom } from "../../../../tests/support/random.mjs";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
-test("a cut keeps a name's ending, wherever the limit falls", () => {
+test("safeFileName() keeps the end of a long name, wherever the length limit falls", () => {
   for (let length = 60; length < 100; length++)
     for (const padding of ["", "a", "aa"])
       assert.match(
@@ -25,7 +25,7 @@ const PIECES = [
   ...[".exe", ".lnk", "nul", "\u0301".repeat(5), "契".repeat(37), "😀".repeat(27)],
 ];
 
-test("any name is shown as it is saved, and neither saving nor marking changes it again", () => {
+test("a file's displayed name equals its saved name, and safeFileName() is idempotent", () => {
   const below = seededRandom(1);
   for (let count = 0; count < scaled(3_000); count++) {
     const written = Array.from({ length: 1 + below(6) }, () => PIECES[below(PIECES.length)]).join("");
@@ -36,7 +36,7 @@ test("any name is shown as it is saved, and neither saving nor marking changes i
   }
 });
 
-test("a name is already spelt as a browser would save it, and an honest one gets no warning for that", () => {
+test("safeFileName() normalises harmless names as a browser would, and they cause no warning", () => {
   for (const [name, saved] of [
     ["Screenshot  at 9.41\u202fAM.png", "Screenshot at 9.41 AM.png"],
     ["5% off.pdf", "5_ off.pdf"],

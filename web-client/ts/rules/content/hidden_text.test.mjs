@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { contentText, markHiddenInJson, markHidden } from "../../index.ts";
 import { PASTED, SMUGGLED } from "../../../../tests/support/pasted_texts.mjs";
 
-test("every kind of invisible character is marked, also inside emoji and beside joiners", () => {
+test("markHidden() marks every kind of invisible character, even in emoji or next to joiners", () => {
   const invisible = [
     0, 0x1b, 0x0d, 0x85, 0xad, 0x34f, 0x61c, 0x115f, 0x180e, 0x200b, 0x200d, 0x202e, 0x2028, 0x2062, 0x2800, 0x3164,
     0xe000, 0xfe0f, 0xfeff, 0xfff9, 0xffff, 0x13441, 0x16fe4, 0x1d173, 0xe0041, 0xe0100,
@@ -33,7 +33,7 @@ test("every kind of invisible character is marked, also inside emoji and beside 
   assert.equal(markHiddenInJson({ "a\u001b": ['"\u{e0041}'] }), '{"a⟨U+001B⟩":["\\"⟨U+E0041⟩"]}');
 });
 
-test("ordinary writing is left alone", () => {
+test("markHidden() leaves ordinary text and emoji unchanged", () => {
   const scotland = "🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}";
   for (const ordinary of [
     "a\r\n\r\n\tb",
@@ -55,14 +55,14 @@ test("ordinary writing is left alone", () => {
 
 const shown = (text) => contentText([{ type: "text", text }]);
 
-test("a post's text is shown without the harmless characters of pasted text, and a name keeps their marks", () => {
+test("harmless invisible characters are stripped by contentText() but marked by markHidden()", () => {
   for (const [pasted, tidy] of PASTED) {
     assert.equal(shown(pasted), tidy);
     assert.match(markHidden(pasted), /⟨U\+/);
   }
 });
 
-test("the same characters are all marked where they can change the meaning, or carry another text", () => {
+test("contentText() marks invisible characters that could change the meaning or smuggle text", () => {
   for (const text of SMUGGLED) {
     assert.match(shown(text), /⟨U\+/, JSON.stringify(text));
     assert.equal(shown(text), markHidden(text));

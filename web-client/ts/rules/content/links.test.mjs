@@ -18,7 +18,7 @@ function linksOf(written) {
   return blocks.flat().flatMap(({ text, isLink }) => (isLink ? [text] : []));
 }
 
-test("a URL is a link, without the punctuation around it", () => {
+test("a URL is linked without its surrounding punctuation", () => {
   for (const url of [
     "https://example.com/a_(b)?c=1#d",
     "HTTP://Example.com:80",
@@ -29,12 +29,12 @@ test("a URL is a link, without the punctuation around it", () => {
       assert.deepEqual(linksOf(text), [url], text);
 });
 
-test("sentence punctuation after a URL is not part of its link, but stays inside one", () => {
+test("a link excludes trailing sentence punctuation but keeps punctuation inside the URL", () => {
   for (const { text, url } of punctuatedUrls("https://example.org/wiki/Help:Links_(web)"))
     assert.deepEqual(linksOf(text), [url], text);
 });
 
-test("a link ends before the marks that close its emphasis or its code span", () => {
+test("a link excludes the Markdown delimiters that close an emphasis or code span", () => {
   const marks = ["*", "**", "***", "_", "__", "~", "~~", "||", "`", "``", "**_", "**`"];
   for (const url of ["https://example.org/offer", "https://example.org"])
     for (const opening of marks) {
@@ -52,7 +52,7 @@ test("a link ends before the marks that close its emphasis or its code span", ()
   assert.deepEqual(linksOf(`**${urls[0]}**を *or **${urls[1]}***`), urls);
 });
 
-test("emphasis can touch the words around it, and bold can span lines", () => {
+test("a link excludes closing delimiters when emphasis touches adjacent words or spans lines", () => {
   const url = "https://example.org/offer";
   for (const text of [
     `URL=\`${url}\``,
@@ -66,7 +66,7 @@ test("emphasis can touch the words around it, and bold can span lines", () => {
     assert.deepEqual(linksOf(text), [url], text);
 });
 
-test("a stray mark before a URL does not shorten its link", () => {
+test("an unmatched Markdown delimiter before a URL does not shorten the link", () => {
   const video = "https://youtu.be/dQw4w9WgXc_";
   for (const [before, url] of [
     ...["^_^", "-_-", ">_<", "*_*", "@_ann", "мой_файл", "`_id`", '"_"'].map((stray) => [stray, video]),
@@ -76,7 +76,7 @@ test("a stray mark before a URL does not shorten its link", () => {
     assert.deepEqual(linksOf(`${before} ${url}`), [url], before);
 });
 
-test("marks that belong to a URL stay in its link", () => {
+test("Markdown delimiter characters that are part of a URL stay in the link", () => {
   for (const url of [
     "https://example.org/watch?v=abc_",
     "https://example.org/search?q=a*",
@@ -90,7 +90,7 @@ test("marks that belong to a URL stay in its link", () => {
       assert.deepEqual(linksOf(text), [url], text);
 });
 
-test("a URL stays text if it seems to continue beyond the place where its link would end", () => {
+test("a URL is not linked if it appears to continue past where the link would end", () => {
   const thin = [..."\u2006\u2008\u2009\u200a\u202f\u205f", "\u202f\u202f", "\u200a\u200e", ".\u200a", "\u200a."];
   const invisible = [..."\xad\u200b\u200e\u2060\ufeff"];
   const likePunctuation = [..."\u1680\u2010\u2024\uff0d\uff0e\uff61", "\u2010-", "\u2010\u2010", "\u2024\u0323"];
@@ -107,19 +107,19 @@ test("a URL stays text if it seems to continue beyond the place where its link w
     assert.deepEqual(linksOf(text), [], text);
 });
 
-test("a visible blank, or a thin space before punctuation, only ends a link", () => {
+test("a URL followed by a visible space or by typographic punctuation is still linked", () => {
   const url = "https://example.org";
   for (const text of [`${url}\xa0ici`, `«\u202f${url}\u202f» ici`, `${url}\u202f! Oui`, `${url}—or not`, `${url}’s`])
     assert.deepEqual(linksOf(text), [url], text);
 });
 
-test("only http and https are linked, and only if they are written out", () => {
+test("only URLs with an explicit http:// or https:// scheme are linked", () => {
   const text =
     "javascript:alert(1) data:text/html,x ftp://a.com mailto:a@b.com a@b.com //a.com www.a.com https:a.com xhttp://a.com";
   assert.deepEqual(linksOf(text), []);
 });
 
-test("a URL that could be misread stays text", () => {
+test("a URL that could mislead the reader about its destination is not linked", () => {
   for (const url of [
     "https://bank.example@evil.example",
     "https://bank.example:443@evil.example",
@@ -134,13 +134,13 @@ test("a URL that could be misread stays text", () => {
     assert.deepEqual(linksOf(url), [], url);
 });
 
-test("no piece of a URL is a link if a block ends inside it", () => {
+test("a URL that is split across text blocks is not linked", () => {
   const cut = `${"-".repeat(980)}https://bank.example.evil.example ${"-".repeat(1_500)}`;
   assert.match(splitIntoBlocks(cut)[0], /https:\/\/bank\.\w+$/);
   assert.deepEqual(linksOf(`${cut}\nhttps://whole.example`), ["https://whole.example"]);
 });
 
-test("links are limited in number and in length", () => {
+test("the number of links and the length of each link are limited", () => {
   assert.equal(linksOf("http://a.b\n".repeat(2_800)).length, LINKS_MAX);
   assert.deepEqual(linksOf(`http://a.b/${"(".repeat(31_000)}`), []);
 });

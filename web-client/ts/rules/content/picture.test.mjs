@@ -16,40 +16,40 @@ const checkJpeg = (...segments) => check("ffd8", ...segments, "ffda");
 const HUGE = frameHeader(16_000, 16_000);
 const TINY = frameHeader(1, 1);
 
-test("four formats are pictures, and no other", () => {
+test("checkPicture() accepts the four supported formats and rejects SVG, PDF, BMP and empty files", () => {
   for (const bytes of Object.values(PICTURES)) assert.equal(checkPicture(bytes), "picture");
   for (const text of ["", '<svg xmlns="http://www.w3.org/2000/svg"/>', "%PDF-1.7", "BM".padEnd(60, "\x01")])
     assert.equal(check(ascii(text)), "no-picture");
 });
 
-test("the tables of an AVIF are never parsed", (t) => {
+test("checkPicture() rejects an AVIF file without parsing its boxes", (t) => {
   const reads = t.mock.method(DataView.prototype, "getUint32");
   assert.equal(check("00000010", ascii("ftypavif0000"), "0000000c", ascii("meta0000")), "no-picture");
   assert.equal(reads.mock.callCount(), 0);
 });
 
-test("a phone's photo fits, but not more pixels or bytes", () => {
+test("checkPicture() accepts a phone photo but rejects pictures over the pixel or byte limit", () => {
   assert.equal(checkJpeg(segment("e1", `ffd8${TINY}`), "0000ff", frameHeader(8_192, 6_144)), "picture");
   assert.equal(checkJpeg(HUGE), "too-large");
   assert.equal(checkJpeg(frameHeader(60_000, 1)), "too-large");
   assert.equal(checkPicture(Buffer.concat([PICTURES.png], PICTURE_MAX.bytes + 1)), "too-large");
 });
 
-test("a JPEG cannot hide its size behind a small header", () => {
+test("checkPicture() rejects a huge JPEG that disguises its size with a decoy frame header", () => {
   assert.equal(checkJpeg(segment("e1", `ffd8${TINY}`), HUGE), "too-large");
   assert.equal(checkJpeg(TINY, HUGE), "damaged");
   assert.equal(checkJpeg(frameHeader(16_000, 0)), "damaged");
   for (const withoutLength of ["00", "d0"]) assert.equal(checkJpeg(segment(withoutLength, HUGE), TINY), "damaged");
 });
 
-test("a GIF's first frame must lie inside the size that it gives", () => {
+test("checkPicture() rejects a GIF whose first frame extends beyond the declared size", () => {
   const checkFrame = (box) => check(ascii("GIF89a"), "0100 0100 000000", "21fe 012c 00", "2c", box);
   assert.equal(checkFrame("0000 0000 0100 0100"), "picture");
   for (const box of ["0000 0000 ffff 0100", "0000 0000 0100 ffff", "ffff 0000 0100 0100", "0000"])
     assert.equal(checkFrame(box), "damaged");
 });
 
-test("an animated PNG must begin with its still picture", () => {
+test("checkPicture() rejects an animated PNG whose first frame is not its default image", () => {
   const start = PICTURES.png.toString("hex", 0, 33);
   const checkChunks = (...types) => check(start, ...types.map((type) => `00000000 ${ascii(type)} 00000000`));
   assert.equal(checkChunks("acTL", "fcTL", "IDAT"), "picture");

@@ -10,7 +10,7 @@ const text = (words) => ({ type: "text", text: words });
 const data = (value) => ({ type: "data", value });
 const context = (after, more) => data({ conclave: "context", at: NOW, after: after && hash(after), ...more });
 
-test("a context is the last part, is replaced as a whole, and is refused if it is malformed", () => {
+test("withContext() replaces the context in a post's last part and rejects a malformed one", () => {
   const reply = [text("Yes"), context(1, { replyTo: hash(1) })];
   const { context: replaced, body } = readContent(withContext(reply, { at: NOW, after: hash(2) }));
   assert.deepEqual([replaced, body], [{ at: NOW, after: hash(2), replyTo: hash(1) }, [text("Yes")]]);
@@ -23,7 +23,7 @@ test("a context is the last part, is replaced as a whole, and is refused if it i
   });
 });
 
-test("a context lists 1 to 64 different hashes, and any other list leaves the part as data", () => {
+test("readContent() ignores a context unless its lists contain 1 to 64 distinct hashes in total", () => {
   const hashes = (first, length) => Array.from({ length }, (_, index) => hash(first + index));
   const isContext = (lists) => readContent([context(1, lists)]).context !== undefined;
   assert.ok(isContext({ announced: hashes(2, 63), meanwhile: hashes(100, 1) }));
@@ -40,7 +40,7 @@ test("a context lists 1 to 64 different hashes, and any other list leaves the pa
     assert.equal(isContext(lists), false, JSON.stringify(lists));
 });
 
-test("an empty list is left out of a context, and an invalid one is refused", () => {
+test("withContext() omits empty hash lists and rejects invalid ones", () => {
   const fields = { at: NOW, after: hash(1) };
   assert.deepEqual(withContext("Yes", { ...fields, announced: [], meanwhile: [] }), [text("Yes"), context(1)]);
   for (const announced of [[hash(2), hash(2)], hash(2), null])

@@ -18,7 +18,7 @@ const shown = (content) =>
 
 const PRICE = `המחיר הוא ${new Intl.NumberFormat("he", { style: "currency", currency: "ILS" }).format(-40)}. `;
 
-test("no post takes more than a fixed number of steps to show, and its excerpt far fewer", async () => {
+test("rendering a hostile post or its excerpt takes a bounded number of steps", async () => {
   for (const [name, content] of Object.entries(HOSTILE_POSTS)) {
     const whole = await countSteps(() => shown(content));
     const excerpt = await countSteps(() => buildExcerpt(content));
@@ -28,14 +28,14 @@ test("no post takes more than a fixed number of steps to show, and its excerpt f
 });
 
 // With quadratic backtracking, each of these inputs would take minutes and the test would time out.
-test("no pattern backtracks over a long text", () => {
+test("rendering a very long text does not cause catastrophic regex backtracking", () => {
   for (const piece of ["a", "1", "1,", " ", "\u0301", "a\xad", "\u2066", "\u05d0"]) {
     const long = `a\u200b ${piece.repeat(250_000 / piece.length)}`;
     assert.ok(shown([text(long), text(`\u05d0\u200f ${long.slice(3)}`)]).marks.length > 0, escape(piece));
   }
 });
 
-test("direction marks that are too many to check are marked, however a post spreads them", () => {
+test("a post with too many bidi control characters to check is marked as hidden text", () => {
   const lines = Array.from({ length: 200 }, (_, at) => `${PRICE}פריט ${at}`);
   const spread = (some) => [[text(some.join(" "))], [text(some.join("\n"))], some.map(text), [data(some)]];
   for (const content of spread(lines.slice(0, 20))) assert.deepEqual(shown(content).marks, []);
@@ -46,7 +46,7 @@ test("direction marks that are too many to check are marked, however a post spre
   }
 });
 
-test("an invoice of 250 prices is not marked, unless one of its lines misleads", () => {
+test("a right-to-left invoice with 250 prices is marked only if a line is misleading", () => {
   const WORDS = { he: "שולחן עץ ", "ar-EG": "طاولة خشب ", "ar-AE": "طاولة خشب ", fa: "میز چوبی " };
   for (const [locale, words] of Object.entries(WORDS)) {
     const { format } = new Intl.NumberFormat(locale, { style: "currency", currency: locale === "he" ? "ILS" : "EGP" });
@@ -56,18 +56,18 @@ test("an invoice of 250 prices is not marked, unless one of its lines misleads",
   }
 });
 
-test("a long Hebrew letter with a few prices is not marked", () => {
+test("a long Hebrew letter with a few prices is not marked as spoofing", () => {
   const letter = `${"שלום רב לך ".repeat(90)}\n${PRICE}\n`.repeat(10);
   assert.deepEqual(shown([text(letter)]).marks, []);
 });
 
-test("the excerpt of a short post is what its row shows", () => {
+test("the excerpt of a short post has the same text as the fully rendered post", () => {
   const context = data({ conclave: "context", at: 1, after: null });
   const content = [text("Ver\xadtrag"), filePart("../5%.pdf"), data({ pay: "\u202e001" }), context, context];
   assert.deepEqual(buildExcerpt(content), { text: shown(content).text, fileName: "5_.pdf" });
 });
 
-test("an excerpt says that it is cut, and the cut leaves no half of anything", () => {
+test("a truncated excerpt ends with an ellipsis and has no partial emoji or bidi isolate", () => {
   for (const end of ["😀😀😀😀", "👩\u200d💻👩\u200d💻", "\u2068Ann\u2069"]) {
     const excerpt = excerptText([text(`${"a".repeat(197)} ${end}`)]);
     assert.match(excerpt, /^a+ [😀👩A]+…$/u);
@@ -75,7 +75,7 @@ test("an excerpt says that it is cut, and the cut leaves no half of anything", (
   assert.match(excerptText(Array(13).fill(text("a"))), /…$/);
 });
 
-test("the blocks of a text are short, and together they are that text", () => {
+test("splitIntoBlocks() returns short, well-formed blocks that concatenate to the original text", () => {
   for (const [name, content] of Object.entries(HOSTILE_POSTS)) {
     const blocks = splitIntoBlocks(shown(content).text);
     assert.ok(blocks.join("") === shown(content).text, name);
@@ -86,7 +86,7 @@ test("the blocks of a text are short, and together they are that text", () => {
   }
 });
 
-test("a block ends with its line, or else with a sentence", () => {
+test("splitIntoBlocks() splits at line breaks, falling back to sentence boundaries", () => {
   const lines = [`${"a ".repeat(1_000)}\r\n`, `${"b ".repeat(400)}\n\n`, "c ".repeat(400)];
   assert.deepEqual(splitIntoBlocks(lines.join("")), lines);
   for (const block of splitIntoBlocks("Pay 5 000 000 to Ann. ".repeat(300))) assert.match(block, /^Pay.*Ann\. $/);
@@ -94,7 +94,7 @@ test("a block ends with its line, or else with a sentence", () => {
 
 const AMOUNTS = ["15000000", "15 000 000", "15,000,000.50", "-15"];
 
-test("no padding makes a block end inside a number", () => {
+test("splitIntoBlocks() does not split a number that straddles the block size limit", () => {
   for (const amount of AMOUNTS) {
     for (let padding = 985; padding < 1_000; padding++) {
       const blocks = splitIntoBlocks(`${"_".repeat(padding)}${amount}${"_".repeat(2_000)}`);
@@ -116,7 +116,7 @@ function quotationOf(content) {
   return buildPostDisplay(new Transcript().update(posts), 1, () => "active").quotation.text;
 }
 
-test("a quotation and an excerpt have all of a number, or none of it", () => {
+test("truncating a quotation or an excerpt does not cut a number in half", () => {
   for (const [shorten, length] of [
     [quotationOf, 400],
     [excerptText, 200],
@@ -130,7 +130,7 @@ test("a quotation and an excerpt have all of a number, or none of it", () => {
   }
 });
 
-test("a quotation has all of a file's name, or none of it", () => {
+test("truncating a quotation does not cut a file name in half", () => {
   for (let padding = 290; padding < 400; padding++) {
     const quoted = quotationOf([text("a".repeat(padding)), filePart("contract.pdf.exe"), text("Please sign")]);
     assert.equal(quoted.includes('"c'), quoted.includes('"contract.pdf.exe"'), quoted.slice(-30));

@@ -14,7 +14,7 @@ function recorded() {
   return { log: createLog(logger, "ann"), lines: logger.lines };
 }
 
-test("no value can begin a line, forge a field, control a terminal or make a line long", () => {
+test("formatLine() escapes quotes and control characters and truncates long values", () => {
   const fields = { id: "agent:ben", none: null, count: 0, key: 'a\nb" by=me\u001b[2J\u009b\u2028\u202e' };
   assert.equal(
     formatLine("seen", fields),
@@ -23,7 +23,7 @@ test("no value can begin a line, forge a field, control a terminal or make a lin
   assert.ok(formatLine("seen", { key: "x".repeat(1e6) }).length < 600);
 });
 
-test("an error's reason has no token, and nothing that a parser quotes", () => {
+test("errorFields() redacts tokens, URL secrets and input quoted in an error message", () => {
   for (const error of [
     new ConclaveError("content-invalid", 'invalid type: string "PLANTED", expected a part'),
     new TypeError('Headers.append: "key\nPLANTED" is an invalid header value.'),
@@ -34,7 +34,7 @@ test("an error's reason has no token, and nothing that a parser quotes", () => {
     assert.doesNotMatch(formatLine("failed", errorFields(error)), /PLANTED/);
 });
 
-test("an event's detail may be a server's text, so its tokens and paths are hidden too", () => {
+test("logEvent() redacts tokens and URL paths in an event's detail", () => {
   const { log, lines } = recorded();
   const detail = "bad Bearer PLANTED-token for https://push.example/PLANTED";
   logEvent(log, "agent:ann", { kind: "push", state: "failed", code: "unknown", detail }, undefined);
@@ -43,7 +43,7 @@ test("an event's detail may be a server's text, so its tokens and paths are hidd
   ]);
 });
 
-test("a flood in one conversation is cut off and announced once, and silences nothing else", (t) => {
+test("rate limiting one conversation logs one notice and does not suppress other log lines", (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
   const { log, lines } = recorded();
   for (let count = 0; count < 10_000; count++) log.warn("junk", { conversation: "agent:mallory" });
@@ -59,7 +59,7 @@ test("a flood in one conversation is cut off and announced once, and silences no
   ]);
 });
 
-test("all devices and groups of one sender share one limit", (t) => {
+test("log lines about different devices of the same sender share one rate limit", (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
   const { log, lines } = recorded();
   for (let device = 0; device < 500; device++)
@@ -68,7 +68,7 @@ test("all devices and groups of one sender share one limit", (t) => {
   assert.deepEqual(lines.slice(11), ["error conclave[ann] failed from=user:ben"]);
 });
 
-test("strangers with any number of names cannot flood the log together", (t) => {
+test("a global rate limit caps log lines caused by many different strangers", (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
   for (const [level, most] of Object.entries({ debug: 1_000, warn: 100 })) {
     const { log, lines } = recorded();
@@ -79,7 +79,7 @@ test("strangers with any number of names cannot flood the log together", (t) => 
   }
 });
 
-test("a failure in the background is a warning, unless it was cancelled or the endpoint is offline", () => {
+test("logFailure() logs a warning, except for cancellations and network outages", () => {
   const { log, lines } = recorded();
   log.logFailure("work", new TypeError("a bug"));
   log.logFailure("work", new ConclaveError("corrupt", "final"));
@@ -93,7 +93,7 @@ test("a failure in the background is a warning, unless it was cancelled or the e
   );
 });
 
-test("each subscriber gets the levels that it asked for, and the log's own logger only the lines before and after", () => {
+test("a subscriber receives only its chosen log levels and replaces the logger until it stops", () => {
   const { log, lines } = recorded();
   const records = [];
   log.debug("before");
@@ -107,7 +107,7 @@ test("each subscriber gets the levels that it asked for, and the log's own logge
   assert.deepEqual(lines, ["debug conclave[ann] before", "debug conclave[ann] after"]);
 });
 
-test("a logger that throws or rejects stops nothing", async () => {
+test("errors from a logger that throws or rejects do not propagate", async () => {
   const log = createLog({ warn: assert.fail, error: async (line) => assert.fail(line) });
   log.warn("thrown");
   log.error("rejected");
@@ -115,7 +115,7 @@ test("a logger that throws or rejects stops nothing", async () => {
   await new Promise(setImmediate);
 });
 
-test("by default only warnings and errors are written, by the console's methods for standard error", (t) => {
+test("the default logger writes only warnings and errors, using console.warn and console.error", (t) => {
   const methods = ["log", "debug", "info", "warn", "error"].map((name) => t.mock.method(console, name, () => {}));
   for (const level of ["debug", "info", "warn", "error"]) createLog(undefined)[level]("line");
   assert.deepEqual(
@@ -124,7 +124,7 @@ test("by default only warnings and errors are written, by the console's methods 
   );
 });
 
-test("a mistaken logger is refused, and does not turn the log off in silence", () => {
+test("createLog() rejects an invalid logger instead of silently disabling logging", () => {
   for (const logger of [
     console.log,
     "debug",

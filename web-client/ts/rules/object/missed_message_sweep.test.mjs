@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ALWAYS_LOAD, sequenceIdToReadTo } from "./missed_message_sweep.ts";
 
-test("a sweep compares ids, and after a restart of the Router times", () => {
+test("a sweep detects unread envelopes by sequence id, or by timestamp after a backend restore", () => {
   const newest = { sequenceId: 9_007_199_254_740_993n, storedMs: 500 };
   const unread = (readTo, readMs, isUnfinished, envelope) =>
     sequenceIdToReadTo({ readTo, readMs, isUnfinished, isRead: true }, envelope);
@@ -16,7 +16,7 @@ test("a sweep compares ids, and after a restart of the Router times", () => {
   assert.equal(unread(null, 900, true, undefined), ALWAYS_LOAD);
 });
 
-test("a sweep does not load a conversation whose topic is not read", () => {
+test("a sweep skips a conversation whose topic the agent does not read", () => {
   for (const readTo of [null, "7"])
     assert.equal(
       sequenceIdToReadTo({ readTo, readMs: 0, isUnfinished: true, isRead: false }, { sequenceId: 8n, storedMs: 500 }),

@@ -6,7 +6,7 @@ import { isRecentlyUsed, isReportDue, newestFirst } from "./push_subscription_pr
 
 const DAY_MS = 86_400_000;
 
-test("a topic that is not read, and then the quietest one, gives up its subscription first", () => {
+test("ignored topics lose their push subscriptions first, followed by the least recently used", () => {
   const [busy, quiet, blocked] = [
     [9, true],
     [1, true],
@@ -19,7 +19,7 @@ test("a topic that is not read, and then the quietest one, gives up its subscrip
   );
 });
 
-test("the limit of subscriptions is reported once, and again once a day while live topics lose theirs", () => {
+test("a push subscription shortage is reported once, then daily while it affects active topics", () => {
   const reports = [];
   for (let hour = 0; hour < 240; hour += 1) {
     const shortage = { at: (hour * DAY_MS) / 24, isLive: hour >= 2 && hour < 40 };

@@ -6,7 +6,7 @@ import { storageWarningError, nextWarningAt } from "./storage_capacity.ts";
 
 const DAY_MS = 86_400_000;
 
-test("an object says daily that it is filling up, long before it refuses values", () => {
+test("an AgentObject warns once a day after its storage reaches 7 GB", () => {
   assert.equal(nextWarningAt(6.9e9, 0), Infinity);
   assert.equal(nextWarningAt(7e9, 5), 5 + DAY_MS);
   assert.match(storageWarningError(7.04e9).message, /holds 7\.0 GB.*successor/);

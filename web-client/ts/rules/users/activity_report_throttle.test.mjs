@@ -23,24 +23,24 @@ function reportsOf(activities, { onlineFrom = 0 } = {}) {
   return reports;
 }
 
-test("a device reports only its use, at most once a minute, and a use within that minute at its end", () => {
+test("a device reports activity at most once a minute, on the leading and trailing edge", () => {
   assert.deepEqual(reportsOf({}), []);
   assert.deepEqual(reportsOf({ 0: "look", 5: "look", 500: "write" }), [0, 60, 500]);
   assert.deepEqual(reportsOf(Array(130).fill("write")), [0, 60, 120, 180]);
 });
 
-test("a phone that she has put away does not report her glance again, but it reports a post", () => {
+test("leaving the page cancels the pending activity report for an interaction but not for a post", () => {
   assert.deepEqual(reportsOf({ 0: "look", 5: "look", 9: "leave" }), [0]);
   assert.deepEqual(reportsOf({ 0: "look", 5: "write", 9: "leave" }), [0, 60]);
 });
 
-test("a device that is online again reports no old use, except a program's start", () => {
+test("stale activity is not reported after reconnecting, except for a program's startup", () => {
   assert.deepEqual(reportsOf({ 0: "look" }, { onlineFrom: 100 }), [100]);
   assert.deepEqual(reportsOf({ 0: "look", 1: "write" }, { onlineFrom: 300 }), []);
   assert.deepEqual(reportsOf({ 0: "start" }, { onlineFrom: 300 }), [300]);
 });
 
-test("a restore is reported at once, also if it is noticed during a report", () => {
+test("a Registry restore makes an activity report due immediately, even if one was in flight", () => {
   const throttle = new ActivityReportThrottle();
   throttle.onSent();
   throttle.recordActivity("restore", 1);
@@ -48,7 +48,7 @@ test("a restore is reported at once, also if it is noticed during a report", () 
   assert.equal(throttle.dueInMs(2), 0);
 });
 
-test("a clock that is set back delays no report", () => {
+test("setting the clock back does not delay an activity report", () => {
   const throttle = new ActivityReportThrottle();
   throttle.onAccepted(3_600_000);
   throttle.recordActivity("look", 0);

@@ -13,7 +13,7 @@ const shown = (list, asks = true) =>
     [agent.slice(6), state, isNew && "new", !isAccepted && "held"].filter(Boolean).join(" "),
   );
 
-test("the first devices that a store sees are trusted, and later ones wait until they are accepted", () => {
+test("a user's initial devices are trusted on first use, and later devices require acceptance", () => {
   const list = after([], [listed("b"), listed("a")], [listed("c"), listed("a", "idle"), listed("b")]);
   assert.deepEqual(shown(list), ["a idle", "b active", "c active new held"]);
   assert.deepEqual(shown(list, false), ["a idle", "b active", "c active new"]);
@@ -21,21 +21,21 @@ test("the first devices that a store sees are trusted, and later ones wait until
   assert.deepEqual(shown(accepted), ["c active new"]);
 });
 
-test("neither an empty answer nor an earlier date lets a device pass as one of the first", () => {
+test("a new device requires acceptance even after an empty response or if it registered earlier", () => {
   assert.deepEqual(shown(after([listed("b")], [], [listed("a")])), ["a active new held"]);
 });
 
-test("a retired device stays retired, whatever the Registry says later", () => {
+test("a retired device stays retired when the Registry later lists it as active", () => {
   assert.deepEqual(shown(after([listed("a", "retired")], [listed("a")])), ["a retired"]);
 });
 
-test("a retired device stays retired while the Registry does not list it, and when it is listed again", () => {
+test("a retired device stays retired when the Registry omits it and later lists it again", () => {
   const answers = [[listed("a", "retired"), listed("b")], []];
   assert.deepEqual(shown(after(...answers)), ["a retired"]);
   assert.deepEqual(shown(after(...answers, [listed("a"), listed("c")]), false), ["a retired", "c active new"]);
 });
 
-test("a list keeps the devices that were retired last, and always fits into a stored value", () => {
+test("the device list evicts the oldest retired devices to stay under the value size limit", () => {
   const time = 1_800_000_000_000;
   const agent = (number) => `agent:u-${String(number).padStart(26, "0")}`;
   const retired = (n) => ({
@@ -51,7 +51,7 @@ test("a list keeps the devices that were retired last, and always fits into a st
   assert.ok(JSON.stringify(list).length < 131_072);
 });
 
-test("a slow answer adds what it knows and removes nothing, unless the clock was set back", () => {
+test("a stale Registry response is merged without removing devices, unless the clock was set back", () => {
   const later = mergeRegistryResponse(undefined, [listed("a"), listed("b"), listed("c")], 5, 5);
   const slow = [listed("a", "idle"), listed("b", "retired")];
   assert.deepEqual(shown(mergeRegistryResponse(later, slow, 4, 6)), ["a active", "b retired", "c active"]);
@@ -59,7 +59,7 @@ test("a slow answer adds what it knows and removes nothing, unless the clock was
   assert.deepEqual(shown(mergeRegistryResponse(later, slow, 1, 2)), ["a idle", "b retired"]);
 });
 
-test("the last used device is the first of the latest answer that can take part", () => {
+test("lastUsed is the first device in the newest response that is neither retired nor suspended", () => {
   const list = after([listed("c", "retired")], [listed("c"), listed("b"), listed("a")]);
   assert.equal(list.lastUsed, "agent:b");
   assert.equal(mergeRegistryResponse(list, [listed("a"), listed("b")], 0, 2).lastUsed, "agent:b");

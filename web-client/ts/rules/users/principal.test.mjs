@@ -13,7 +13,7 @@ const DANA = {
 };
 const OTHER = { ...DANA, agent: "agent:u-77777777777777777777777774", agentId: "agt______________________w" };
 
-test("a principal counts only in a card whose name is made from its own agent id", async () => {
+test("isDeviceOf() requires a matching principal id and a name derived from the agent id", async () => {
   assert.equal(await computePrincipalId("dana@example.org"), DANA.principalId);
   assert.ok(isDevice(OTHER) && (await isDeviceOf(DANA, "dana@example.org")));
   assert.equal(await isDeviceOf(DANA, "Dana@example.org"), false);

@@ -13,11 +13,11 @@ function readAfter(count) {
   return Array.fromAsync(reader);
 }
 
-test("a reader that is 1,024 values behind gets them all", async () => {
+test("a reader that lags by 1,024 values receives all of them", async () => {
   assert.deepEqual(await readAfter(1024), numbers(0, 1024));
 });
 
-test("a reader that is further behind is told of the gap once, and then gets the newest values", async () => {
+test("a reader that lags by more than 1,024 values receives one gap marker, then the newest values", async () => {
   assert.deepEqual(await readAfter(1025), ["gap", ...numbers(2, 1025)]);
   assert.deepEqual(await readAfter(5000), ["gap", ...numbers(3977, 5000)]);
 });

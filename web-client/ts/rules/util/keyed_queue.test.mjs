@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KeyedQueue } from "./keyed_queue.ts";
 
-test("all who join a job while it runs share one more run", async () => {
+test("runCoalesced() merges all calls made while a job is running into one additional run", async () => {
   const queues = new KeyedQueue();
   const begun = Promise.withResolvers();
   const mayEnd = Promise.withResolvers();

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PromiseCache } from "./promise_cache.ts";
 
-test("a key is read again only after it was invalidated or pushed out", async () => {
+test("PromiseCache reloads a key only after it is invalidated or evicted", async () => {
   const cache = new PromiseCache(2);
   const reads = [];
   const get = (...keys) => Promise.all(keys.map((key) => cache.get(key, async () => reads.push(key))));
@@ -14,7 +14,7 @@ test("a key is read again only after it was invalidated or pushed out", async ()
   assert.deepEqual(reads, ["a", "b", "b", "c", "a"]);
 });
 
-test("a read that has failed is repeated", async () => {
+test("PromiseCache does not cache a failed read", async () => {
   const cache = new PromiseCache(2);
   await assert.rejects(cache.get("a", () => Promise.reject(new Error("no answer"))));
   assert.equal(await cache.get("a", async () => "answer"), "answer");

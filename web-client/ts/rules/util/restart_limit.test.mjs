@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RestartLimit } from "./restart_limit.ts";
 
-test("restarts end after five failures, however slow the starts are, and begin again after a stable minute", () => {
+test("RestartLimit allows five restarts with exponential backoff and resets after a stable minute", () => {
   const limit = new RestartLimit();
   const delays = [1, 2, 3, 4, 5, 6].map((hour) => {
     limit.recordStart(hour * 3_600_000);

@@ -8,7 +8,7 @@ const AUTHOR = "agent:laptop";
 const DANA = "user:dana";
 const device = (state, isAccepted = true) => ({ kind: "device", user: DANA, device: { state, isAccepted } });
 
-test("a device counts unless it is retired or waits to be accepted", () => {
+test("checkAuthor() flags devices that are retired or not yet accepted", () => {
   for (const [author, from, check] of [
     [device("active"), DANA, "ok"],
     [device("idle"), DANA, "ok"],

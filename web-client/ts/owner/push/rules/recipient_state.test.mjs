@@ -9,7 +9,7 @@ const WEBHOOK = { kind: "webhook", url: "https://bot.example/" };
 const INITIAL = RecipientState.initial({ id: "i", secret: "s", signingKey: "k" });
 const REGISTERED = INITIAL.afterEnable(WEBHOOK).afterRegister().withTimeAndInstance(0, "first");
 
-test("an event that changes nothing asks for no write", () => {
+test("a transition that changes nothing returns the same state, so no write is needed", () => {
   assert.equal(INITIAL.afterDisable(), INITIAL);
   const none = new Set();
   const renewed = REGISTERED.afterEnable({ ...WEBHOOK })
@@ -20,7 +20,7 @@ test("an event that changes nothing asks for no write", () => {
   assert.equal(renewed, REGISTERED);
 });
 
-test("a new epoch and a restored backend begin a round, and the first contact does not", () => {
+test("a new epoch or a restored backend starts a new subscription round, but first contact does not", () => {
   const states = [
     REGISTERED,
     REGISTERED.withTimeAndInstance(30 * 86_400_000, "first"),
@@ -32,7 +32,7 @@ test("a new epoch and a restored backend begin a round, and the first contact do
   );
 });
 
-test("a wrong count makes the recipient stale, unless an unanswered call may explain it", () => {
+test("a topic count mismatch marks the recipient stale, unless an unanswered call could explain it", () => {
   const topics = new Set(["a"]);
   const sent = REGISTERED.withUnconfirmedTopics(topics);
   assert.equal(sent.withTopicCount(1).row.phase, "registered");

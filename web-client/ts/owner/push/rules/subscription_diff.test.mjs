@@ -19,22 +19,22 @@ function batchOf(listed, stored, row, capacity = Infinity) {
   return { ...batch, adds: batch.adds.map(([topic]) => topic).join(""), removes: batch.removes.join("") };
 }
 
-test("a topic of an earlier round is sent again, and counts as new only if an earlier recipient had it", () => {
+test("topics from earlier rounds are resent, and count as new only if they predate the registration", () => {
   const { adds, growth } = batchOf("abc", { a: 2, b: 1, c: 0 }, { count: 2 });
   assert.deepEqual([adds, growth], ["bc", 1]);
 });
 
-test("the topics of an unanswered call are sent again, if the update sees them", () => {
+test("changes from an unanswered call are resent only for topics within the update's scope", () => {
   const { adds, removes, growth } = batchOf("a", { a: 2 }, { count: 1, unsure: ["a", "b", "z"] });
   assert.deepEqual([adds, removes, growth], ["a", "b", 0]);
 });
 
-test("subscriptions that the update does not see use up capacity, and the end of the list gives way", () => {
+test("out-of-scope subscriptions count towards capacity, and the last listed topics are dropped first", () => {
   const { adds, removes, overCapacity } = batchOf("abc", { c: 2 }, { count: 9 }, 10);
   assert.deepEqual([adds, removes, overCapacity], ["ab", "c", 1]);
 });
 
-test("after a refusal the capacity is halfway to what was taken, or half if even that is refused", () => {
+test("the capacity estimate for a rejected batch is lowered, even if the batch adds no new topics", () => {
   assert.equal(batchOf("abcdef", { a: 2, b: 2 }, { count: 2 }).smallerCapacity, 4);
   assert.equal(batchOf("ab", { a: 1, b: 1 }, { count: 2 }).smallerCapacity, 1);
 });

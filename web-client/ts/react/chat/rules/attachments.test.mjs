@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FILE_BYTES_MAX } from "../../../rules/content/field_validators.ts";
 import { addFiles, ATTACHMENTS_MAX, isTextPaste, mayHaveLocationMetadata } from "./attachments.ts";
 
-test("a draft takes files up to its limits, and a refused one uses up no room", () => {
+test("addFiles() enforces the draft's limits, and rejected files do not count towards them", () => {
   const attached = Array(ATTACHMENTS_MAX - 1).fill({ size: 1 });
   const [folder, huge, largest, ...rest] = [0, FILE_BYTES_MAX + 1, FILE_BYTES_MAX, 2, 3].map((size) => ({ size }));
   const offered = [folder, huge, largest, ...rest].map((file) => ({ file, isFolder: file === folder }));
@@ -12,7 +12,7 @@ test("a draft takes files up to its limits, and a refused one uses up no room", 
   assert.deepEqual(Object.fromEntries(rejections), { folder: [folder], "too-large": [huge], "too-many": rest });
 });
 
-test("a paste is a text if its picture comes from an office app, and not from a file manager", () => {
+test("isTextPaste() is true for text with a picture from an office app, but not for copied files", () => {
   const picture = { name: "image.png", type: "image/png" };
   assert.equal(isTextPaste("5 million", []), true);
   assert.equal(isTextPaste("5 million", [picture]), true);
@@ -21,7 +21,7 @@ test("a paste is a text if its picture comes from an office app, and not from a 
   assert.equal(isTextPaste("offer", [{ name: "offer.pdf", type: "application/pdf" }]), false);
 });
 
-test("every photo and video may have a location, also in a format that the chat cannot draw", () => {
+test("mayHaveLocationMetadata() is true for photos and videos, including HEIC, but not for documents", () => {
   const mayHave = (name, type = "") => mayHaveLocationMetadata({ name, type });
   assert.ok(mayHave("a", "image/jpeg") && mayHave("a", "video/quicktime") && mayHave("IMG_1.HEIC"));
   assert.ok(!mayHave("a.jpg.pdf", "application/pdf") && !mayHave("notes"));

@@ -10,7 +10,7 @@ import { Draft } from "./draft.ts";
 const FAILED = { kind: "failed", error: new Error("offline") };
 const typed = (text, seen = []) => new Draft().edit({ text }, seen);
 
-test("no order of typing, sending, failing and retrying loses or doubles a word or a file", () => {
+test("no sequence of typing, sending, failing and retrying loses or duplicates text or files", () => {
   const step = fc.tuple(fc.constantFrom("type", "attach", "submit", "fail", "store", "retry", "takeBack"), fc.nat(3));
   return fc.assert(
     fc.property(fc.array(step, { size: "medium" }), (steps) => {
@@ -42,14 +42,14 @@ test("no order of typing, sending, failing and retrying loses or doubles a word 
   );
 });
 
-test("a failure leaves the field alone, and taking the post back puts it before the new text", () => {
+test("a failed send leaves the input unchanged, and restoring it prepends its text to the draft", () => {
   const { draft, post } = typed("first").submit([]);
   const failed = draft.edit({ text: "second" }, []).setPostState(post.id, FAILED);
   assert.equal(failed.text, "second");
   assert.equal(failed.restoreUnsentToDraft(post.id).text, "first\nsecond");
 });
 
-test("texts that are joined by taking posts back follow the earliest rows that one of them followed", () => {
+test("a draft merged from several restored posts keeps the earliest of their contexts", () => {
   const rows = [0, 1].map((position) => ({ entry: { position, hash: `offer ${position}` } }));
   const first = typed("Yes", rows.slice(0, 1)).submit([]);
   const second = first.draft.edit({ text: "Hello?" }, rows).submit([]);
@@ -63,20 +63,20 @@ test("texts that are joined by taking posts back follow the earliest rows that o
   }
 });
 
-test("a post follows the rows that were seen at its first letter", () => {
+test("a post's context is the rows that were shown at its first keystroke", () => {
   const begun = typed("Ye", ["question"]);
   assert.deepEqual(begun.edit({ text: "Yes" }, ["question", "invoice"]).submit([]).post.shown, ["question"]);
   const again = begun.edit({ text: "" }, []).edit({ text: "No" }, ["question", "invoice"]);
   assert.deepEqual(again.submit([]).post.shown, ["question", "invoice"]);
 });
 
-test("neither a leftover space nor a letter typed while the view loads fixes what a post follows", () => {
+test("a draft's context is not captured by a leading space or by typing while the view loads", () => {
   const afterSpace = typed(" ").edit({ text: " Yes" }, ["question"]);
   const whileLoading = new Draft().edit({ text: "Yes" }, undefined);
   for (const draft of [afterSpace, whileLoading]) assert.deepEqual(draft.submit(["question"]).post.shown, ["question"]);
 });
 
-test("blanks are not sent, and the longest text that is offered fits into a post", () => {
+test("a blank draft is not submitted, and the longest submittable draft fits the post size limit", () => {
   assert.equal(typed(" \n").submit([]), undefined);
   const hashes = Array.from({ length: 66 }, (_, index) => `pit_${String(index).padStart(43, "0")}`);
   const [after, replyTo, first, ...meanwhile] = hashes;
@@ -100,7 +100,7 @@ test("blanks are not sent, and the longest text that is offered fits into a post
   }
 });
 
-test("a card's reply is sent once, also before its row has come, and leaves the field alone", () => {
+test("a chat card's reply cannot be sent twice and leaves the draft text unchanged", () => {
   const reply = { to: { hash: "offer" }, body: "Yes" };
   const { draft, post } = typed("But", ["older"]).reply(reply, "Yes", ["older", "offer"]);
   assert.deepEqual(post.shown, ["older", "offer"]);

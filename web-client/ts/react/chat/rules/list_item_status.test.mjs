@@ -4,6 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { summaryStatus } from "./list_item_status.ts";
 
-test("an unsent post comes first, with a label of its own, because the line shows another post", () => {
+test("summaryStatus() gives `statusUnsent` priority over other statuses", () => {
   assert.equal(summaryStatus({ isEnded: true }, { hasFailed: true, isEarlier: true, needsYou: true }), "statusUnsent");
 });

@@ -43,14 +43,14 @@ function assertStates(states) {
   }
 }
 
-test("the chat says since when a member is awaited", () => {
+test("the `waitingForMembers` notice includes the time at which the wait began", () => {
   const notices = selectNotices(factsOf({ ...AWAITED, waitingSince: 7 }));
   assert.deepEqual(notices, [
     { kind: "waitingForMembers", members: ["user:ann"], since: 7, enough: undefined, posts: 0 },
   ]);
 });
 
-test("the chat says how many of the awaited members are enough, unless all are needed", () => {
+test("the waiting notice gives the number of signatures still needed, unless all members must sign", () => {
   const members = ["ben", "cem"].map((name) => ({ agent: `agent:${name}`, isAwaited: true }));
   const enoughOf = (signaturesNeeded) => {
     const progress = { stage: "proposed", signedBy: ["agent:ann", "agent:dan"], signaturesNeeded };
@@ -59,7 +59,7 @@ test("the chat says how many of the awaited members are enough, unless all are n
   assert.deepEqual([3, 4].map(enoughOf), [1, undefined]);
 });
 
-test("the chat asks her to come back for a post, unless that cannot help", () => {
+test("the `comeBackOnline` notice is shown only if the user's return would help certify a post", () => {
   const needing = { postsNeedingYou: 1 };
   const unsigned = { author: "agent:u-ann", progress: { stage: "proposed", signedBy: [] } };
   assertStates([
@@ -96,7 +96,7 @@ function rowOf(author, stage, needsAuthor = true) {
   return { author, status: "sent", needsAuthor, receivedAt: 1, progress: { author, stage, signedBy } };
 }
 
-test("between two people, one notice explains the wait, and no row repeats it", () => {
+test("in a two-person chat, one notice explains the delay and the rows do not repeat it", () => {
   const own = [rowOf("agent:eve", "proposed"), rowOf("agent:eve", "sent")];
   assert.deepEqual(saidOfWait(own), ["waitingForMembers user:ann 2", "sent", "sent"]);
   const others = [rowOf("agent:u-ann", "sent"), rowOf("agent:u-ann", "sent")];
@@ -105,7 +105,7 @@ test("between two people, one notice explains the wait, and no row repeats it", 
   assert.deepEqual(saidOfWait(others, { warnings }), ["memberStorageFull user:ann", "sent", "sent"]);
 });
 
-test("a row says what no notice says about its wait", () => {
+test("a pending row shows the reason for its delay when no notice covers it", () => {
   const own = [rowOf("agent:eve", "proposed")];
   assert.deepEqual(saidOfWait(own, { members: [ann()] }), ["comeBackOnline 1", "waitingFor user:ann"]);
   assert.deepEqual(saidOfWait(own, { status: "offline" }), ["offline", "waitingThenMustBeOnline user:ann"]);
@@ -126,13 +126,13 @@ test("a row says what no notice says about its wait", () => {
   ]);
 });
 
-test("a retired device that has not signed its post is named, but not as a wait, and does not silence the others", () => {
+test("waiting for a retired device shows `certificationStopped` and leaves the composer open", () => {
   const facts = factsOf({ members: [ann({ isAwaited: true, device: "retired" })], status: "offline" });
   assert.deepEqual(selectNotices(facts), [{ kind: "certificationStopped", members: ["user:ann"] }]);
   assert.equal(composerMode(facts), "open");
 });
 
-test("each state of a view has its notice", () => {
+test("the view's state determines which notice is shown and whether the composer is open", () => {
   assertStates([
     [{}, "", "open"],
     [{ isLoading: true, status: "opening" }, "", "early"],
@@ -152,7 +152,7 @@ test("each state of a view has its notice", () => {
   ]);
 });
 
-test("a person who can write is warned of a gap, and of posts that have changed", () => {
+test("warnings about a gap or changed posts are shown only if the user can write", () => {
   assertStates([
     [{ gap: "loading" }, "postsNotShown", "open"],
     [{ ...AWAITED, changedRows: ["a key"] }, "postsChanged waitingForMembers", "open"],
@@ -160,18 +160,18 @@ test("a person who can write is warned of a gap, and of posts that have changed"
   ]);
 });
 
-test("while the chat loads its unread pages, it neither warns of them nor takes a post", () => {
+test("while unread pages load, no gap warning is shown and the composer is in `early` mode", () => {
   assertStates([[{ gap: "unread", isLoadingUnread: true }, "", "early"]]);
 });
 
-test("unread posts that only the person can load are not shown as a wait", () => {
+test("gaps that need user action show `olderUnreadPosts` or `newDevice` instead of a waiting notice", () => {
   assertStates([
     [{ gap: "unread" }, "olderUnreadPosts", "open"],
     [{ gap: "hidden", members: [ann({ device: "unaccepted" })] }, "newDevice postsNotShown", "open"],
   ]);
 });
 
-test("a final state is never shown as a wait, and takes no post", () => {
+test("a terminal state closes the composer and replaces any waiting notice", () => {
   const retired = new ConclaveError("device-retired", "retired");
   const corrupt = new ConclaveError("corrupt", "damaged");
   assertStates([
@@ -186,14 +186,14 @@ test("a final state is never shown as a wait, and takes no post", () => {
   ]);
 });
 
-test("the notice of an end names only those whose device is retired", () => {
+test("the `membersRetired` notice lists only members whose device is retired", () => {
   const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben", device: "retired" })];
   assert.deepEqual(selectNotices(factsOf({ members, isEnded: true })), [
     { kind: "membersRetired", members: ["user:ben"] },
   ]);
 });
 
-test("the header offers a block only between two people, and only where no notice does", () => {
+test("the header offers blocking only in an active two-person chat with no pending invitation", () => {
   const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben" })];
   const offers = (view) => shouldOfferBlock(factsOf({ members, ...view }));
   assert.equal(offers({}), true);
@@ -208,7 +208,7 @@ test("the header offers a block only between two people, and only where no notic
     assert.equal(offers(view), false, JSON.stringify(view));
 });
 
-test("a chat warns only of its own members and its own conversation", () => {
+test("conversationWarnings() includes only warnings about that conversation and its members", () => {
   const state = {
     connection: {},
     keyChanges: [{ address: "agent:bob" }, { address: "agent:zoe" }],
@@ -229,14 +229,14 @@ test("a chat warns only of its own members and its own conversation", () => {
   );
 });
 
-test("an unknown agent and somebody else's link are named before she writes", () => {
+test("an unregistered agent shows `agentsNotFound`, and another user's link shows `noAccess`", () => {
   assertStates([
     [{ unregistered: ["agent:shop"] }, "agentsNotFound", "open"],
     [{ error: new ConclaveError("user-not-in-group", "not yours") }, "noAccess", "closed"],
   ]);
 });
 
-test("a move is named below its wait, but not offline, for a stranger, or before she accepts the device", () => {
+test("`membersSwitchedDevice` is hidden when offline, for a stranger or for an unaccepted device", () => {
   const moved = (isAccepted) => ({
     members: [ann({ isAwaited: true, movedTo: { agent: "agent:u-phone", user: "user:ann", isAccepted } })],
   });

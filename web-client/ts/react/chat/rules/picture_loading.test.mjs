@@ -13,7 +13,7 @@ function isDownloaded({ file, row, view, contacts = [BEN] }) {
   return picturesToAutoDownload({ rows, isBlocked: false, ...view }, contacts).has(part.file);
 }
 
-test("the pictures of a known member and her own are downloaded", () => {
+test("pictures from a known member or from the user are downloaded automatically", () => {
   for (const facts of [
     {},
     { file: { name: "a.JPG", type: "application/octet-stream" } },
@@ -22,7 +22,7 @@ test("the pictures of a known member and her own are downloaded", () => {
     assert.ok(isDownloaded(facts), JSON.stringify(facts));
 });
 
-test("nothing is downloaded for a stranger, a blocked member or a retired device", () => {
+test("pictures from a stranger, a blocked member or a retired device are not auto-downloaded", () => {
   for (const facts of [
     { contacts: [] },
     { contacts: [{ ...BEN, contactStatus: "blocked" }] },
@@ -34,12 +34,12 @@ test("nothing is downloaded for a stranger, a blocked member or a retired device
     assert.ok(!isDownloaded(facts), JSON.stringify(facts));
 });
 
-test("no other file is downloaded, nor a picture that is too large", () => {
+test("SVG files, non-images and oversized pictures are not downloaded automatically", () => {
   for (const file of [{ type: "image/svg+xml" }, { name: "a.png.pdf", type: "application/pdf" }, { size: 17 << 20 }])
     assert.ok(!isDownloaded({ file }), JSON.stringify(file));
 });
 
-test("a picture is redrawn only if it would get another size", () => {
+test("a picture is redrawn only if its rendered size would change", () => {
   const size = (width, height) => ({ width, height });
   const drawnFor = size(320, 240);
   for (const [what, canvas, room, expected] of [

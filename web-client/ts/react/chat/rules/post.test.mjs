@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { postTimes } from "./post.ts";
 
-test("another member's date is never shown as the time of her post", () => {
+test("postTimes() never uses another member's claimed date as the time of a post", () => {
   const HOUR = 3_600_000;
   assert.deepEqual(postTimes({ mine: false, receivedAt: HOUR, at: HOUR - 1 }), { time: HOUR, claimed: undefined });
   assert.deepEqual(postTimes({ mine: false, receivedAt: HOUR, at: 1 }), { time: HOUR, claimed: 1 });

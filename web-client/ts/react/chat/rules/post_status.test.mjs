@@ -24,7 +24,7 @@ function said(stage, { group = "abcd", signed = "", stored = "", retired = "", r
   return [outcome.kind, ...(outcome.members ?? [])].join(" ").replaceAll("agent:", "");
 }
 
-test("her own post says whom it waits for, and whether it needs her again", () => {
+test("the status of the user's own post shows who it waits for and whether the user must be online", () => {
   assert.equal(said("recorded"), "waitingToSend");
   assert.equal(said("sent"), "mustBeOnline");
   assert.equal(said("proposed", { signed: "ab" }), "waitingFor c d");
@@ -32,41 +32,41 @@ test("her own post says whom it waits for, and whether it needs her again", () =
   assert.equal(said("stored", { group: "abc", signed: "abc", stored: "ac" }), "waitingFor b");
 });
 
-test("a post needs its author until the backend has the author's signature", () => {
+test("a post shows `mustBeOnline` until the backend has its author's signature", () => {
   assert.equal(said("proposed", { signed: "a", isSigning: true }), "mustBeOnline");
   assert.equal(said("proposed", { signed: "a" }), "waitingFor b c d");
 });
 
-test("a retired device is not awaited, and the others need the author's vote in its place", () => {
+test("a post's status omits a retired device and warns that the quorum now needs the author online", () => {
   assert.equal(said("proposed", { signed: "a", retired: "d" }), "waitingThenMustBeOnline b c");
 });
 
-test("another's post waits only for its author until she has signed it", () => {
+test("another member's post is shown as waiting only for its author until the author has signed", () => {
   assert.equal(said("sent", { reader: "b" }), "waitingFor a");
   assert.equal(said("proposed", { reader: "b", signed: "bc" }), "waitingFor a");
   assert.equal(said("stored", { reader: "b", group: "ab", signed: "ab", stored: "b" }), "waitingFor a");
 });
 
-test("a post behind another does not blame its author, who may be online", () => {
+test("another member's queued post shows `queuedBehindPost` instead of waiting for its author", () => {
   assert.equal(said("sent", { reader: "b", isQueued: true }), "queuedBehindPost a");
   assert.equal(said("sent", { isQueued: true }), "mustBeOnline");
 });
 
-test("no wait is shown for a fresh post, for a preview, or in a final state", () => {
+test("no waiting status is shown for a recent post, a preview or a chat in a terminal state", () => {
   assert.equal(said("sent", { isOverdue: false }), "sending");
   assert.equal(said("sent", { reader: "b", isOverdue: false }), "sent");
   assert.equal(said("sent", { reader: "b", arrival: 0 }), "sent");
   assert.equal(said("sent", { isFinal: true }), "sent");
 });
 
-test("an old post is overdue at once, and a date in the future delays nothing", () => {
+test("overdueInMs() is 0 for an old post and is not extended by a date in the future", () => {
   assert.deepEqual(
     [0, 9_000, 1e12, undefined].map((since) => overdueInMs(10_000, since)),
     [0, 500, 1_500, 1_500],
   );
 });
 
-test("a long list of awaited members ends with a count", () => {
+test("formatShortNames() truncates a long list with a count of the remaining names", () => {
   const show = new ChatPresenter({ locale: "en-GB" }, new Date(), assert.fail);
   assert.equal(show.formatShortNames(agents("abc")), "a, b and c");
   assert.equal(show.formatShortNames(agents("abcdefg")), "a, b and 5 others");

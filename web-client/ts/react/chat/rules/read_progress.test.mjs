@@ -19,7 +19,7 @@ function look(progress, rows, hashes) {
 const OPENED = look(new ReadProgress(), ROWS, "b");
 const JUMPED = look(OPENED, ROWS, "d");
 
-test("a row below the screen is not seen, and scrolling back forgets none", () => {
+test("rows below the viewport are not seen, and a seen row stays seen after scrolling away", () => {
   const progress = OPENED.recordVisibility(ROWS, [{ hash: "b", isOnScreen: false }]);
   assert.deepEqual(
     [keysOf(progress.rowsToReportSeen(ROWS)), progress.countUnseenBelow(ROWS), progress.skippedRows(ROWS)],
@@ -27,7 +27,7 @@ test("a row below the screen is not seen, and scrolling back forgets none", () =
   );
 });
 
-test("a row that she has jumped past stays unread, also after her answer, and her posts end before it", () => {
+test("a skipped row stays unseen even after the user posts, and the post's context ends before it", () => {
   for (const one of [JUMPED, JUMPED.recordPostSent()])
     assert.deepEqual([one.seenRows(ROWS), one.rowsToReportSeen(ROWS), one.skippedRows(ROWS)].map(keysOf), [
       "bd",
@@ -36,31 +36,31 @@ test("a row that she has jumped past stays unread, also after her answer, and he
     ]);
 });
 
-test("the chat stops at the first row that arrives at its end, and not at one that is filled in above", () => {
+test("firstJustArrivedIndex() finds the first appended row and ignores rows inserted above", () => {
   const rows = [row("filled"), ...ROWS, row("e"), row("f")];
   assert.equal(rows[OPENED.firstJustArrivedIndex(rows)].key, "e");
   assert.equal(look(OPENED, rows, "").firstJustArrivedIndex(rows), undefined);
 });
 
-test("she may dismiss only the missed rows above a certified post of hers", () => {
+test("skipped rows are dismissible only if they are above one of the user's certified posts", () => {
   const rowsWith = (status) => [...ROWS, own("e", status), row("f"), row("g")];
   const progress = look(JUMPED, rowsWith("sent"), "g");
   assert.equal(keysOf(progress.dismissibleRows(rowsWith("sent"))), "");
   assert.equal(keysOf(progress.dismissibleRows(rowsWith("certified"))), "c");
 });
 
-test("a row that is not drawn yet causes no warning, and is not named", () => {
+test("a row that has not been rendered yet counts as neither skipped nor seen", () => {
   const rows = [row("a"), own("b", "sent")];
   const progress = new ReadProgress().recordVisibility(rows, []);
   assert.deepEqual([progress.skippedRows(rows), progress.rowsToReportSeen(rows)], [[], []]);
 });
 
-test("a post that was begun before the store knew what is unread names no unseen row", () => {
+test("a post started before the unread state has loaded does not report unseen rows as seen", () => {
   const early = new ReadProgress().rowsToReportSeen(ROWS.map((one) => ({ ...one, isUnread: false })));
   assert.equal(keysOf(JUMPED.rowsToReportSeen(ROWS, early)), "ab");
 });
 
-test("the line stays while the person reads, moves when she returns, and goes when she answers", () => {
+test("the New divider stays while reading, moves after the chat is hidden and clears on sending", () => {
   const lines = [new ReadProgress(), OPENED, OPENED.markHidden(), OPENED.recordPostSent()].map((one) =>
     one.firstNewRowKey(ROWS),
   );
@@ -68,14 +68,14 @@ test("the line stays while the person reads, moves when she returns, and goes wh
   assert.equal(OPENED.unpinNewDivider().firstNewRowKey([row("older"), ...ROWS]), "older");
 });
 
-test("a row that she has jumped past does not pull her back when she returns", () => {
+test("returning to the chat scrolls to a new row, but not back to a skipped one", () => {
   assert.deepEqual(
     [JUMPED.markHidden().initialScrollKey(ROWS), JUMPED.markHidden().initialScrollKey([...ROWS, row("e")])],
     [undefined, "e"],
   );
 });
 
-test("whatever happens, her post stands for no row that was never on the screen, and reading on clears all", () => {
+test("a post's context never covers a row that was never on screen, after any sequence of events", () => {
   const kinds = fc.constantFrom("insert", "insert", "replace", "look", "markRead", "markHidden", "recordPostSent");
   const property = fc.property(fc.array(fc.tuple(kinds, fc.nat()), { maxLength: 60, size: "max" }), (steps) => {
     let rows = [];

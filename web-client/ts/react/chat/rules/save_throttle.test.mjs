@@ -32,7 +32,7 @@ test("continuous typing is saved at its first keystroke, every two seconds, and 
   assert.deepEqual(saves, [0, 2_000, 4_000, 6_000, 8_000]);
 });
 
-test("a keystroke after a pause is saved at once, and only once", () => {
+test("a keystroke after a pause is saved immediately and only once", () => {
   const { throttle, advance, saves } = throttleOnFakeClock();
   throttle.requestSave();
   advance(2_000);
