@@ -1,4 +1,4 @@
-// Maps files of the checkout to addresses of the site, so that one link works in the repository and on the site.
+// Maps repository files to URL paths on the site, so that the same link works both in the repository and on the site.
 
 import fs from "node:fs";
 import { posix as path } from "node:path";
@@ -8,7 +8,7 @@ import { exists, checkoutPath } from "./files.mjs";
 export const isPicture = (file) => /\.(svg|png|jpg|webp|gif)$/.test(file);
 
 /**
- * A picture's version for dark mode, if it has one. For `room.webp` that is `room-dark.webp`.
+ * Returns the dark-mode variant of a picture, if one exists. For `room.webp`, that is `room-dark.webp`.
  * @param {string} file
  */
 export function darkModePicture(file) {
@@ -17,8 +17,8 @@ export function darkModePicture(file) {
 }
 
 /**
- * For example, `docs/keys.md` is `/docs/keys/`, `apps/agent/README.md` is `/docs/agent/`, and `LICENSE` is
- * `/source/LICENSE/`.
+ * Returns the URL path at which the site serves a repository file. For example, `docs/keys.md` maps to `/docs/keys/`,
+ * `apps/agent/README.md` to `/docs/agent/`, and `LICENSE` to `/source/LICENSE/`.
  * @param {string} file
  */
 export function sitePathFor(file) {
@@ -29,15 +29,16 @@ export function sitePathFor(file) {
 }
 
 /**
- * Resolves a link in the file `from`. Returns its `href` on the site, and the `file` that the site must then publish.
- * A folder without a README has no page, and so no `href`. A dead link stays as it is, for the link test to report.
+ * Resolves a link found in the file `from`. Returns its `href` on the site, and the target `file`, which the site must
+ * also publish. A folder without a README has no page, so it gets no `href`. A broken link is left unchanged so that
+ * the link test reports it.
  * @param {string} from @param {string} link @returns {{ href?: string, file?: string }}
  */
 export function resolveLink(from, link) {
   if (/^([a-z]+:|#|\/)/i.test(link)) return { href: link };
   const [target, anchor] = link.split("#");
   let file = path.join(path.dirname(from), decodeURIComponent(target));
-  // A link must never publish secrets, such as `.dev.vars`.
+  // Linked files are published, so reject links to hidden files, which may contain secrets (`.dev.vars`, for example).
   if (/(^|\/)\.[^/]/.test(file)) throw new Error(`${from} links to ${link}, which is hidden or outside the checkout`);
   if (!exists(file)) return { href: link };
   if (fs.statSync(checkoutPath(file)).isDirectory()) file = path.join(file, "README.md");

@@ -1,6 +1,6 @@
-// Publishes the client at `/client/`: the package's files, with each entry point replaced by a bundle.
+// Publishes the client package at `/client/`, with each entry point replaced by a bundle.
 //
-// Without bundles a page asks for about 90 scripts, and the worker of each endpoint for about 70.
+// Without bundling, a page would request about 90 scripts, and each endpoint's worker about 70.
 
 import fs from "node:fs";
 import { createRequire } from "node:module";
@@ -12,12 +12,12 @@ import { checkoutPath } from "./files.mjs";
 const DIST = checkoutPath("target/client-package/dist");
 
 /**
- * The entry points for a plain page, which may import several. They share chunks, so that it has one wasm module and
- * one set of error classes.
+ * The entry points that an ordinary web page can import. They share chunks, so a page that imports several still gets a
+ * single wasm module and a single set of error classes.
  */
 export const PUBLISHED = ENTRY_POINTS.filter(([name]) => !/\/(cloudflare|service-worker)$/.test(name));
 
-/** The site's one copy of React. The client's entry `react.js` and the demo both import it. */
+/** The URL of the site's only copy of React, imported by both the client's `react.js` entry point and the demo. */
 const REACT = "/client/react_library.js";
 export const REACT_ALIASES = {
   react: REACT,
@@ -26,11 +26,14 @@ export const REACT_ALIASES = {
   "react-dom/client": REACT,
 };
 
-/** The script that the client starts in a worker. No other script runs there, so it needs no chunks. */
+/**
+ * The script that the client starts in a worker. It is the only script in that worker, so it needs no shared chunks.
+ */
 const WORKER_SCRIPT = "conclave_worker.js";
 
 /**
- * Leaves wasm-bindgen's script in its own file. It fits only one wasm module, and tests replace the two together.
+ * Keeps wasm-bindgen's glue script out of the bundles. The script works only with the wasm module that it was generated
+ * for, and tests replace the two together.
  *
  * @type {import("esbuild").Plugin}
  */
@@ -43,12 +46,15 @@ const separateGluePlugin = {
     })),
 };
 
-/** Pages use these together with `index.js`. Not `verify.js`: a page that only verifies should load little. */
+/**
+ * The entry points that pages load together with `index.js`. `verify.js` is excluded so that a page that only verifies
+ * exports loads as little code as possible.
+ */
 const ADDITIONS = ["app.js", "react.js"].map((entry) => path.join(DIST, entry));
 
 /**
- * Makes each addition import `index.js`. esbuild writes one chunk for each set of entry points that share code. Without
- * these imports, `index.js` alone needs 14 chunks.
+ * Reduces the number of chunks by making each entry point in `ADDITIONS` import `index.js`. esbuild emits one chunk for
+ * each set of entry points that share code, so without these imports `index.js` alone would need 14 chunks.
  *
  * @type {import("esbuild").Plugin}
  */
@@ -66,7 +72,7 @@ const mergeChunksPlugin = {
 
 /** @param {string} site */
 async function buildReact(site) {
-  // React is CommonJS, so `export *` would find no names.
+  // List the exports explicitly, because React is a CommonJS module and `export *` would not re-export its names.
   const names = Object.keys(createRequire(import.meta.url)("react")).filter((name) =>
     /^(use[A-Z]|create|memo$|Component|Fragment$)/.test(name),
   );
@@ -76,12 +82,12 @@ async function buildReact(site) {
     export { createRoot } from "react-dom/client";`;
   const stdin = { contents, resolveDir: checkoutPath(".") };
   const outfile = path.join(site, REACT);
-  // The site's licence notices are found through the source map.
+  // The source map is needed because `buildNotices` reads it to find the bundled packages and their licences.
   await build({ stdin, outfile, bundle: true, minify: true, sourcemap: true, format: "esm", target: "es2022" });
 }
 
 /**
- * Writes `/client/` of the site in the folder `site`.
+ * Builds the site's `/client/` folder inside the output folder `site`.
  * @param {string} site
  */
 export async function buildClient(site) {
@@ -91,11 +97,12 @@ export async function buildClient(site) {
     await build({
       entryPoints,
       outbase: DIST,
-      // Chunks must lie beside the wasm module and the worker's script, which they find by `import.meta.url`.
+      // Chunks must be in the same folder as the wasm module and the worker script, because they locate both relative
+      // to `import.meta.url`.
       outdir,
       bundle: true,
       splitting: true,
-      // Names stay, because a browser's console shows the class of an error.
+      // Identifiers are not minified, because the browser console shows an error's class name.
       minifyWhitespace: true,
       format: "esm",
       target: "es2022",

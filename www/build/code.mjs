@@ -1,4 +1,4 @@
-// Turns code into highlighted HTML. The colours are in www/shared/prose.css.
+// Renders code as syntax-highlighted HTML. The colours are defined in www/shared/prose.css.
 
 import highlighter from "highlight.js/lib/common";
 import MarkdownIt from "markdown-it";
@@ -6,8 +6,8 @@ import MarkdownIt from "markdown-it";
 export const { escapeHtml } = new MarkdownIt().utils;
 
 /**
- * A block of code. `language` is a name or a file extension; an unknown one gives plain text.
- * A block without a language is a drawing, whose lines do not wrap.
+ * Renders a code block as HTML. `language` is a language name or a file extension, and an unknown language is rendered
+ * as plain text. A block without a language is treated as a text diagram, so its lines do not wrap.
  * @param {string} code @param {string} language @param {string} [fileName]
  */
 export function codeBlock(code, language, fileName) {
@@ -15,6 +15,6 @@ export function codeBlock(code, language, fileName) {
   const html = known ? highlighter.highlight(code, { language }).value : escapeHtml(code);
   const caption = `<figcaption>${escapeHtml(fileName ?? known?.name?.split(",")[0] ?? "Text")}</figcaption>`;
   const kind = language === "" ? "code drawing" : "code";
-  // The tab stop lets a keyboard scroll a wide drawing.
+  // `tabindex` makes the block focusable, so that keyboard users can scroll a wide diagram.
   return `<figure class="${kind}">${caption}<pre tabindex="0"><code>${html}</code></pre></figure>\n`;
 }

@@ -1,4 +1,4 @@
-// Builds the demo's page, and the scripts that it loads later.
+// Builds the demo page and the scripts that it loads on demand.
 
 import { buildPage, bundle } from "./page.mjs";
 

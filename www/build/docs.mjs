@@ -1,4 +1,4 @@
-// Builds the documentation: every guide, every file that a page links to, the text for the search, and the 404 page.
+// Builds the documentation: every guide, every file that a page links to, the search data, and the 404 page.
 
 /** @import { Section } from "./markdown.mjs" */
 import fs from "node:fs";
@@ -14,7 +14,10 @@ import { bundle } from "./page.mjs";
 
 const DESCRIPTION_CHARACTERS = 160;
 
-/** Follows links from every page in `docs/`. Returns each page's sections by file, and the other files reached. */
+/**
+ * Follows links recursively from every page in `docs/`. Returns the sections of each Markdown page, keyed by file, and
+ * a list of the other linked files.
+ */
 function collectLinkedPages() {
   const names = fs
     .readdirSync(checkoutPath("docs"), { recursive: true, encoding: "utf8" })
@@ -24,7 +27,7 @@ function collectLinkedPages() {
   const files = new Set(names);
   /** @type {Map<string, Section[]>} */
   const pages = new Map();
-  // The loop also visits the files that it adds.
+  // Iterating over a `Set` also visits entries added during the loop, so linked files are crawled too.
   for (const file of files) {
     if (!file.endsWith(".md")) continue;
     const sections = renderMarkdown(file);
@@ -49,7 +52,7 @@ function sourceSection(file) {
 }
 
 /**
- * A page's sections, as www/docs/search_index.ts reads them.
+ * Returns one search entry for each section of a page, in the format that www/docs/search_index.ts expects.
  * @param {[string, Section[]]} page
  */
 function searchEntries([file, sections]) {

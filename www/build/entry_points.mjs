@@ -1,4 +1,5 @@
-// The built package lies outside every `node_modules`, so a bundler must be told where its entry points are.
+// Lists the client's entry points for use as bundler aliases. The built package is not inside any `node_modules`
+// folder, so a bundler cannot resolve it by name.
 
 import { checkoutPath, read } from "./files.mjs";
 
@@ -8,7 +9,7 @@ const PACKAGE = "target/client-package";
 const { name, exports } = JSON.parse(read(`${PACKAGE}/package.json`));
 
 /**
- * Each script that the client exports: the name that an app imports, and the file.
+ * The client's entry points, as pairs of an import specifier and the file that it resolves to.
  * @type {[name: string, file: string][]}
  */
 export const ENTRY_POINTS = Object.entries(exports).flatMap(([entry, target]) =>

@@ -1,10 +1,10 @@
-// Reads files of the checkout and writes files of the site.
+// Helpers for reading repository files and writing the site's output files.
 
 import fs from "node:fs";
 import path from "node:path";
 
 /**
- * The absolute path of a file, given its path from the root of the checkout.
+ * Returns the absolute path of `file`, which is relative to the repository root.
  * @param {string} file
  */
 export const checkoutPath = (file) => path.resolve(import.meta.dirname, "../..", file);
@@ -16,7 +16,7 @@ export const exists = (file) => fs.existsSync(checkoutPath(file));
 export const read = (file) => fs.readFileSync(checkoutPath(file), "utf8");
 
 /**
- * Writes the file that the site in the folder `site` serves at `address`.
+ * Writes `content` into the output folder `site`, so that it is served at the URL path `address`.
  * @param {string} site @param {string} address @param {string | Buffer} content
  */
 export function write(site, address, content) {

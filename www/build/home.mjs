@@ -1,5 +1,5 @@
-// Builds the landing page. Its pictures, commands, examples and comparison are the README's, so that the two cannot
-// disagree.
+// Builds the landing page. Its pictures, commands, examples and comparison are taken from the README, so that the two
+// stay in sync.
 
 import { read, write } from "./files.mjs";
 import { renderMarkdown } from "./markdown.mjs";
@@ -14,7 +14,8 @@ export function buildHome(site) {
     if (found === undefined) throw new Error(`the landing page needs the section "${title}" of README.md`);
     return found.html;
   };
-  // The picture is inlined so that the page can pause it. The content security policy allows its styles only as a file.
+  // The animated SVG is inlined so that the page can pause it. Its styles are moved to a separate file, because the
+  // content security policy forbids inline styles.
   const [before, styles, after] = read("docs/certified.svg").split(/<\/?style>/);
   write(site, "/home/picture.css", styles);
   return buildPage(site, "home", "/", {

@@ -1,4 +1,5 @@
-// The parts that all pages share. A page asks for them with `<!-- head -->`, `<!-- header -->` and `<!-- footer -->`.
+// The HTML fragments that all pages share. A page includes them with the placeholders `<!-- head -->`,
+// `<!-- header -->` and `<!-- footer -->`.
 
 import { read } from "./files.mjs";
 
@@ -11,7 +12,7 @@ const LOGO = read("www/favicon.svg").trim().replace("<svg", '<svg aria-hidden="t
 
 export const ICON = '<link rel="icon" href="/favicon.svg" type="image/svg+xml">';
 
-/** The start of a page's head, with a content security policy and the link to an icon. */
+/** Returns the first tags of a page's `<head>`, including the content security policy and the favicon link. */
 export const renderHead = (policy = POLICY, icon = ICON) => `<meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
@@ -26,7 +27,8 @@ const FOOTER = `<footer class="site-footer">
 </footer>`;
 
 /**
- * The logo and the links to the site's sections, for the page at `address`.
+ * Returns the HTML for the logo and the links to the site's sections, marking the section that contains `address` as
+ * current.
  * @param {string} address
  */
 export function siteLinks(address) {
@@ -37,8 +39,8 @@ export function siteLinks(address) {
 }
 
 /**
- * Replaces each comment `<!-- name -->` in the page at `address` with the shared part of that name, or with
- * `more[name]`.
+ * Replaces each `<!-- name -->` placeholder in `html`, the page at `address`, with the shared fragment of that name or
+ * with `more[name]`.
  * @param {string} html @param {string} address @param {Record<string, string>} [more]
  */
 export function applyLayout(html, address, more = {}) {

@@ -1,19 +1,21 @@
-// Writes `/llms.txt` in the format of https://llmstxt.org, and each page of the documentation as Markdown.
+// Writes `/llms.txt` in the format described at https://llmstxt.org, and a Markdown version of each documentation page.
 
 import { sitePathFor, resolveLink } from "./addresses.mjs";
 import { write } from "./files.mjs";
 import { readMarkdown } from "./markdown.mjs";
 import { INDEX } from "./navigation.mjs";
 
-/** Matches code too, so that a link inside code is skipped. */
+/**
+ * A pattern for Markdown link targets. It also matches code blocks and spans, so that links inside them are skipped.
+ */
 const CODE_OR_LINK = /^ *(`{3,})[^]*?^ *\1|`[^`\n]*`|\]\(([^)\s]+)\)/gm;
 
-/** For example, the page `/docs/keys/` has its Markdown at `/docs/keys.md`. */
+/** Returns the URL path of a page's Markdown version, such as `/docs/keys.md` for the page `/docs/keys/`. */
 const markdownPathFor = (/** @type {string} */ file) =>
   file === INDEX ? "/docs/index.md" : sitePathFor(file).replace(/\/$/, ".md");
 
 /**
- * A page's Markdown, whose links to other pages lead to their Markdown.
+ * Returns a page's Markdown, with links to other pages rewritten to point to their Markdown versions.
  * @param {string} page
  */
 function pageMarkdown(page) {
@@ -25,7 +27,8 @@ function pageMarkdown(page) {
 }
 
 /**
- * The summary is the README's first paragraph, and the lists are those of the index.
+ * Writes the Markdown version of each page, and `/llms.txt`, which takes its summary from the README's first paragraph
+ * and its link lists from the documentation index.
  * @param {string} site @param {Iterable<string>} pages
  */
 export function writeLlmsTxt(site, pages) {

@@ -1,5 +1,5 @@
-// Builds the site: `node www/build/main.mjs [--out FOLDER] [BUNDLE_ENTRY…]`. The default is every part, into
-// target/site. `cargo xtask build site` runs this after it has built the client and checked the types.
+// Builds the site: `node www/build/main.mjs [--out FOLDER] [PART…]`. By default, it builds every part into target/site.
+// `cargo xtask build site` runs this script after building the client and type-checking.
 
 import fs from "node:fs";
 import path from "node:path";

@@ -1,4 +1,4 @@
-// Renders a Markdown file of the checkout. Start at `renderMarkdown`.
+// Renders a Markdown file from the repository as HTML sections. The entry point is `renderMarkdown`.
 
 /** @import { RendererRule, Token } from "markdown-it" */
 import Slugger from "github-slugger";
@@ -9,18 +9,19 @@ import { codeBlock, escapeHtml } from "./code.mjs";
 import { read } from "./files.mjs";
 
 /**
- * A heading and everything up to the next one.
+ * A heading and its content, up to the next heading.
  * @typedef {object} Section
- * @property {string} tag The heading's element, such as `h2`.
- * @property {string} id The anchor that GitHub gives the heading.
+ * @property {string} tag The heading's tag name, such as `h2`.
+ * @property {string} id The heading's URL fragment, which matches the one that GitHub generates.
  * @property {string} title
- * @property {{ file: string, href: string, label: string }[]} links The links that lead to a file of the checkout.
+ * @property {{ file: string, href: string, label: string }[]} links The section's links to repository files.
  * @property {string} headingHtml
  * @property {string} html
  * @property {string} text
  */
 
-// HTML in Markdown stays text, because these pages share an origin with the keys of the demo's agents.
+// Raw HTML in Markdown is escaped, because these pages are on the same origin as the demo, which stores its agents'
+// keys there.
 const markdown = new MarkdownIt({ html: false });
 
 /** @type {Record<string, RendererRule>} */
@@ -37,7 +38,7 @@ const RULES = {
     return codeBlock(tokens[at].content, language, label?.includes(".") ? label : undefined);
   },
   code_block: (tokens, at) => codeBlock(tokens[at].content, ""),
-  // A long variable name may break after an underscore, so that it leaves room for a table's other columns.
+  // Allow a long variable name to wrap after an underscore, so that it does not squeeze a table's other columns.
   code_inline: (tokens, at) => `<code>${escapeHtml(tokens[at].content).replace(/[A-Z_]{13,}?_/g, "$&<wbr>")}</code>`,
   table_open: () => '<div class="table" tabindex="0"><table>',
   table_close: () => "</table></div>",
@@ -45,12 +46,16 @@ const RULES = {
 Object.assign(markdown.renderer.rules, RULES);
 
 /**
- * The comments around generated tables, and those that name the test of a promise. The latter take their line end with
- * them, because an empty line would spread a list's items apart.
+ * A pattern for the HTML comments to strip: the markers around generated tables, and the `Test:` comments that name the
+ * test for a documented guarantee. It includes the newline after a `Test:` comment, because a leftover blank line would
+ * add spacing between list items.
  */
 const MARKERS = /^<!-- (begin|end) .*-->$|^ *<!-- Test: .*-->\n/gm;
 
-/** A page's Markdown. The tables of requirements are made here, so that a new test changes no committed page. */
+/**
+ * Reads a page's Markdown and strips its marker comments. The requirements tables are generated here, at build time, so
+ * that adding a test does not change a committed page.
+ */
 export const readMarkdown = (/** @type {string} */ file) =>
   read(file)
     .replace(MARKERS, "")
@@ -63,7 +68,8 @@ const plainText = (inline) =>
   (inline.children ?? []).map(({ type, content }) => (type.endsWith("break") ? " " : content)).join("");
 
 /**
- * Points the links and pictures of an inline token at the site. Returns those that lead to a file.
+ * Rewrites the links and images in an inline token to use the site's URLs. Returns those that point to a repository
+ * file.
  * @param {string} from @param {Token} inline
  */
 function rewriteLinks(from, inline) {
@@ -85,7 +91,7 @@ function rewriteLinks(from, inline) {
 }
 
 /**
- * Gives each table cell the name of its column, which a narrow screen shows beside it.
+ * Labels each table cell with its column heading, which is displayed beside the cell on narrow screens.
  * @param {Token[]} tokens
  */
 function labelCells(tokens) {
@@ -124,7 +130,7 @@ function renderSection(file, [open, heading, _close, ...body], slugger) {
 }
 
 /**
- * Returns one section for each heading.
+ * Renders a Markdown file and returns one section for each heading.
  * @param {string} file
  */
 export function renderMarkdown(file) {

@@ -1,4 +1,5 @@
-// The links around a page of the documentation: the menu, the table of contents, and the previous and next page.
+// Builds the navigation for a documentation page: the menu, the table of contents, and the links to the previous and
+// next pages.
 
 /** @import { Section } from "./markdown.mjs" */
 import { sitePathFor } from "./addresses.mjs";
@@ -10,8 +11,8 @@ import { escapeHtml } from "./code.mjs";
 export const INDEX = "docs/README.md";
 
 /**
- * The menu's groups: the sections of the index, then any guide that the index lacks. `pages` maps files to their
- * sections.
+ * Builds the menu, with one group for each section of the documentation index and a final group for any guides that the
+ * index does not list. `pages` maps files to their sections.
  * @param {Map<string, Section[]>} pages @returns {Menu}
  */
 export function buildMenu(pages) {
@@ -27,13 +28,13 @@ export function buildMenu(pages) {
 const link = ({ href, label }, attributes = "") => `<a href="${href}" ${attributes}>${escapeHtml(label)}</a>`;
 
 /**
- * The parts of www/docs/index.html that lead away from the page at `address`.
+ * Returns the HTML for the navigation placeholders in www/docs/index.html, for the page at `address`.
  * @param {Menu} menu @param {string} address @param {Section[]} sections
  */
 export function renderNavigation(menu, address, sections) {
   const order = menu.flatMap(({ links }) => links);
   const at = order.findIndex(({ href }) => href === address);
-  // A page that is not listed, such as one decision, belongs to the entry above it.
+  // If the page is not in the menu (an individual decision record, for example), highlight its parent entry.
   const current = order[at] ?? order.find(({ href }) => address.startsWith(href));
   /** @param {Link} entry */
   const item = (entry) => `<li>${link(entry, entry === current ? 'aria-current="true"' : "")}</li>`;

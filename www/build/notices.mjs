@@ -1,10 +1,11 @@
-// Writes the licence notices of the code that the site sends to browsers. Build the other parts first.
+// Writes the licence notices for the code that the site serves to browsers. Run this after the other parts of the site
+// have been built.
 
 import fs from "node:fs";
 import path from "node:path";
 import { checkoutPath, read, write } from "./files.mjs";
 
-/** TypeDoc copies its own script into the reference, and that script contains lunr. */
+/** The packages that ship in the API reference. TypeDoc copies its own script there, and that script bundles lunr. */
 const IN_REFERENCE = ["www/reference/node_modules/typedoc", "node_modules/lunr"];
 
 /** @param {string} site */
@@ -19,7 +20,7 @@ export function buildNotices(site) {
 }
 
 /**
- * Returns the folders of the npm packages that esbuild has bundled, as its source maps name them.
+ * Returns the folders of the npm packages that esbuild bundled into the site, according to its source maps.
  * @param {string} site
  */
 function bundledPackages(site) {
@@ -33,7 +34,7 @@ function bundledPackages(site) {
 }
 
 /**
- * Throws if the package has no licence file.
+ * Returns the name, version and licence text of the package in `folder`. Throws if the package has no licence file.
  * @param {string} folder
  */
 function licenceSection(folder) {

@@ -1,4 +1,4 @@
-// Builds one folder of www: its index.html, main.ts and style.css.
+// Builds a page from a folder under www that contains index.html, main.ts and style.css.
 
 import path from "node:path";
 import { build } from "esbuild";
@@ -7,7 +7,8 @@ import { checkoutPath, read, write } from "./files.mjs";
 import { applyLayout } from "./layout.mjs";
 
 /**
- * Bundles files of `www/<folder>` into `/<folder>/`. The client stays outside: pages load it from `/client/`.
+ * Bundles `entries` from `www/<folder>` into `/<folder>/`. The client is not bundled, because pages load it from
+ * `/client/`.
  * @param {string} site @param {string} folder
  */
 export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
@@ -28,7 +29,7 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
 }
 
 /**
- * Builds the page in `www/<folder>`. `parts` are filled in as `applyLayout` describes.
+ * Builds the page in `www/<folder>`. `parts` supplies the HTML for additional placeholders; see `applyLayout`.
  * @param {string} site @param {string} folder
  */
 export async function buildPage(site, folder, address = `/${folder}/`, parts = {}) {

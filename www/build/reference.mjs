@@ -1,4 +1,4 @@
-// Copies TypeDoc's pages to /reference/, and gives them the site's header and colours.
+// Copies TypeDoc's pages to /reference/, and applies the site's header and colours to them.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -9,7 +9,7 @@ import { bundle } from "./page.mjs";
 const BUILT = "target/reference";
 
 /**
- * Does nothing unless `cargo xtask build reference` has run.
+ * Adds the API reference to the site. Does nothing unless `cargo xtask build reference` has been run.
  * @param {string} site
  */
 export async function buildReference(site) {
@@ -26,7 +26,8 @@ export async function buildReference(site) {
       .replace("<body>", "$&<!-- header -->")
       .replace('class="col-content"', '$& id="page:content" role="main" tabindex="-1"')
       .replaceAll("<pre>", '<pre tabindex="0">');
-    // TypeDoc gives the id `content` to properties of that name.
+    // Point the skip link at `page:content`, because TypeDoc already uses the id `content` for properties with that
+    // name.
     fs.writeFileSync(file, applyLayout(html, "/reference/").replace('href="#content"', 'href="#page:content"'));
   }
   await bundle(site, "reference", ["style.css"]);

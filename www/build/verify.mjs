@@ -1,4 +1,4 @@
-// Builds the page that checks a history as one HTML file, so that a saved copy works without a server.
+// Builds the export verification page as a single HTML file, so that a saved copy works without a server.
 
 import { createHash } from "node:crypto";
 import fs from "node:fs";
@@ -32,7 +32,8 @@ async function bundleEntry(entry) {
 /** @param {string} site */
 export async function buildVerify(site) {
   const [script, style] = await Promise.all(["main.ts", "style.css"].map(bundleEntry));
-  // The browser itself refuses every request to the network. `blob:` lets the demo hand a file over.
+  // This policy makes the browser block all network requests. `blob:` is allowed so that the demo can pass a file to
+  // this page.
   const policy = `default-src 'none'; script-src ${cspHash(script)} 'wasm-unsafe-eval'; style-src ${cspHash(style)}; img-src data:; connect-src blob:; base-uri 'none'; form-action 'none'`;
   const parts = {
     head: renderHead(

@@ -1,16 +1,19 @@
-/** Asks for the access key of a deployment that requires one, and remembers the key that worked. */
+/** Prompts for an access key if the deployment requires one, and remembers a key that is accepted. */
 import { ConclaveError } from "@conclave/client";
 
 const KEY = "conclave-access-key";
 
 let credential: string | undefined;
 
-/** The options that reach this page's deployment. */
+/** Returns the options for connecting to the deployment that serves this page. */
 export function deploymentOptions(): { url: string; credential?: string } {
   return { url: location.origin, ...(credential !== undefined && { credential }) };
 }
 
-/** Runs `open`. While the deployment refuses it, asks for a key and runs it again, until the user cancels. */
+/**
+ * Runs `open`. If it fails with `unauthenticated`, prompts for an access key and retries, until it succeeds or the user
+ * cancels.
+ */
 export async function withAccessKey<T>(open: () => Promise<T>): Promise<T> {
   credential = tryStorage(() => localStorage.getItem(KEY)) ?? undefined;
   for (;;) {
@@ -31,7 +34,7 @@ function tryStorage<T>(use: () => T): T | undefined {
   try {
     return use();
   } catch {
-    // Expected: the browser blocks storage. Opening an agent reports that.
+    // Expected: the browser blocks storage. The user sees an error about this when opening an agent.
     return undefined;
   }
 }

@@ -1,9 +1,9 @@
-/** The name in `agent:<name>`. */
+/** Returns the name from an address of the form `agent:<name>`. */
 export function agentName(address: string): string {
   return address.replace(/^agent:/, "");
 }
 
-/** The names of a conversation's other members. */
+/** Returns the names of the members in a conversation's address, excluding `own`. */
 export function otherMemberNames(address: string, own: string): string[] {
   return address
     .replace(/^(agent|group):/, "")
@@ -11,7 +11,7 @@ export function otherMemberNames(address: string, own: string): string[] {
     .filter((name) => name !== own);
 }
 
-/** The naming rule as shown to users. */
+/** The description of a valid agent name that is shown to users. */
 export const NAME_RULE =
   "3 to 32 lower-case letters or digits (such as alice), with single hyphens allowed between them";
 
@@ -19,8 +19,8 @@ const NAME = /^(?=.{3,32}$)[a-z0-9]+(-[a-z0-9]+)*$/;
 const MEMBERS_MAX = 32;
 
 /**
- * Parses the distinct other agents from an address or a comma-separated list. Spaces do not separate names, so that a
- * sentence is not mistaken for a group.
+ * Parses an address or a comma-separated list into agent names, dropping duplicates and `own`. Spaces do not separate
+ * names, so that a sentence is not mistaken for a group.
  *
  * @throws Error with a message for the user.
  */

@@ -23,7 +23,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   "newer-schema": "This member's data was saved by a newer version of this page. Reload the page.",
 };
 
-/** Shows a failure until it is dismissed or the next one comes. */
+/** Shows an error in the alert bar until the user dismisses it or another error replaces it. */
 export function showFailure(failure: unknown): void {
   const code = failure instanceof ConclaveError ? failure.code : undefined;
   const words = failure instanceof Error ? failure.message : String(failure);

@@ -1,10 +1,10 @@
-/** Small pieces that several parts of the demo use. */
+/** Small UI elements shared by several parts of the demo. */
 import { element } from "../shared/dom.js";
 import { clearFailure, showFailure } from "./alert.js";
 
 /**
- * A button that shows its failure, and ignores clicks while it works. It is not disabled, because it would lose the
- * focus.
+ * Creates a button that calls `run`, shows any error, and ignores clicks while `run` is in progress. It uses
+ * `aria-disabled` instead of `disabled`, because a disabled button loses focus.
  */
 export function actionButton(label: string, testId: string, run: () => unknown): HTMLButtonElement {
   const button = element("button", { type: "button", "data-testid": testId }, label);

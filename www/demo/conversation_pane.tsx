@@ -17,17 +17,19 @@ import { DomElements } from "./react.js";
 const PLAYGROUND =
   "Ada and Ben follow a script, and Tally is a small program. They run in this browser, each with its own key and history, and talk through the real server.";
 
-/** One conversation: the package's `<Chat>` with what the demo adds to it, and the pane of its details. */
+/** The UI for one conversation: the client's `<Chat>` component with the demo's additions, and the details pane. */
 export class ConversationPane {
   readonly address: Address;
   readonly details: HTMLElement;
-  /** Returns a new element each time, so that React draws the new remarks. */
+  /** Renders the chat. Each call returns a new element, so that React re-renders it with any new remarks. */
   readonly chat: () => ReactNode;
   readonly #endpoint: Endpoint;
-  /** What the experiments have said, by the key of the post that it follows. */
+  /**
+   * The explanatory remarks that experiments have added to the chat, indexed by the key of the post that they follow.
+   */
   readonly #remarks = new Map<string, readonly HTMLElement[]>();
 
-  /** `playground` is given for the playground's room. `onChange` must draw the chat again. */
+  /** Creates the pane. Pass `playground` only for the playground's conversation. `onChange` must re-render the chat. */
   constructor(endpoint: Endpoint, address: Address, playground: Playground | undefined, onChange: () => void) {
     const experiments = playground && new Experiments(playground);
     this.#endpoint = endpoint;

@@ -8,7 +8,7 @@ import { memberRow } from "./people.js";
 import type { Experiments } from "./playground/experiments.js";
 import { safetyPanel } from "./safety.js";
 
-/** The pane beside a conversation: its members, the experiments and the safety numbers. */
+/** Builds the pane beside a conversation, which shows its members, the experiments and the safety numbers. */
 export function detailsPane(endpoint: Endpoint, address: Address, experiments: Experiments | undefined): HTMLElement {
   const rows = [endpoint.name, ...otherMemberNames(address, endpoint.name)].map((name) =>
     memberRow(name, endpoint.name),

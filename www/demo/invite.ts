@@ -3,7 +3,7 @@ import type { Address } from "@conclave/client";
 import { element } from "../shared/dom.js";
 import { actionButton, hint, section } from "./controls.js";
 
-/** Offers a link that lets another person begin a conversation with the agents in `address`. */
+/** Builds a panel with a link that lets another person start a conversation with the agents in `address`. */
 export function inviteLinkPanel(address: Address): HTMLElement {
   const href = `${location.origin}/demo/#${address}`;
   const outcome = element("p", { class: "hint", role: "status" });

@@ -1,7 +1,10 @@
-/** Logs the failures that the page does not show. */
+/** Logs errors that are not shown on the page. */
 import { ConclaveError } from "@conclave/client";
 
-/** A handler for `catch`. Closing an endpoint rejects the calls that are under way, which is no failure. */
+/**
+ * Logs `error` as a warning, for use as a `catch` handler. Ignores `closed` errors, because closing an endpoint is
+ * expected to reject its pending calls.
+ */
 export function warnUnlessClosed(error: unknown): void {
   if (!(error instanceof ConclaveError && error.code === "closed")) console.warn(error);
 }

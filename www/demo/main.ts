@@ -1,4 +1,4 @@
-/** The demo's entry point. A window runs one named agent, or the four members of the playground. */
+/** The demo's entry point. Each window runs either one named agent or the playground's four members. */
 import { Endpoint, ConclaveError } from "@conclave/client";
 
 import { deploymentOptions, withAccessKey } from "./access.js";
@@ -22,7 +22,7 @@ function showStart(suggestion: string): void {
   content.focus({ preventScroll: true });
 }
 
-/** Shows why an agent did not open, or why it ended. */
+/** Shows why an agent failed to open or has stopped. */
 function showAgentFailure(name: string, failure: unknown): void {
   if (!(failure instanceof ConclaveError && failure.code === "moved")) return showFailure(failure);
   const leave = (): void => {
@@ -69,7 +69,8 @@ async function start(): Promise<void> {
   const waiting = element("p", { class: "opening quiet", role: "status" }, "Opening…");
   content.replaceChildren(waiting);
   try {
-    // Anybody can send a link, and a registration is permanent. So a link opens only an agent that is already here.
+    // Open the agent from the URL only if it already exists in this browser, because anyone can send a link and
+    // registering a name is permanent.
     if ((await Endpoint.inspect({ url: location.origin, name })) !== "create") return await open(name);
   } finally {
     if (waiting.isConnected) showStart(name);
@@ -80,7 +81,8 @@ async function start(): Promise<void> {
     ?.prepend(element("p", { role: "status", "data-testid": "link-question" }, question));
 }
 
-// A phone's keyboard covers the page without making it smaller, which would push the room's top out of view.
+// Track the visible height, because a phone's on-screen keyboard covers the page without resizing it, which would push
+// the top of the chat out of view.
 visualViewport?.addEventListener("resize", function () {
   document.body.style.setProperty("--visible-height", `${this.height * this.scale}px`);
   if (this.scale === 1 && content.querySelector(".room")) scrollTo(0, 0);

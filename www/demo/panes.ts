@@ -1,27 +1,32 @@
 /**
- * A wide window shows three panes side by side. A narrow one shows the pane that is chosen here; see styles/room.css.
+ * The demo's three panes. A wide window shows them side by side, and a narrow window shows only the one selected with
+ * `showPane`. See styles/room.css.
  */
 import { element } from "../shared/dom.js";
 
 export type Pane = "list" | "posts" | "details";
 
-/** Receives Android's Back gesture and the Escape key. Some browsers lack it. */
+/** The browser API that handles Android's Back gesture and the Escape key. Not all browsers support it. */
 declare const CloseWatcher: (new () => EventTarget & { destroy(): void }) | undefined;
 let back: InstanceType<NonNullable<typeof CloseWatcher>> | undefined;
 
 export function showPane(pane: Pane): void {
   document.body.dataset["pane"] = pane;
-  // Back leads from the details to the posts. Otherwise it would leave the demo.
+  // Make the Back gesture return from the details pane to the posts pane instead of leaving the demo.
   back?.destroy();
   back = pane === "details" && typeof CloseWatcher === "function" ? new CloseWatcher() : undefined;
   back?.addEventListener("close", () => showPane("posts"));
-  // Keyboards and screen readers would lose their place with a control that is now hidden.
+  // If the focused control is now hidden, focus the new pane so that keyboard and screen reader users do not lose their
+  // place.
   const focused = document.activeElement;
   if (focused === document.body || focused?.getClientRects().length === 0)
     document.getElementById(`${pane}-pane`)?.focus();
 }
 
-/** A button that leads to a pane. It is hidden in windows that show the pane anyway. */
+/**
+ * Creates a button that switches to `pane`. The button is hidden when the window is wide enough to show that pane
+ * already.
+ */
 export function paneButton(pane: Pane, ...label: readonly (Node | string)[]): HTMLElement {
   const button = element("button", { type: "button", class: `to-${pane}`, "data-testid": `to-${pane}` }, ...label);
   button.addEventListener("click", () => showPane(pane));

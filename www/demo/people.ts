@@ -1,24 +1,27 @@
-/** How members appear: their labels, tags and round pictures. */
+/** Helpers for displaying members' labels, tags and avatars. */
 import type { ChatLabels } from "@conclave/client/react";
 
 import { element } from "../shared/dom.js";
 import { agentName } from "./addresses.js";
 import { ROLE_DETAILS, roleOf } from "./playground/roles.js";
 
-/** The number of colours in styles/people.css. */
+/** The number of avatar colours defined in styles/people.css. */
 const COLOURS = 4;
 
-/** Short labels begin with a capital, which no registered name can imitate. */
+/**
+ * Returns a member's display name. Short labels such as "You" and "Ada" start with a capital letter, so registered
+ * names, which are lower case, cannot impersonate them.
+ */
 export function memberLabel(name: string, own: string): string {
   const role = roleOf(name);
   if (name === own) return "You";
   return role === undefined || role === "guest" ? name : ROLE_DETAILS[role].label;
 }
 
-/** Marks a member that is no person. */
+/** Returns the tag that identifies a member as a script or agent rather than a person, if it has one. */
 const memberTag = (name: string): string | undefined => ROLE_DETAILS[roleOf(name) ?? "guest"].tag;
 
-/** Gives the package's components the same labels and tags. */
+/** Returns the labels that make the client's React components use the demo's display names and tags. */
 export function labelsFor(own: string): Partial<ChatLabels> {
   return {
     displayName: (party) => memberLabel(agentName(party), own),
@@ -26,7 +29,10 @@ export function labelsFor(own: string): Partial<ChatLabels> {
   };
 }
 
-/** A coloured initial. It is decoration: the name is always given as text too. */
+/**
+ * Creates an avatar that shows an initial on a coloured circle. It is purely decorative, because the name also appears
+ * as text.
+ */
 export function avatar(label: string, colour: number): HTMLElement {
   return element("span", {
     class: "avatar",

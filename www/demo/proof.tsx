@@ -26,7 +26,8 @@ function CertifiedProof({ endpoint, address, entry }: ProofProps & { readonly en
     const { file } = await endpoint.excerpt(address, { from: position, to: position });
     return verify(file, await endpoint.registryKey(), { excerpt: true });
   }
-  // Drawing it again for a late signature would lose the focus and the verdict.
+  // Render the proof only once, because re-rendering when a late signature arrives would reset the focus and the
+  // verification result.
   const [elements] = useState(() => renderProof(entry, () => check(entry)));
   return <DomElements elements={elements} />;
 }

@@ -1,14 +1,14 @@
-/**
- * The demo builds its pages with the DOM, and shows the package's React components in them. These two functions join
- * both ways.
- */
+/** Bridges the demo's plain DOM code and the client's React components, so that each can be embedded in the other. */
 import type { Endpoint } from "@conclave/client";
 import { ConclaveProvider } from "@conclave/client/react";
 import { type ReactNode, useCallback } from "react";
 import { flushSync } from "react-dom";
 import { createRoot, type Root } from "react-dom/client";
 
-/** Returns the function that draws components into `place`, at once. They go when the endpoint ends. */
+/**
+ * Returns a function that synchronously renders React components into `place`. The components are unmounted when the
+ * endpoint closes.
+ */
 export function createRenderer(place: HTMLElement, endpoint: Endpoint): (components: ReactNode) => void {
   let root: Root | undefined = createRoot(place);
   void endpoint.closed.then(() => {
@@ -19,7 +19,7 @@ export function createRenderer(place: HTMLElement, endpoint: Endpoint): (compone
     flushSync(() => root?.render(<ConclaveProvider endpoint={endpoint}>{components}</ConclaveProvider>));
 }
 
-/** Shows elements of the DOM inside a component. Keep the identity of the list. */
+/** Embeds DOM nodes in a React tree. Pass the same `elements` array on every render, or the nodes are re-inserted. */
 export function DomElements({ elements }: { readonly elements: readonly Node[] }): ReactNode {
   const ref = useCallback((place: HTMLElement | null) => place?.replaceChildren(...elements), [elements]);
   return <div ref={ref} className="embedded" />;

@@ -29,7 +29,7 @@ function store(names: readonly string[]): void {
   }
 }
 
-/** Reads this window's agent from the URL, so that each window can have its own. */
+/** Reads the name of this window's agent from the URL, which lets each window run a different agent. */
 export function agentFromUrl(): string | undefined {
   return new URL(location.href).searchParams.get("agent") ?? undefined;
 }

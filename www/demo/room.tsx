@@ -17,7 +17,7 @@ import type { Playground } from "./playground/playground.js";
 import { createRenderer } from "./react.js";
 import { conversationFromUrl, setConversationInUrl } from "./recent_agents.js";
 
-/** The page of an open agent: the conversation list and the selected conversation. */
+/** The page shown while an agent is open, with the conversation list and the selected conversation. */
 export class Room {
   readonly element: HTMLElement;
   readonly #status = element(
@@ -37,10 +37,16 @@ export class Room {
   });
   readonly #main = element("div", { class: "selected" });
   readonly #conversations: ReturnType<typeof conversations>;
-  /** The conversations that the user has opened. Each keeps its remarks. */
+  /**
+   * The panes of the conversations that the user has opened, cached so that each keeps the remarks added by
+   * experiments.
+   */
   readonly #panes = new Map<Address, ConversationPane>();
   #shown: ConversationPane | undefined;
-  /** Aborted when the user chooses another conversation, so that a slow lookup does not replace it. */
+  /**
+   * The controller for the pending member lookup. It is aborted when the user selects another conversation, so that a
+   * slow lookup does not override that selection.
+   */
   #lookup: AbortController | undefined;
 
   constructor(endpoint: Endpoint, playground: Playground | undefined) {
@@ -82,7 +88,7 @@ export class Room {
     );
   }
 
-  /** Follows the conversations and the endpoint's state until the endpoint closes. */
+  /** Keeps the page in sync with the conversations and the connection state until the endpoint closes. */
   async run(): Promise<void> {
     const address = conversationFromUrl();
     if (this.#playground !== undefined) this.#show(roomAddress());
@@ -93,7 +99,7 @@ export class Room {
     }
     const stop = this.#conversations.subscribe(() => this.#showStatus());
     try {
-      // Expected: the endpoint has ended, and reports why.
+      // Expected: the endpoint has closed. The reason is reported through `endpoint.closed`.
       await this.#conversations.load().catch(() => undefined);
       if (address !== undefined && address !== this.#shown?.address) void this.#startConversation(address);
       for await (const { kind } of this.#endpoint.events())

@@ -1,4 +1,4 @@
-/** Shows the safety numbers of a conversation's members, as digits and as a picture. */
+/** Shows the safety numbers of a conversation's members, both as digits and as a picture. */
 import type { Address, Endpoint } from "@conclave/client";
 
 import { parseOtherMembers } from "./addresses.js";
@@ -6,12 +6,18 @@ import { showFailure } from "./alert.js";
 import { element } from "../shared/dom.js";
 import { memberLabel } from "./people.js";
 
-/** Five colours that also differ in brightness. With two shapes, they give each digit its own tile. */
+/**
+ * Five tile colours that differ in brightness as well as hue. Combined with two shapes, they give each of the ten
+ * digits a distinct tile.
+ */
 const COLOURS = ["#000000", "#0072b2", "#d55e00", "#56b4e9", "#f0e442"];
 const COLUMNS = 10;
 const TILE_PIXELS = 18;
 
-/** Builds the panel. It reads the numbers each time it is opened, because a changed key changes them. */
+/**
+ * Builds the safety numbers panel. The numbers are reloaded each time the panel is opened, because they change when a
+ * member's key changes.
+ */
 export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
   const numbers = element("div");
   const panel = element(
@@ -46,7 +52,10 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
   return panel;
 }
 
-/** Draws one tile for each digit. A picture of fewer digits would be easier to forge. */
+/**
+ * Draws a safety number as a grid with one tile per digit. All digits are included, because a picture of only some
+ * would be easier to forge.
+ */
 function drawSafetyPicture(number: string): HTMLCanvasElement {
   const digits = [...number.replaceAll(" ", "")].map(Number);
   const canvas = element("canvas", {
@@ -58,7 +67,7 @@ function drawSafetyPicture(number: string): HTMLCanvasElement {
   canvas.height = (digits.length / COLUMNS) * TILE_PIXELS;
   const pen = canvas.getContext("2d");
   if (pen === null) return canvas;
-  // The same background in the light and the dark theme.
+  // Use a white background in both the light and the dark theme.
   pen.fillStyle = "#ffffff";
   pen.fillRect(0, 0, canvas.width, canvas.height);
   pen.scale(TILE_PIXELS, TILE_PIXELS);

@@ -11,7 +11,10 @@ const TRUST =
   "the server to give you the right key for a name: compare safety numbers to be sure. The server can see who talks to whom, can delay " +
   "posts, and supplies this page’s code.";
 
-/** Builds the first page. `enter` opens the playground, and `open` a named agent. Only one of them runs at a time. */
+/**
+ * Builds the start page. `enter` opens the playground, and `open` opens a named agent. Only one of these callbacks runs
+ * at a time.
+ */
 export function startPage(
   suggestion: string,
   open: (name: string) => Promise<void>,
@@ -43,7 +46,7 @@ export function startPage(
   );
   let isBusy = false;
   const runWhileBusy = async (button: HTMLElement, run: () => Promise<void>) => {
-    // A second click would find the store locked by the first.
+    // Ignore further clicks while opening, because a second attempt would find the store locked by the first.
     if (isBusy) return;
     isBusy = true;
     const label = button.textContent;
@@ -91,7 +94,6 @@ export function startPage(
   return element("div", { class: "start" }, ...(wantsName ? [named, alone] : [alone, named]), hint(TRUST));
 }
 
-/** The four members of the playground. */
 function playgroundMemberList(): HTMLElement {
   const items = ROLES.map((role, colour) => {
     const { label, tag = "guest" } = ROLE_DETAILS[role];

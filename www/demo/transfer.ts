@@ -1,4 +1,4 @@
-/** The forms that move an agent out of this browser and into it. */
+/** The forms for transferring an agent to or from another browser. */
 import { Endpoint } from "@conclave/client";
 
 import { deploymentOptions, withAccessKey } from "./access.js";
@@ -7,7 +7,7 @@ import { download, element } from "../shared/dom.js";
 import { hint } from "./controls.js";
 import { forgetAgent } from "./recent_agents.js";
 
-/** Builds the form that ends an open agent and downloads its file. */
+/** Builds the form that permanently stops the agent in this browser and downloads its transfer file. */
 export function transferOutForm(endpoint: Endpoint): HTMLElement {
   const form = passphraseForm("move", "Download and stop using here", async (passphrase) => {
     download(await endpoint.transferOut(passphrase), `${endpoint.name}.conclave`);
@@ -20,7 +20,7 @@ export function transferOutForm(endpoint: Endpoint): HTMLElement {
   return collapsibleSection("move", "Move to another browser", form);
 }
 
-/** Builds the form that opens an agent from its file. */
+/** Builds the form that opens an agent from a transfer file. */
 export function transferInForm(onOpen: (endpoint: Endpoint) => void): HTMLElement {
   const input = element("input", { type: "file", required: true, "data-testid": "arrive-file" });
   const form = passphraseForm("arrive", "Continue here", async (passphrase) => {
@@ -35,7 +35,10 @@ export function transferInForm(onOpen: (endpoint: Endpoint) => void): HTMLElemen
   return collapsibleSection("arrive", "Move here from another browser", form);
 }
 
-/** Builds the page of a moved agent. It can download the file again, or delete the old store. */
+/**
+ * Builds the page for an agent that has been transferred out. The user can download the transfer file again or delete
+ * the old store.
+ */
 export function transferredPage(name: string, onDone: () => void): HTMLElement {
   const store = { url: location.origin, name };
   const form = passphraseForm("again", "Download the file again", async (passphrase) => {

@@ -1,12 +1,12 @@
-/** The script of the documentation. Reading and the menus also work without it. */
+/** The entry point for the documentation pages' script. The content and the menus also work without JavaScript. */
 import { addCopyButtons } from "../shared/copy.js";
 import { byId, setAttribute } from "../shared/dom.js";
 import { startSearch } from "./search_dialog.js";
 
-/** A heading counts as reached when it is this close to the top of the window. */
+/** A heading becomes the current section once it is within this distance of the top of the viewport. */
 const REACHED_PIXELS = 140;
 
-/** Marks the section that is being read in the table of contents. */
+/** Highlights the current section in the table of contents as the user scrolls. */
 function highlightCurrentSection(contents: HTMLElement): void {
   const links = [...contents.querySelectorAll("a")];
   const mark = (): void => {
@@ -20,7 +20,10 @@ function highlightCurrentSection(contents: HTMLElement): void {
   mark();
 }
 
-/** Scrolls the menu to this page's entry. `scrollIntoView` would also move the place where the Tab key starts. */
+/**
+ * Scrolls the menu to the current page's entry. Avoids `scrollIntoView`, which would also move the starting point for
+ * Tab navigation.
+ */
 function revealCurrent(menu: HTMLElement): void {
   const top = menu.querySelector<HTMLElement>("[aria-current]")?.offsetTop ?? 0;
   if (top > menu.clientHeight) menu.scrollTop = top - menu.clientHeight / 2;

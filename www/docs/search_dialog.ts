@@ -1,4 +1,7 @@
-/** The search dialog. `/` or Ctrl-K opens it, the arrow keys choose a result, Enter follows it, and Escape closes. */
+/**
+ * The search dialog. `/` or Ctrl-K opens it, the arrow keys select a result, Enter opens the result, and Escape closes
+ * the dialog.
+ */
 import { byId, element, setAttribute, setText } from "../shared/dom.js";
 import { type Hit, loadSearch, type Search } from "./search_index.js";
 
@@ -15,7 +18,7 @@ let options: HTMLAnchorElement[] = [];
 let chosen = 0;
 
 function renderHit({ id, page, title, text, terms }: Hit, at: number): HTMLAnchorElement {
-  // Terms have only letters and digits, so they need no escaping.
+  // Search terms contain only letters and digits, so they need no escaping in a regular expression.
   const words = new RegExp(`(?<![a-z])(${terms.join("|")})(?![a-z])`, "i");
   const highlightTerms = (plain: string) =>
     plain.split(words).map((part, index) => (index % 2 === 1 ? element("mark", {}, part) : part));
@@ -45,7 +48,7 @@ function choose(at: number): void {
 
 async function update(): Promise<void> {
   if (loading === undefined) setText(status, "Loading…");
-  // Expected: the download has failed, which the status line reports.
+  // Expected: the search data failed to download. The status line reports this below.
   const search = await (loading ??= loadSearch()).catch(() => undefined);
   if (search === undefined) {
     loading = undefined;
@@ -75,7 +78,7 @@ function onInputKey(event: KeyboardEvent): void {
   event.preventDefault();
 }
 
-/** Connects the dialog to its button and keys. The text is loaded when the dialog first opens. */
+/** Registers the search dialog's click and keyboard handlers. The search data is loaded when the dialog first opens. */
 export function startSearch(): void {
   byId("search-open").addEventListener("click", open);
   input.addEventListener("input", update);

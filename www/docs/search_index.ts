@@ -1,34 +1,39 @@
-/** Searches the documentation's sections in the browser. No query leaves the page. */
+/** Searches the documentation's sections entirely in the browser, so queries are never sent to a server. */
 import MiniSearch, { type SearchOptions, type SearchResult } from "minisearch";
 
 /** A heading and the text below it. */
 interface Section {
-  /** The section's address. */
+  /** The section's URL. */
   readonly id: string;
   readonly page: string;
   readonly title: string;
   readonly text: string;
 }
 
-/** A section, and its words that matched. */
+/** A search result: a section, and the terms in it that matched the query. */
 export type Hit = Section & Pick<SearchResult, "terms">;
 
-/** Returns the best sections for a query, best first. */
+/** A function that returns the sections that best match a query, most relevant first. */
 export type Search = (query: string) => Hit[];
 
 const HITS_MAX = 12;
 const LOAD_MS = 30_000;
 
-/** Pages about the project's past and its insides rank below the guides. */
+/** A pattern for pages about the project's history and internals, which rank below the guides. */
 const BACKGROUND = /\/(decisions|requirements|changelog|architecture|tests|benchmarks|contributing)\//;
 
-/** The list of settings ranks first for a setting's name, although a short section that mentions it scores higher. */
+/**
+ * The path of the settings reference. It is boosted when the query is a setting's name, because a short section that
+ * merely mentions the setting would otherwise score higher.
+ */
 const SETTINGS = "/docs/configuration/";
 
-/** The same holds for the list of errors, and a code such as `delivery-pending`. */
+/**
+ * The path of the error reference. It is boosted when the query looks like an error code, such as `delivery-pending`.
+ */
 const ERRORS = "/docs/errors/";
 
-/** Whole queries that newcomers type, each with the words that the guides use for the same thing. */
+/** Query synonyms. Each maps a complete query that newcomers commonly type to the wording that the guides use. */
 const GUIDE_WORDS: readonly (readonly [RegExp, string])[] = [
   [/^(get(ting)? started|quickstart|tutorial|install(ation)?|set ?up)$/i, "quick start"],
   [/^(authentication|sign[ -]?in)$/i, "login"],
@@ -43,7 +48,10 @@ const GUIDE_WORDS: readonly (readonly [RegExp, string])[] = [
   [/^gdpr$/i, "erase"],
 ];
 
-/** The first way that finds anything is taken. So a similar word counts only if no section has the typed one. */
+/**
+ * The search options to try, from strictest to loosest. The first that returns results is used, so fuzzy matching
+ * applies only if no section matches the words as typed.
+ */
 const SEARCH_STRATEGIES: readonly SearchOptions[] = [{ combineWith: "AND", fuzzy: false }, { combineWith: "AND" }, {}];
 
 function rankingWeight(id: string, query: string): number {
@@ -52,7 +60,7 @@ function rankingWeight(id: string, query: string): number {
   return BACKGROUND.test(id) ? 0.3 : 1;
 }
 
-/** Downloads and indexes the text. Rejects if the download fails. */
+/** Downloads and indexes the documentation's text, and returns a search function. Rejects if the download fails. */
 export async function loadSearch(): Promise<Search> {
   const response = await fetch("/docs/search.json", { signal: AbortSignal.timeout(LOAD_MS) });
   const fields = ["title", "page", "text"];

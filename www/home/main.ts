@@ -2,7 +2,7 @@
 import { addCopyButtons } from "../shared/copy.js";
 import { byId } from "../shared/dom.js";
 
-// A link that names an agent means the demo, also without its path.
+// Redirect to the demo if the URL has an `agent` parameter, so that demo links also work without the `/demo/` path.
 if (new URLSearchParams(location.search).has("agent")) location.replace(`/demo/${location.search}${location.hash}`);
 
 addCopyButtons();

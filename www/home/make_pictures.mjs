@@ -1,20 +1,26 @@
-// Takes the README's pictures again from the demo, in light and in dark. Run `cargo xtask build` first.
+// Regenerates the README's screenshots of the demo, in light and dark mode. Run `cargo xtask build` first.
 
 import fs from "node:fs";
 import { AgentWindow, launch } from "../../tests/support/browser.mjs";
 import { Deployment } from "../../tests/support/deployment.mjs";
 
-/** A phone's width, so that a phone shows the pictures' text at its own size. Twice the pixels, for sharp screens. */
+/**
+ * The browser window's settings. It is as wide as a phone, so that the screenshots' text appears at its natural size on
+ * phones, and uses a 2x scale factor for high-density screens.
+ */
 const WINDOW = { viewport: { width: 360, height: 1400 }, deviceScaleFactor: 2, locale: "en-GB" };
 const MARGIN = 11;
 
 /**
- * Two pictures that stand side by side have this height, so that they line up. Choose it so that neither ends inside a
- * line of text.
+ * The height of both screenshots, so that they line up side by side. Choose a value that does not crop either one in
+ * the middle of a line of text.
  */
 const HEIGHT = 680;
 
-/** Writes the band of the page that begins with `element`. Playwright itself cannot write WebP. */
+/**
+ * Saves light and dark screenshots of a full-width strip of the page, starting at `element`. Uses the Chrome DevTools
+ * Protocol, because Playwright cannot write WebP.
+ */
 async function takeScreenshot(name, element, margin = MARGIN) {
   const page = element.page();
   await page.mouse.move(0, 0);

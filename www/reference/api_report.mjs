@@ -1,4 +1,4 @@
-// Writes the public API of the built client into web-client/client.api.md, so that a diff shows every change of it.
+// Writes the built client's public API to web-client/client.api.md, so that every API change shows up in a diff.
 //
 //     npm run api          writes the report
 //     npm run api:check    fails when it is stale
@@ -12,12 +12,12 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const scratch = path.join(root, "target/api");
 const isCheck = process.argv.includes("--check");
 
-/** Cloudflare's own types clash with those of the DOM, and the report shows only this name. */
+/** A stub for Cloudflare's types, which conflict with the DOM's. The report only needs `DurableObject`. */
 const PEERS = `declare module "cloudflare:workers" { export class DurableObject<Env> { protected env: Env; } }`;
 
 const manifest = path.join(root, "target/client-package/package.json");
-// API Extractor reads one entry point. This one has a namespace for each of ours, so that a type which they share
-// appears once.
+// API Extractor accepts a single entry point, so generate one that re-exports each of the package's entry points as a
+// namespace. A type that several of them share then appears only once.
 const namespaces = Object.entries(JSON.parse(fs.readFileSync(manifest, "utf8")).exports)
   .filter(([, target]) => typeof target === "object")
   .map(([entry, target]) => {
@@ -49,10 +49,11 @@ const config = ExtractorConfig.prepare({
       reportFileName: "client",
       reportFolder: path.join(root, "web-client"),
       reportTempFolder: scratch,
-      // A type without a public name is still a part of the signatures that use it.
+      // Include unexported types, because they are still part of the public signatures that use them.
       includeForgottenExports: true,
     },
-    // TypeDoc checks the comments, and that no type is missing from the reference.
+    // Report only compiler errors. TypeDoc already checks the doc comments and that no type is missing from the
+    // reference.
     messages: {
       compilerMessageReporting: { default: { logLevel: "error" } },
       extractorMessageReporting: { default: { logLevel: "none" } },

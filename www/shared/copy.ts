@@ -1,19 +1,19 @@
-/** Copy buttons for the code blocks that www/build/code.mjs writes. */
+/** Copy buttons for the code blocks that www/build/code.mjs generates. */
 import { element } from "./dom.js";
 
 const CONFIRMATION_MS = 2_000;
 
-/** Adds a button to each code block of the page. */
+/** Adds a "Copy" button to each code block on the page. */
 export function addCopyButtons(): void {
   for (const code of document.querySelectorAll(".code pre")) {
     const button = element("button", { type: "button", "aria-live": "polite" }, "Copy");
     button.addEventListener("click", async () => {
       try {
-        // With its last line break, a pasted command would run at once.
+        // Trim the trailing newline, which would make a pasted command run immediately.
         await navigator.clipboard.writeText(code.textContent.trimEnd());
         button.textContent = "Copied";
       } catch {
-        // Expected: the page has no access to the clipboard, as on plain http.
+        // Expected: the clipboard is unavailable, for example over plain HTTP.
         getSelection()?.selectAllChildren(code);
         button.textContent = "Selected";
       }

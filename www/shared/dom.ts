@@ -1,4 +1,7 @@
-/** DOM helpers in place of a framework; start at `element`. Strings are inserted as text, never as markup. */
+/**
+ * Small DOM helpers, used instead of a framework. The main one is `element`. Strings are inserted as text, never as
+ * markup.
+ */
 
 type Child = Node | string | null | undefined;
 
@@ -20,22 +23,22 @@ export function setAttribute(target: Element, name: string, value: string | bool
   else target.setAttribute(name, value === true ? "" : value);
 }
 
-/** Returns the element with this id. Throws if the page has none. */
+/** Returns the element with the given id. Throws if there is no such element. */
 export function byId(id: string): HTMLElement {
   const found = document.getElementById(id);
   if (found === null) throw new Error(`the page has no element #${id}`);
   return found;
 }
 
-/** Sets a text only when it differs, so that a screen reader does not read it again. */
+/** Sets an element's text only if it has changed, so that screen readers do not announce it again. */
 export function setText(target: Element, text: string): void {
   if (target.textContent !== text) target.textContent = text;
 }
 
-/** Lets the browser save a file. */
+/** Makes the browser download `file` under the given name. */
 export function download(file: Blob, name: string): void {
   const address = URL.createObjectURL(file);
   element("a", { href: address, download: name }).click();
-  // The download keeps its own reference to the file.
+  // The URL can be revoked immediately, because the download keeps its own reference to the blob.
   URL.revokeObjectURL(address);
 }

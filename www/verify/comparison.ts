@@ -1,9 +1,9 @@
 /**
- * In a dispute each side brings its own export, and one may have ended the file early. This file compares two checked
- * exports, either of which may be an excerpt. Start at `compare`.
+ * Compares two checked exports, either of which may be an excerpt. In a dispute, each side presents its own export, and
+ * one side may have ended its file early. The entry point is `compare`.
  *
  * A record's hash covers all earlier records, so two files agree up to the last hash that they share. Records are
- * matched by their predecessors rather than by their numbers, because each file numbers its messages from 1.
+ * matched by their predecessor's hash rather than by number, because each file numbers its messages from 1.
  */
 import {
   type Finding,
@@ -15,29 +15,33 @@ import {
   type VerifiedExport,
 } from "@conclave/client/verify";
 
-/** How two files relate. The words call them "file 1" and "file 2", because strangers chose their names. */
+/**
+ * The result of comparing two exports. Its text refers to them as "file 1" and "file 2", because file names are
+ * untrusted.
+ */
 export interface Comparison {
   /**
-   * - `same`: both have the same messages.
-   * - `longer`: one has all messages of the other, and more.
-   * - `conflict`: they have different messages with the same predecessor.
-   * - `two-keys`: one name, or two that look alike, have different keys in the two files, so the authors may differ.
-   * - `unrelated`: they are of different conversations, one of them is invalid, or neither contains the
-   *   other.
+   * How the two files relate:
+   * - `same`: both contain the same messages.
+   * - `longer`: one contains all of the other's messages, plus more.
+   * - `conflict`: they contain different messages with the same predecessor.
+   * - `two-keys`: the same name, or two look-alike names, have different keys in the two files, so the authors may
+   *   differ.
+   * - `unrelated`: they come from different conversations, one of them is invalid, or neither contains the other.
    */
   readonly kind: "same" | "longer" | "conflict" | "two-keys" | "unrelated";
   readonly headline: string;
   readonly summary: string;
   /**
-   * For each file whose own report is not shown, its doubts, and the findings that can tell a thief's file from an
-   * honest one.
+   * A note for each file whose own report is not shown. It lists the file's concerns, and the findings that can
+   * distinguish a file made with stolen keys from a genuine one.
    */
   readonly notes: readonly string[];
   /** For each file, the number of its messages that precede the other file's first message. At least one is 0. */
   readonly starts: readonly [number, number];
   /** The number of consecutive messages, counted from `starts`, that both files contain. */
   readonly shared: number;
-  /** The index of the file whose own report matters most: the fuller one, or the only valid one. */
+  /** The index of the file whose report is the most relevant: the more complete file, or the only valid one. */
   readonly main: 0 | 1;
 }
 
@@ -56,12 +60,15 @@ function unrelatedComparison(headline: string, summary: string, main: 0 | 1 = 0)
 }
 
 /**
- * Of the good answers, only these can tell two files apart. Each of two conflicting files can have one about its
- * content.
+ * The topics for which a passed check helps to tell two files apart. Content is excluded, because two conflicting files
+ * can both pass that check.
  */
 const DISTINGUISHING_TOPICS: readonly Finding["topic"][] = ["time", "completeness", "states"];
 
-/** The doubt about the server is left out, because it is the same for both files. */
+/**
+ * Summarises a file's findings in one paragraph. The concern about the server is omitted, because it is the same for
+ * both files.
+ */
 function fileNote({ findings }: Report, index: number): string {
   const answers = findings
     .filter(({ topic, support }) => (support === "full" ? DISTINGUISHING_TOPICS.includes(topic) : topic !== "server"))
@@ -72,13 +79,18 @@ function fileNote({ findings }: Report, index: number): string {
   return `File ${index + 1}: ${answers.join(" ")}`;
 }
 
-/** A member's name as the report shows it, with a user's id safely quoted. */
+/** Returns a member's name as the report displays it, with a user id safely quoted. */
 const nameText = (member: Member): string => formatNames([member], [member]);
 
-/** A device goes by its user. The prefix is dropped, because a reader could take an agent for the user of that name. */
+/**
+ * Returns the name to compare a member by, which for a device is its user's name. The prefix is stripped, because a
+ * reader could mistake an agent for a user with the same name.
+ */
 const memberName = ({ agent, user }: Member): string => (user ?? agent).replace(/^\w+:/, "");
 
-/** Returns the members of both files whose name or a look-alike appears in the other file, but never with their key. */
+/**
+ * Returns the members of either file whose name, or a look-alike, appears in the other file only with a different key.
+ */
 function membersWithDifferentKeys(one: readonly Member[], other: readonly Member[]): Member[] {
   const hasOtherKey = (member: Member, others: readonly Member[]): boolean => {
     const namesakes = others.filter(
@@ -89,7 +101,7 @@ function membersWithDifferentKeys(one: readonly Member[], other: readonly Member
   return [...one.filter((member) => hasOtherKey(member, other)), ...other.filter((member) => hasOtherKey(member, one))];
 }
 
-/** Says when a file's keys for these members were registered, so that a user can tell which is theirs. */
+/** Describes when the file's keys for `members` were registered, so that users can recognise their own key. */
 function keysText({ result }: Report, members: readonly Member[]): string {
   return members
     .filter((member) => result?.members.includes(member))
@@ -97,7 +109,7 @@ function keysText({ result }: Report, members: readonly Member[]): string {
     .join(" ");
 }
 
-/** Says how these members can have different keys in the two files. */
+/** Explains why `members` might have different keys in the two files. */
 function causeText(members: readonly Member[]): string {
   const names = members.map(memberName);
   if (names.some((name) => names.some((other) => other !== name && looksAlike(name, other))))
@@ -107,7 +119,10 @@ function causeText(members: readonly Member[]): string {
     : "A name should have only one signing key, so one of the files may be forged.";
 }
 
-/** A server's operator can issue any name again, and then forge a whole conversation that is valid by itself. */
+/**
+ * Builds the result for files in which a name has different keys. This matters because a server's operator can reissue
+ * any name and then forge a whole conversation that is valid on its own.
+ */
 function twoKeysComparison(members: readonly Member[], reports: readonly Report[]): Comparison {
   const names = [...new Set(members.map(nameText))].sort();
   const who = new Intl.ListFormat("en-GB").format(names);
@@ -122,7 +137,10 @@ function twoKeysComparison(members: readonly Member[], reports: readonly Report[
   };
 }
 
-/** Whether one of the files may be forged. Each of them can be green alone, so neither verdict may be shown. */
+/**
+ * Whether one of the files may be forged. If so, both verdicts must be hidden, because each file can still pass when
+ * checked on its own.
+ */
 export const isDisputed = ({ kind }: Comparison): boolean => kind === "conflict" || kind === "two-keys";
 
 export function compare(first: Report, second: Report): Comparison {
@@ -191,12 +209,13 @@ function conflictComparison(reports: readonly Report[], overlap: Overlap): Compa
       "Both have valid signatures, but a conversation cannot have two versions. Either members signed both, or someone else used their keys. Unless the summary below shows which file is false, do not rely on either from that message onwards.",
     notes: reports.map(fileNote),
     ...overlap,
-    // The file that starts earlier can show warnings on the shared messages that depend on the earlier ones.
+    // Prefer the file that starts earlier, because its warnings on the shared messages can take the earlier messages
+    // into account.
     main: starts[1] > 0 ? 1 : 0,
   };
 }
 
-/** Describes two files of which one contains every record of the other. */
+/** Builds the result for the case where one file contains every record of the other. */
 function containedComparison(
   reports: readonly [Report, Report],
   overlap: Overlap,
@@ -204,7 +223,8 @@ function containedComparison(
   other: VerifiedExport,
 ): Comparison {
   const surplus = other.posts.length - one.posts.length;
-  // With the same records, a whole export is fuller than an excerpt, because it also says where the conversation ends.
+  // If the records are identical, prefer a full export to an excerpt, because it also states where the conversation
+  // ends.
   const main = surplus > 0 || (surplus === 0 && one.isExcerpt && !other.isExcerpt) ? 1 : 0;
   const lesser = main === 0 ? 1 : 0;
   const covers = `The report below covers file ${main + 1}.`;

@@ -1,4 +1,4 @@
-/** Unpacks the files that the build puts into the page: the verifier's module and the sample. */
+/** Unpacks the files that the build embeds in the page: the verifier's WebAssembly module and the sample export. */
 import { byId } from "../shared/dom.js";
 
 function unpack(id: string): Response {
@@ -16,7 +16,10 @@ async function sample(name: string, change = (text: string) => text): Promise<Fi
   return new File([change(await unpack("packed-sample").text())], name);
 }
 
-/** A real export of scripted agents, and two forgeries of it. `make_sample.mjs` writes the real one. */
+/**
+ * The sample files: a real export of a scripted conversation between agents, and two tampered copies. `make_sample.mjs`
+ * generates the real one.
+ */
 export const SAMPLES: Record<string, () => Promise<File>> = {
   conversation: () => sample("sample.jsonl"),
   changed: () => sample("sample-changed.jsonl", (text) => text.replace("4,800", "3,800")),

@@ -1,6 +1,6 @@
 /**
- * The page that checks an exported history. It takes a file, its attached files, a key and perhaps a second export.
- * Start at `check`.
+ * The page that verifies an exported history. Its inputs are the export, any attachments, the server's key and
+ * optionally a second export to compare. The entry point is `check`.
  */
 import { checkExport, ConclaveError, type Report } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
@@ -17,7 +17,6 @@ const otherPicker = byId("other-file") as HTMLInputElement;
 const keyField = byId("key") as HTMLInputElement;
 const progress = byId("progress") as HTMLProgressElement;
 
-/** What a report is made from. */
 interface Inputs {
   readonly file: File;
   /** A second export, to compare with `file`. */
@@ -27,11 +26,11 @@ interface Inputs {
 }
 
 let sample: File | undefined;
-/** The inputs of the visible report. `matched` are those of `attached` that a message names. */
+/** The inputs of the report on screen. `matched` is the subset of `attached` that some message refers to. */
 let shown: (Inputs & { readonly matched: readonly File[] }) | undefined;
 let running: AbortController | undefined;
 
-/** Stops the running check and hides the last report, which must never be taken for that of the next file. */
+/** Aborts the running check and hides the previous report, so that it cannot be mistaken for the next file's. */
 function reset(): void {
   running?.abort();
   byId("report").hidden = byId("working").hidden = true;
@@ -70,14 +69,14 @@ async function check(inputs: Inputs): Promise<void> {
   }
 }
 
-/** Returns the report. */
+/** Displays the report for a single export, and returns it. */
 function showSingleReport({ file, report, pictures }: CheckedExport): Report {
   const posts = postsView(report, pictures);
   show(file, report, [verdictView(file, report), ...posts, ...summaryView(report)], findingsView(report));
   return report;
 }
 
-/** Returns the report that is shown below the comparison. */
+/** Displays the comparison of two exports, and returns the main file's report, which appears below it. */
 function showComparison(both: TwoExports): Report {
   const comparison = compare(both[0].report, both[1].report);
   const { file, report } = both[comparison.main];
@@ -89,7 +88,7 @@ function showComparison(both: TwoExports): Report {
   return report;
 }
 
-/** The first element of `outcome` gets the focus. */
+/** Puts the rendered report on the page and focuses the first element of `outcome`. */
 function show(
   file: File,
   report: Report,
@@ -100,7 +99,7 @@ function show(
   const [verdict] = outcome;
   byId("outcome").replaceChildren(...outcome);
   byId("contents").replaceChildren(...findings, ...limitsView(report), detailsView(file, report));
-  // A form is in the way once it has done its job.
+  // Hide the fingerprint form once it is no longer needed.
   byId("compare").hidden =
     isServerChecked(report) || (report.verdict === "failed" && !needsKey && keyField.value === "");
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
@@ -130,7 +129,10 @@ function showError(error: unknown): void {
 
 const isExport = ({ name }: File): boolean => name.toLowerCase().endsWith(".jsonl");
 
-/** Checks one or two exports, with any files that came with them. A single file may have any name. */
+/**
+ * Checks one or two exports, treating the other chosen files as attachments. A lone file is treated as an export
+ * regardless of its extension.
+ */
 function onFilesChosen(files: readonly File[]): void {
   if (files.length === 0) return;
   const exports = files.length > 1 ? files.filter(isExport) : files;
@@ -146,7 +148,8 @@ function onOtherFileChosen([other]: readonly File[]): void {
 }
 
 /**
- * Adds files to the visible report. Earlier ones that matched nothing are dropped, so that a mistake can be corrected.
+ * Checks the current export again with additional attachments. Earlier attachments that matched no message are dropped,
+ * so that the user can correct a mistake.
  */
 function onAttachmentsChosen(files: readonly File[]): void {
   if (shown !== undefined && files.length > 0) void check({ ...shown, attached: [...shown.matched, ...files] });
@@ -166,7 +169,7 @@ for (const [button, input, take] of [
   byId(button).addEventListener("click", () => input.click());
   input.addEventListener("change", () => {
     take(Array.from(input.files ?? []));
-    // Otherwise choosing the same file again is no change.
+    // Clear the input, or choosing the same file again would not fire a `change` event.
     input.value = "";
   });
 }
@@ -200,10 +203,11 @@ byId("use-sample-key").addEventListener("click", () => {
 byId("start").removeAttribute("disabled");
 document.body.classList.toggle("saved", location.protocol === "file:");
 
-// Another page of this origin can hand a file over. A link never supplies a key, because a forger could write the link.
+// Another page on this origin can pass in a file as a blob URL. The server's key is never taken from the URL, because a
+// forger could have written the link.
 if (location.hash.startsWith("#blob:")) {
   fetch(location.hash.slice(1))
     .then(async (response) => check({ file: new File([await response.blob()], "from another tab") }))
-    // Expected: a blob URL ends with the page that made it.
+    // Expected: the blob URL expired when the page that created it was closed.
     .catch(() => showError("the page that exported it has been closed. Choose the file instead."));
 }

@@ -1,4 +1,4 @@
-// Writes sample.jsonl again, with a new local deployment. Run `cargo xtask build` first.
+// Regenerates sample.jsonl against a fresh local deployment. Run `cargo xtask build` first.
 
 import fs from "node:fs";
 import path from "node:path";

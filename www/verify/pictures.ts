@@ -1,16 +1,16 @@
 /**
- * Draws the supplied files that are pictures. All are drawn before the report is shown, because printing cannot wait
- * for one.
+ * Renders the supplied attachments that are images. They are all rendered before the report is shown, because printing
+ * cannot wait for an image to load.
  */
 import { drawPicture, type PictureCheck, type Report, type ReportedFile } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 
-/** Each keeps up to 2.6 MB. */
+/** The maximum number of pictures to render. Each uses up to 2.6 MB of memory. */
 const PICTURES_MAX = 100;
-/** What style.css gives a picture. */
+/** The maximum size of a picture, as set in style.css. */
 const BOX = { width: 400, height: 400 };
 
-/** What stands below a file's line: its picture, or why that is missing. */
+/** The element to show below each attachment's line: its picture, or a note that explains why there is none. */
 export type Pictures = ReadonlyMap<ReportedFile, HTMLElement>;
 
 const REJECTIONS: Record<Exclude<PictureCheck, "picture" | "no-picture">, string> = {
@@ -20,13 +20,16 @@ const REJECTIONS: Record<Exclude<PictureCheck, "picture" | "no-picture">, string
 
 const note = (text: string): HTMLElement => element("p", { class: "quiet" }, text);
 
-/** The frame and its caption keep a picture from posing as a part of the report. */
+/** Wraps a picture in a captioned frame, so that it cannot be mistaken for part of the report. */
 function figure({ number }: ReportedFile, canvas: HTMLElement): HTMLElement {
   const caption = `File ${number}, shown as a still picture. It may look different at another size, and there is no proof that any member looked at it.`;
   return element("figure", { class: "picture" }, element("figcaption", { class: "quiet" }, caption), canvas);
 }
 
-/** Draws only files that match their message, and each once: a liar can name one file thousands of times. */
+/**
+ * Renders the attachments that match their message. Each file is rendered only once, because a malicious member could
+ * reference the same file thousands of times.
+ */
 export async function renderPictures(
   { files }: Report,
   supplied: readonly File[],

@@ -1,9 +1,9 @@
-/** Lists who said what, who signed it and who stored it. */
+/** Renders the list of messages, with each one's author and the members that signed and stored it. */
 import { type Report, type ReportedFile, type ReportedMessage, splitIntoBlocks } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 import type { Pictures } from "./pictures.js";
 
-/** How many posts are added at a time, so that a long history does not freeze the page. */
+/** The number of posts rendered at a time, so that a long history does not freeze the page. */
 const PAGE_POSTS = 50;
 
 const LEGEND =
@@ -12,17 +12,17 @@ const LEGEND =
 const RETIRED =
   "Warning: The author's device was retired, or their name suspended, before the server timestamped this file.";
 
-/** A section with only some of a file's posts: from the index `start`, and before `end`. */
+/** A section that shows a slice of a file's posts, from index `start` (inclusive) to `end` (exclusive). */
 export interface Range {
   readonly id: string;
   readonly title: string;
   readonly start: number;
   readonly end: number;
-  /** Whether another section follows. Only the last one has the legend. */
+  /** Whether another section follows. The legend is shown only in the last section. */
   readonly isFollowed?: boolean;
 }
 
-/** For each list, the function that adds all its remaining posts. */
+/** Maps each list of posts to a function that renders its remaining posts, for printing. */
 const completions = new WeakMap<Element, () => void>();
 
 window.addEventListener("beforeprint", () => {
@@ -72,11 +72,13 @@ export function postsView({ messages, files, verdict }: Report, pictures: Pictur
   ];
 }
 
-/** In one element, a hostile text would take seconds to lay out. */
+/** Splits a text into several elements, because a maliciously crafted text could take seconds to lay out as one. */
 const renderBlocks = (text: string): HTMLElement[] =>
   splitIntoBlocks(text).map((block) => element("span", { class: "block" }, block));
 
-/** Everything that a member wrote stands inside a frame, and nothing else does. */
+/**
+ * Renders one post. Everything that a member wrote appears inside a frame, and the report's own text stays outside it.
+ */
 function postView(
   { number, author, isRetired, claimedTime, repliesTo, parts, marks, signers }: ReportedMessage,
   files: readonly ReportedFile[],
@@ -103,7 +105,7 @@ function postView(
         element("blockquote", {}, element("p", { dir: "auto" }, repliesTo.text)),
       ),
     element("blockquote", {}, ...words),
-    // A file that does not match is reported by one of the marks instead.
+    // An attachment that does not match is reported by a warning on the post instead.
     ...files
       .filter(({ status }) => status === "matches")
       .flatMap((file) => [

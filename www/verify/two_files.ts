@@ -1,4 +1,4 @@
-/** Lays out the comparison of two exports: how they relate, and the messages that only one of them has. */
+/** Renders the comparison of two exports: how they relate, and the messages that appear in only one of them. */
 import type { Report } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 import { type Comparison, isDisputed } from "./comparison.js";
@@ -6,7 +6,6 @@ import type { Pictures } from "./pictures.js";
 import { postsView, type Range } from "./posts.js";
 import { isServerChecked, untrustedText } from "./views.js";
 
-/** A file with its report. */
 export interface CheckedExport {
   readonly file: File;
   readonly report: Report;
@@ -17,7 +16,7 @@ export type TwoExports = readonly [CheckedExport, CheckedExport];
 
 const UNCHECKED = "The server has not been checked yet, so anyone could have made both files.";
 
-/** Only a file's own verdict can be green. */
+/** The colour class for each kind of comparison. None is green, which is reserved for a file's own verdict. */
 const TONES: Record<Comparison["kind"], string> = {
   same: "conditional",
   longer: "conditional",
@@ -48,7 +47,8 @@ export function comparisonView(both: TwoExports, comparison: Comparison): HTMLEl
       element("p", {}, summary),
       isUnchecked ? element("p", { class: "remark" }, UNCHECKED) : null,
     ),
-    // The caveat normally follows a file's verdict, which a dispute hides.
+    // Show the caveat here for disputed files, because it normally appears with a file's verdict, and their verdicts
+    // are hidden.
     isDisputed(comparison) ? element("p", { class: "remark quiet" }, both[0].report.caveat) : null,
   );
 }
@@ -71,7 +71,10 @@ function sharedRange({ starts, shared, main }: Comparison): Range {
   return { id: "messages", title, start: starts[main], end: starts[main] + shared };
 }
 
-/** The messages that only one file has come first, because the reader is looking for them. */
+/**
+ * Renders the messages of both files. Those that appear in only one file come first, because they are what the reader
+ * is looking for.
+ */
 export function comparedPostsView(both: TwoExports, comparison: Comparison): HTMLElement[] {
   const { kind, main } = comparison;
   if (kind === "same" || kind === "unrelated") return postsView(both[main].report, both[main].pictures);

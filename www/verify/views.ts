@@ -1,8 +1,8 @@
-/** Lays out a report. Its sentences come from `checkExport`. */
+/** Renders a report. The wording comes from `checkExport`. */
 import { type Finding, markHidden, type Report, type Severity, severityOf, formatTime } from "@conclave/client/verify";
 import { byId, element } from "../shared/dom.js";
 
-/** The classes of verdict.css, each with the sign that stands for its colour. */
+/** The symbol for each colour class in verdict.css. */
 const SIGNS = { full: "✓", conditional: "✓", open: "?", note: "i", caution: "!", bad: "✕" };
 type Tone = keyof typeof SIGNS;
 
@@ -20,19 +20,19 @@ const SEVERITY_TONES: Record<Severity, Tone> = { warning: "caution", "open-end":
 const findingTone = (finding: Finding): Tone =>
   finding.support === "full" ? "full" : SEVERITY_TONES[severityOf(finding.concerns)];
 
-/** Shows a file's name, which a stranger chose. */
+/** Renders untrusted text, such as a file name, with its direction isolated and its hidden characters marked. */
 export const untrustedText = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
 
 /**
- * Whether the file is from the server whose key the reader gave. The verdict does not tell, because a wrong attached
- * file comes first.
+ * Whether the file comes from the server whose key the reader entered. The verdict alone cannot tell us this, because a
+ * mismatched attachment overrides the verdict that would show it.
  */
 export const isServerChecked = ({ findings }: Report): boolean =>
   findings.some(({ topic, support }) => topic === "server" && support === "full");
 
 const CONDITION = "These answers apply only if the file comes from the right server.";
 
-/** A section that shows only its title until it is opened or printed. */
+/** Creates a section that stays collapsed until it is opened or printed. */
 function collapsibleSection(id: string, title: string, ...contents: (HTMLElement | null)[]): HTMLElement {
   return element("details", { id }, element("summary", {}, element("h2", {}, title)), ...contents);
 }
@@ -45,7 +45,10 @@ const NEXT_STEPS = {
   "has-warnings": { label: "Read the warnings", id: "summary", block: "start" },
 } as const;
 
-/** Returns the findings with a warning or a note. The box already covers the server, an open end and an excerpt. */
+/**
+ * Returns the findings that have a warning or a note. Those about the server, an unconfirmed end or an excerpt are
+ * omitted, because the verdict box already covers them.
+ */
 const findingsWithConcerns = ({ findings }: Report): Finding[] =>
   findings.filter(
     (finding) =>
@@ -55,7 +58,7 @@ const findingsWithConcerns = ({ findings }: Report): Finding[] =>
       finding.concerns.some((doubt) => doubt !== "left-out"),
   );
 
-/** Returns a button that scrolls past the messages to the reader's next step, if the verdict asks for one. */
+/** Returns a button that scrolls past the messages to the reader's next step, if the verdict calls for one. */
 function nextStepButton({ verdict }: Report): HTMLElement | undefined {
   if (verdict !== "key-unchecked" && verdict !== "has-warnings") return undefined;
   const { label, id, block } = NEXT_STEPS[verdict];
@@ -68,8 +71,8 @@ function nextStepButton({ verdict }: Report): HTMLElement | undefined {
 }
 
 /**
- * Draws the coloured box, which has at most three lines, and one line below it. Anything more belongs in `summaryView`,
- * so that the first message fits on a phone's first screen.
+ * Renders the coloured verdict box, which has at most three lines, and one line below it. Anything more belongs in
+ * `summaryView`, so that the first message is visible on a phone without scrolling.
  */
 export function verdictView(file: File, report: Report): HTMLElement {
   const { verdict, headline, advice, caveat, summary } = report;
@@ -96,8 +99,8 @@ export function verdictView(file: File, report: Report): HTMLElement {
 }
 
 /**
- * Draws the section below the messages: the warnings and notes in brief, the summary and the remarks. `notes` are
- * further paragraphs about a compared file. Omit `report` if its verdict is not shown.
+ * Renders the section below the messages: a short list of warnings and notes, the summary and the remarks. `notes` are
+ * additional paragraphs about a compared file. Omit `report` if its verdict is not shown.
  */
 export function summaryView(report: Report | undefined, notes: readonly string[] = []): HTMLElement[] {
   const warnings = (report === undefined ? [] : findingsWithConcerns(report)).map((finding) =>
@@ -118,7 +121,10 @@ export function summaryView(report: Report | undefined, notes: readonly string[]
   ];
 }
 
-/** Nothing is green until the fingerprint matches, because a forger with a server can make a `key-unchecked` file. */
+/**
+ * Renders the list of findings. None is shown in green until the server's fingerprint matches, because a forger who
+ * runs a server can produce a file that passes every other check (the `key-unchecked` verdict).
+ */
 export function findingsView({ findings }: Report): HTMLElement[] {
   const isConditional = findings.some(({ topic, support }) => topic === "server" && support !== "full");
   const rows = findings.map((finding) => {
@@ -146,7 +152,10 @@ export function limitsView({ limits }: Report): HTMLElement[] {
   return limits.length === 0 ? [] : [collapsibleSection("limits", "What this file does not prove", list)];
 }
 
-/** The fingerprint is here, far from the field for it: copying it from the file into the field would prove nothing. */
+/**
+ * Renders the technical details. The file's fingerprint is shown here, far from the fingerprint input, because copying
+ * it into that input would prove nothing.
+ */
 export function detailsView(file: File, report: Report): HTMLElement {
   const { result, fingerprint, failureDetail } = report;
   const code = (text: string | undefined) => text && element("code", {}, text);

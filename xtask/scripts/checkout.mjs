@@ -1,18 +1,18 @@
-// Lists and reads the files of the checkout. It needs no Git, so it also works in an unpacked archive.
+// Lists and reads the files in the checkout. It does not use Git, so it also works in an unpacked archive.
 
 import fs from "node:fs";
 import path from "node:path";
 
 export const ROOT = path.join(import.meta.dirname, "../..");
 
-/** Folders that builds and tools write. Of the hidden ones, only `.ci` and `.github` are ours. */
+/** Matches the folders that builds and tools generate, including every hidden folder except `.ci` and `.github`. */
 const OUTPUT_FOLDERS = /^(target|node_modules|dist|pkg|__pycache__|\.(?!ci$|github$).*)$/;
 
-/** @param {string} file A path from the root. */
+/** @param {string} file A path relative to the repository root. */
 export const readFile = (file) => fs.readFileSync(path.join(ROOT, file), "utf8");
 
 /**
- * Returns the path from the root of every file below `folder`.
+ * Lists the files under `folder` recursively, as paths relative to the repository root.
  * @returns {string[]}
  */
 export function allFiles(folder = ".") {
@@ -23,7 +23,7 @@ export function allFiles(folder = ".") {
   });
 }
 
-/** The files that can have tests of requirements. */
+/** Returns the source files that may contain tests for requirements. */
 export const sourceFiles = () =>
   ["apps", "crates", "edge", "proto", "tests", "web-client", "www"]
     .flatMap((folder) => allFiles(folder))

@@ -1,31 +1,30 @@
-// Finds citations that a reader of the repository cannot open. `citations.test.mjs` runs it on every text file.
+// Finds references to documents that a reader of the repository cannot open. `citations.test.mjs` runs this check on
+// every text file.
 
 import { posix as path } from "node:path";
 import Slugger from "github-slugger";
 
-/** Phrases that cite a paper without naming a file or a link. */
+/** Matches phrases that cite a document without giving a file name or a link. */
 const VAGUE_CITATION =
   /\b(?:the (?:conversation )?chapter|reference (?:section )?\d+(?:\.\d+)?\b|design "[^"]+"|(?:rule|step|section) \d+ of the design|pitfall \d+|issue #?\d+\b)|\/work\/(?:shared|team)|\.\.\/shared\/(?:design|reference|requirements|spec|spikes)\b/gi;
 
-/**
- * The name of a page, with the folders before it. An address on the web does not match, nor a placeholder in capitals.
- */
+/** Matches the name of a Markdown file, with any leading folders. Web URLs and upper-case placeholders do not match. */
 const PAGE = /(?<![\w:/.*$}-])(?:\.\.?\/)*(?:[\w-]+\/)*[a-z\d][\w-]*\.md\b/g;
 
-/** Such as `decision 0023`, `decisions 0005 and 0039` or `docs/decisions/0012`. */
+/** Matches references such as `decision 0023`, `decisions 0005 and 0039` or `docs/decisions/0012`. */
 const DECISIONS = /\bdecisions?[ /](\d{4}(?:(?:, | and )\d{4})*)\b/gi;
 
 const LINK = /\]\(([^)\s]+)\)/g;
 const CODE = /^ *```[\s\S]*?^ *```|`[^`\n]*`/gm;
 const COMMENT = /^\s*(?:\/\/|\/?\*|#)/;
 
-/** The files of a checkout, as citations name them. */
+/** Checks citations against the files in a checkout. */
 export class CitationChecker {
   #files;
   #read;
 
   /**
-   * @param {string[]} files Paths from the root.
+   * @param {string[]} files Paths relative to the repository root.
    * @param {(file: string) => string} read
    */
   constructor(files, read) {
@@ -34,7 +33,8 @@ export class CitationChecker {
   }
 
   /**
-   * Returns one sentence for each citation in `file` that leads nowhere. In source code, only comments can cite a page.
+   * Returns an error message for each broken citation in `file`. In source code, only comments are searched for page
+   * names.
    * @param {string} file
    */
   findBrokenCitations(file) {
@@ -52,7 +52,10 @@ export class CitationChecker {
     ].map((fault) => `${file}: ${fault}`);
   }
 
-  /** A comment may name a page from the root or from any folder. @param {string} page */
+  /**
+   * Whether the cited page exists. Its path may be relative to the root or to any folder.
+   * @param {string} page
+   */
   #hasPage(page) {
     const end = `/${page.replace(/^(\.\.?\/)+/, "")}`;
     return this.#files.some((file) => `/${file}`.endsWith(end));
@@ -64,8 +67,9 @@ export class CitationChecker {
   }
 
   /**
-   * Links to the web, and to addresses that only the site has, are not followed. @param {string} from @param {string}
-   * link
+   * Whether a link's target and anchor exist. External URLs and absolute paths on the site are not checked.
+   * @param {string} from
+   * @param {string} link
    */
   #isValidLink(from, link) {
     if (/^([a-z]+:|\/)/.test(link)) return true;

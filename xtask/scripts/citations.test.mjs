@@ -13,23 +13,23 @@ function faultsOf(file, text) {
   return new CitationChecker(Object.keys(files), (name) => files[name]).findBrokenCitations(file);
 }
 
-test("citations of what exists pass", () => {
+test("citations of existing pages, decisions, folders and anchors are accepted", () => {
   const page = "[a](decisions/0001-a.md#the-first-step), [b](../crates/a/), [c](https://a.example/c.md), `[d](e)`";
   assert.deepEqual(faultsOf("docs/b.md", page), []);
   assert.deepEqual(faultsOf("b.rs", '// Decision 0001 is in `0001-a.md`.\nwrite("notes.md");'), []);
 });
 
-test("a missing page, decision, file or anchor is found, and so is a paper without a name", () => {
+test("vague citations and citations of a missing page, decision, file or anchor are reported", () => {
   for (const comment of ["`gone.md` 3.1", "decisions 0001 and 0002", "the chapter", "reference section 5", "issue 12"])
     assert.equal(faultsOf("b.rs", `/// See ${comment}.`).length, 1, comment);
   for (const link of ["../crates/b", "decisions/0001-a.md#gone", "#gone", "0001-a.md"])
     assert.deepEqual(faultsOf("docs/b.md", `[a](${link})`), [`docs/b.md: the link ${link} is dead`]);
 });
 
-test("no comment or page cites anything that a reader of the repository cannot open", () => {
+test("no comment or page in the repository contains a broken citation", () => {
   const files = allFiles();
   const citable = new CitationChecker(files, readFile);
-  // This file has the examples above.
+  // Skip this file, because the tests above contain deliberately broken citations.
   const checked = files.filter((file) => TEXT_FILE.test(file) && !file.endsWith(path.basename(import.meta.filename)));
   assert.ok(checked.includes("README.md") && checked.includes("crates/conversation/src/lib.rs"));
   assert.deepEqual(
@@ -38,7 +38,7 @@ test("no comment or page cites anything that a reader of the repository cannot o
   );
 });
 
-test("the list of decisions links to each of them", () => {
+test("the index of decision records links to every record", () => {
   const pages = allFiles("docs/decisions").filter((file) => DECISION.test(file));
   const list = readFile("docs/decisions/README.md");
   assert.deepEqual(

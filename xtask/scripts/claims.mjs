@@ -1,14 +1,16 @@
-// Finds the tests that claim requirements in Rust, JavaScript and TypeScript sources. Start at `findClaims`.
+// Finds the tests that claim to cover requirements in Rust, JavaScript and TypeScript sources. The entry point is
+// `findClaims`.
 //
-// A claim is a comment with ids directly above a test. Attributes and other comment lines may come between them.
+// A claim is a comment that contains requirement ids and sits directly above a test. Attributes and other comment lines
+// may come in between.
 
 const ID_OR_RANGE = /^(API-\d{3}|CONV-[A-Z]\d\d)(?:\.\.(.+))?$/;
 
-/** `#[test]`, `#[tokio::test]` and `#[wasm_bindgen_test]`, but not `#[cfg(test)]`. */
+/** Matches `#[test]`, `#[tokio::test]` and `#[wasm_bindgen_test]`, but not `#[cfg(test)]`. */
 const TEST_ATTRIBUTE = /^#\[(\w+::)*(\w+_)?test\b/;
 const FUNCTION = /^(?:(?:pub\S*|async|unsafe|const) )*fn (\w+)/;
 
-/** `test("…"`, `it.skip('…'` or `await t.test(`…``. The name may be on the next line, or computed. */
+/** Matches `test("…"`, `it.skip('…'` or `await t.test(`…``. The name may be on the next line, or computed. */
 const TEST_CALL = /^(?:await )?(?:[\w$]+\.)*(?:test|it|describe|suite)(?:\.\w+)*\(\s*(?:(["'`])(.*?)\1)?/;
 
 /**
@@ -20,7 +22,7 @@ export function parseIds(text) {
     const [, first, last = first] = ID_OR_RANGE.exec(word.replace(/^\.+|\.+$/g, "")) ?? [];
     if (first === undefined) return [];
     const family = first.replace(/\d+$/, "");
-    // The end of a range may omit the beginning of its family.
+    // The end of a range may omit its prefix, as in `D03` or `03`.
     const [, end, digits = ""] = /^(\D*)(\d+)$/.exec(last) ?? [];
     if (family.length + digits.length !== first.length || !family.endsWith(end)) return [];
     const from = Number(first.slice(family.length));
@@ -32,14 +34,16 @@ export function parseIds(text) {
 }
 
 /**
- * Returns whether a comment line consists only of ids and ranges. Ids in parentheses are the wrapped end of a sentence.
+ * Returns whether a comment line consists only of ids and ranges. A line with parentheses does not count, because it is
+ * a citation that wrapped from the previous line.
  * @param {string} comment
  */
 const isOnlyIds = (comment) =>
   !/[()]/.test(comment) && comment.match(/[^, ]+/g)?.every((word) => parseIds(word).length > 0);
 
 /**
- * Returns the claims of one file. `dangling` has the `file:line` of each comment of ids that no test follows.
+ * Returns the requirement claims in one file. `dangling` lists the `file:line` of each id-only comment that is not
+ * followed by a test.
  * @param {string} file
  * @param {string} text
  */
@@ -70,7 +74,7 @@ export function findClaims(file, text) {
 }
 
 /**
- * Returns the names of one file's tests. A computed name is returned as it is written, with its `${…}`.
+ * Returns the names of the tests in one file. A template literal is returned verbatim, including its `${…}`.
  * @param {string} file
  * @param {string} text
  */
@@ -96,7 +100,7 @@ export function findTestNames(file, text) {
  * @param {boolean} [hasTestAttribute]
  */
 function parseRustTest(file, line, hasTestAttribute) {
-  // A macro makes a test of each case of the store suite.
+  // The store suite's cases have no test attribute, because a macro generates a test for each one.
   const isSuiteCase = file.endsWith("/store_suite.rs") && line.startsWith("pub(crate) async fn ");
   return hasTestAttribute || isSuiteCase ? FUNCTION.exec(line)?.[1] : undefined;
 }

@@ -8,23 +8,23 @@ import { parseIds, findClaims } from "./claims.mjs";
  */
 const claimsOf = (file, text) => findClaims(file, text).claims.map(({ id, place, test }) => `${id} ${place} ${test}`);
 
-test("ids are found among words", () => {
+test("parseIds() extracts requirement ids from prose and ignores malformed ones", () => {
   assert.deepEqual(parseIds("// API-222, CONV-A01: retried (see API-224)."), ["API-222", "CONV-A01", "API-224"]);
   assert.deepEqual(parseIds("API-22 CONV-1 CONV-a01 XAPI-222 API-2222 CONV-A1"), []);
 });
 
-test("ranges are spelt out", () => {
+test("parseIds() expands ranges of ids and ignores invalid ranges", () => {
   assert.deepEqual(parseIds("CONV-D01..D03"), ["CONV-D01", "CONV-D02", "CONV-D03"]);
   assert.deepEqual(parseIds("CONV-D01..CONV-D02, API-220..221"), ["CONV-D01", "CONV-D02", "API-220", "API-221"]);
   assert.deepEqual(parseIds("CONV-D09..11"), ["CONV-D09", "CONV-D10", "CONV-D11"]);
   assert.deepEqual(parseIds("CONV-D03..D01 CONV-D01..E02 API-220..CONV-D01 API-220..x"), []);
 });
 
-test("a citation that is wrapped onto a line of its own is not a claim without a test", () => {
+test("findClaims() does not report ids in a wrapped parenthesis as a dangling claim", () => {
   assert.deepEqual(findClaims("a.rs", "/// Never truncates\n/// (API-282,\n/// API-283).\nfn send() {}").dangling, []);
 });
 
-test("a comment above a Rust test is a claim", () => {
+test("findClaims() attributes requirement ids in a comment to the Rust test below it", () => {
   const text = `mod tests {
     // API-222, CONV-A01..A02
     // and why that is so
@@ -43,13 +43,13 @@ test("a comment above a Rust test is a claim", () => {
   ]);
 });
 
-test("a comment above a case of the store suite is a claim", () => {
+test("findClaims() treats the case functions in store_suite.rs as tests", () => {
   const text = "// API-222\npub(crate) async fn a_batch_is_whole<S: Store>() {}\n";
   assert.deepEqual(claimsOf("src/store_suite.rs", text), ["API-222 src/store_suite.rs:2 a_batch_is_whole"]);
   assert.deepEqual(claimsOf("src/other.rs", text), []);
 });
 
-test("ids above anything else are dangling, unless they stand in prose", () => {
+test("findClaims() reports id-only comments that are not directly above a test as dangling", () => {
   const text = `// API-222
     fn helper() {}
     // as API-223 says
@@ -64,7 +64,7 @@ test("ids above anything else are dangling, unless they stand in prose", () => {
   assert.deepEqual(findClaims("a.rs", text), { claims: [], dangling: ["a.rs:1", "a.rs:5", "a.rs:10"] });
 });
 
-test("a comment above a script's test is a claim", () => {
+test("findClaims() attributes requirement ids in a comment to the JavaScript test below it", () => {
   const text = `// API-260
     test("a static stream starts", async (t) => {
       // API-261: fairly

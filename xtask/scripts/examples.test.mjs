@@ -1,5 +1,6 @@
-// An example that no test runs stops working unnoticed. So each folder of examples/ must have a row in that folder's
-// README, and the row must name a test file that uses the folder, itself or in its Worker `NAME_worker.js`.
+// Checks that every example is tested, because an untested example can break unnoticed. Each folder in examples/ must
+// have a row in examples/README.md, and that row must name a test file that uses the folder, either directly or through
+// its Worker, `NAME_worker.js`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,8 +10,8 @@ const ROW = /^\| \[([\w-]+)\]\(.* \| `([\w/]+)` \|$/gm;
 const COMMENT = /^\s*(\/\/|\/?\*).*$/gm;
 
 /**
- * Returns one sentence for each example without a test.
- * @param {string[]} files Paths from the root.
+ * Returns an error message for each example that has no test.
+ * @param {string[]} files Paths relative to the repository root.
  * @param {(file: string) => string} read
  */
 function untested(files, read) {
@@ -28,7 +29,7 @@ function untested(files, read) {
   });
 }
 
-test("an example is found that has no row, no test file, or a test that only mentions it", () => {
+test("an example is reported if it has no README row, no test file, or a test that does not use it", () => {
   /** @type {Record<string, string>} */
   const files = {
     "examples/README.md": [

@@ -1,4 +1,4 @@
-// The project's own rules for oxlint, which has none like them. `.oxlintrc.json` says where each one applies.
+// The project's custom oxlint rules. `.oxlintrc.json` configures which files each rule applies to.
 
 import { noPackedDeclaration } from "./no_packed_declaration.mjs";
 import { noRawContent } from "./no_raw_content.mjs";

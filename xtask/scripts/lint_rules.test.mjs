@@ -1,4 +1,4 @@
-// Runs oxlint with the project's configuration on snippets that it must accept or refuse.
+// Tests the custom lint rules by running oxlint, with the project's configuration, on valid and invalid snippets.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -47,7 +47,7 @@ const DROPPED = [
   "await Promise.allSettled(all);",
 ];
 
-/** Asserts that `rule` reports each snippet of `rejected`, and that no rule of ours reports one of `accepted`. */
+/** Asserts that `rule` reports every snippet in `rejected`, and that no custom rule reports a snippet in `accepted`. */
 function assertRejects(
   /** @type {string} */ rule,
   /** @type {{ accepted: string[], rejected: string[] }} */ { accepted, rejected },
@@ -70,11 +70,11 @@ function assertRejects(
   );
 }
 
-test("the lint refuses exactly the snippets that drop an error in silence", () => {
+test("no-silent-catch reports swallowed errors and accepts handled or explained ones", () => {
   assertRejects("no-silent-catch", { accepted: HANDLED, rejected: DROPPED });
 });
 
-test("the lint refuses exactly the declarations that unpack an array literal", () => {
+test("no-packed-declaration reports only declarations that destructure an array literal", () => {
   assertRejects("no-packed-declaration", {
     accepted: [
       "const [a, b] = pair;",
@@ -95,7 +95,7 @@ test("the lint refuses exactly the declarations that unpack an array literal", (
   });
 });
 
-test("the lint refuses an endpoint's estimate of the time, unless a comment gives the reason", () => {
+test("no-unchecked-time reports endpoint.now() unless an `Estimate:` comment justifies it", () => {
   assertRejects("no-unchecked-time", {
     accepted: [
       "sign(await endpoint.checkedNow());",
@@ -114,7 +114,7 @@ test("the lint refuses an endpoint's estimate of the time, unless a comment give
   });
 });
 
-test("the lint refuses a component that reads a post's content or context itself", () => {
+test("no-raw-content reports components that read a post's content or context directly", () => {
   const accepted = ["draw(row.parts, row.quotation);", "send(content, { replyTo: row });"];
   const rejected = [
     "draw(row.content);",

@@ -1,4 +1,4 @@
-// Reads the list of requirements, finds each one's tests, and writes both as tables for the site.
+// Parses the list of requirements, finds the tests for each one, and formats the result as tables for the site.
 
 import { parse } from "smol-toml";
 import { readFile, sourceFiles } from "./checkout.mjs";
@@ -10,8 +10,8 @@ export const LIST_FILE = "tests/requirements.toml";
 /** @typedef {{ id: string, place: string, test: string }} Claim `place` is `file:line`. */
 
 /**
- * Returns the requirements of the list `toml`, in its order. Throws if it has none, has one twice, or has an entry that
- * is not an id with a line of text.
+ * Parses the requirements in `toml`, preserving their order. Throws if the list is empty, contains a duplicate, or has
+ * an entry that is not an id with a single line of text.
  * @param {string} toml
  * @returns {Requirement[]}
  */
@@ -30,7 +30,10 @@ export function parseRequirements(toml) {
   return listed;
 }
 
-/** Returns the checkout's claims by id, and the places of ids that no test follows. */
+/**
+ * Returns all requirement claims in the checkout, grouped by id, and the locations of id comments that are not followed
+ * by a test.
+ */
 export function claimsInCheckout() {
   const scanned = sourceFiles().map((file) => findClaims(file, readFile(file)));
   const all = scanned.flatMap((found) => found.claims);
@@ -38,7 +41,7 @@ export function claimsInCheckout() {
 }
 
 /**
- * Returns Markdown with a heading and a table for each group. A requirement has one row for each file of its tests.
+ * Returns Markdown with a heading and a table for each group. Each requirement gets one row per test file.
  * @param {Requirement[]} listed
  * @param {Map<string, Claim[]>} claims
  */

@@ -5,14 +5,14 @@ import { LIST_FILE, parseRequirements, formatTables } from "./list.mjs";
 
 const LIST = '[Streams]\nAPI-250 = "Started is first."\n["The store"]\nCONV-G02 = "Inspecting writes nothing."';
 
-test("a list has groups of ids, each with its text", () => {
+test("parseRequirements() returns the group, id and text of each requirement", () => {
   assert.deepEqual(parseRequirements(LIST), [
     { group: "Streams", id: "API-250", text: "Started is first." },
     { group: "The store", id: "CONV-G02", text: "Inspecting writes nothing." },
   ]);
 });
 
-test("an empty list, a repeated or malformed id, and an id without a line of text are refused", () => {
+test("parseRequirements() rejects an empty list, duplicate or malformed ids, and invalid text", () => {
   const lists = [
     "",
     'API-210 = "a"',
@@ -25,12 +25,12 @@ test("an empty list, a repeated or malformed id, and an id without a line of tex
   for (const list of lists) assert.throws(() => parseRequirements(list), /must/, list);
 });
 
-test("no requirement has left the list", () => {
+test("requirements.toml still contains the expected number of requirements", () => {
   const ids = parseRequirements(readFile(LIST_FILE)).map(({ id }) => id);
   assert.deepEqual([ids.filter((id) => id.startsWith("API-")).length, ids.length], [56, 246]);
 });
 
-test("a table has a row for each file of tests, and a test's name cannot break it", () => {
+test("formatTables() writes one row per test file and escapes Markdown in test names", () => {
   const claims = [
     { id: "API-250", place: "a.rs:1", test: "it_starts" },
     { id: "API-250", place: "b.mjs:2", test: "a | <b>" },

@@ -1,11 +1,14 @@
-// The lint rule `conclave/no-packed-declaration`. In `const [a, b] = [x, y]`, a reader must count to find the value of
-// a name.
+// The lint rule `conclave/no-packed-declaration`. It forbids `const [a, b] = [x, y]`, which forces the reader to count
+// positions to match each name to its value.
 
 /** @import { Node } from "./no_silent_catch.mjs" */
 
 const MESSAGE = "Declare each name on its own line, beside its value.";
 
-/** The expression inside any `as` and `satisfies`. @returns {Node} */
+/**
+ * Unwraps any `as` and `satisfies` around an expression.
+ * @returns {Node}
+ */
 const withoutTypes = (/** @type {Node} */ node) => (node?.type.startsWith("TS") ? withoutTypes(node.expression) : node);
 
 export const noPackedDeclaration = {

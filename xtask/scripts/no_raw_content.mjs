@@ -1,14 +1,15 @@
-// The lint rule `conclave/no-raw-content`: code that draws a post takes it from a row or a reported message, which
-// `buildPostDisplay` has made.
+// The lint rule `conclave/no-raw-content`. Code that renders a post must use the row or reported message that
+// `buildPostDisplay` produces.
 //
-// A page that reads a post's content or context itself will sooner or later show something else than the export proves.
+// A page that reads a post's content or context directly will sooner or later display something different from what the
+// export proves.
 
-/** A node of the ESTree, or the rule's context. oxlint exports no types for them. @typedef {any} Node */
+/** An ESTree node or the rule's context. oxlint exports no types for either. @typedef {any} Node */
 
 const MESSAGE =
   "Draw the `parts`, `quotation` and `marks` of a row or a reported message. If they lack something, add it in `buildPostDisplay`.";
 
-/** The rule sees no types, so it goes by these names. */
+/** The fields that must not be read directly. The rule has no type information, so it matches by name. */
 const FIELDS = new Set(["content", "replyTo"]);
 const READERS = new Set([
   "contentText",

@@ -1,13 +1,14 @@
-// The lint rule `conclave/no-silent-catch`: no code drops an error in silence.
+// The lint rule `conclave/no-silent-catch`, which forbids silently swallowing an error.
 //
-// A handler must use its error: log it, test it, or pass it on. Otherwise a comment that begins with "Expected:" must
-// name the error. That comment stands in the handler, or directly above the handler's line or statement.
+// A handler must use its error by logging, inspecting or propagating it. Otherwise, a comment that starts with
+// "Expected:" must name the error. Put that comment inside the handler, or directly above the handler's line or
+// statement.
 
-/** A node of the ESTree, or the rule's context. oxlint exports no types for them. @typedef {any} Node */
+/** An ESTree node or the rule's context. oxlint exports no types for either. @typedef {any} Node */
 
 const MESSAGE = "This drops an error. Log it, pass it on, or name it in a comment that begins with `Expected:`.";
 
-/** The position of the rejection handler among the arguments of a promise's methods. */
+/** The argument index of the rejection handler for each promise method. */
 const HANDLER_INDEX = new Map([
   ["catch", 0],
   ["then", 1],
@@ -36,7 +37,8 @@ function create(context) {
   }
 
   /**
-   * The value of a name that this file defines, such as `const ignore = () => {}`. Any other node is returned as it is.
+   * Resolves an identifier to its definition in the linted file, such as the function in `const ignore = () => {}`. Any
+   * other node is returned unchanged.
    */
   function resolve(/** @type {Node} */ node) {
     if (node.type !== "Identifier") return node;
@@ -76,7 +78,7 @@ function create(context) {
     CallExpression(/** @type {Node} */ call) {
       const method = call.callee.property?.name ?? call.callee.property?.value;
       if (method === "allSettled") {
-        // Its results are read only if they get a name, or if a loop takes them.
+        // The results of `allSettled` count as used only if they are assigned to a variable or iterated over.
         const { parent } = call.parent.type === "AwaitExpression" ? call.parent : call;
         if (!["VariableDeclarator", "ForOfStatement"].includes(parent.type)) reportUnlessExpected(call);
       }

@@ -1,17 +1,18 @@
-// The lint rule `conclave/no-unchecked-time`: a time that is signed, sent or stored, or that ends something, is
-// `await endpoint.checkedNow()`.
+// The lint rule `conclave/no-unchecked-time`. A timestamp that is signed, sent, stored or used to expire something must
+// come from `await endpoint.checkedNow()`.
 //
-// Just after the local clock was set ahead, `endpoint.now()` is wrong by as much. Code that only shows a time or sets a
-// timer may use it. A comment that begins with "Estimate:" must then say why that does no harm. That comment stands
-// directly above the statement.
+// Right after the local clock jumps forward, `endpoint.now()` is off by the same amount. Code that only displays a time
+// or sets a timer may still use it, provided that a comment directly above the statement starts with "Estimate:" and
+// explains why that is harmless.
 
-/** A node of the ESTree, or the rule's context. oxlint exports no types for them. @typedef {any} Node */
+/** An ESTree node or the rule's context. oxlint exports no types for either. @typedef {any} Node */
 
 const MESSAGE =
   "`now` is wrong just after a jump of the clock. Use `await checkedNow()`, or give the reason in a comment that begins with `Estimate:`.";
 
 /**
- * Whether a node is `endpoint`, `parts.endpoint` or `this.#endpoint`. The rule sees no types, so it goes by that name.
+ * Whether a node is `endpoint`, `parts.endpoint` or `this.#endpoint`. The rule has no type information, so it matches
+ * by name.
  */
 const isEndpoint = (/** @type {Node} */ node) => /endpoint$/i.test((node?.property ?? node)?.name ?? "");
 

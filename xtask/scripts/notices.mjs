@@ -1,4 +1,5 @@
-// `npm run notices`: writes the licence notices of each program that we ship. cargo-about finds those of the crates.
+// `npm run notices`: generates the third-party licence notices for each program that we ship, using cargo-about for the
+// Rust crates.
 //
 // The files are committed, because cargo-about takes minutes to compile. `notices.test.mjs` fails when they are stale.
 
@@ -17,7 +18,7 @@ const NATIVE = ["x86_64", "aarch64"].flatMap((processor) =>
   ["unknown-linux-gnu", "unknown-linux-musl", "apple-darwin"].map((system) => `${processor}-${system}`),
 );
 
-/** The shipped programs. Each has its notices in its folder. */
+/** The programs that we ship. Each one's notices file is stored in its `folder`. */
 export const PROGRAMS = [
   { title: "Conclave's backend", folder: "edge", targets: WASM },
   { title: "Conclave's client library", folder: "web-client", targets: WASM },
@@ -30,12 +31,12 @@ export const PROGRAMS = [
 export const noticesFile = ({ folder }) => `${folder}/THIRD_PARTY_NOTICES.txt`;
 
 /**
- * Returns each foreign crate that is linked into the program, as `NAME VERSION`, in order.
+ * Returns the third-party crates that are linked into the program, as a sorted list of `NAME VERSION`.
  * @param {Program} program
  */
 export function linkedCrates(program) {
   const tree = cargo(program, "tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--color=never");
-  // Our own crates are followed by their path.
+  // The pattern skips workspace crates, which `cargo tree` prints with their path.
   const crates = [...tree.matchAll(/^(\S+) v(\S+)(?: \(\*\)| \(https:.*)?$/gm)];
   return [...new Set(crates.map(([, name, version]) => `${name} ${version}`))].sort();
 }
@@ -47,12 +48,12 @@ function cargo({ folder, targets }, ...words) {
 }
 
 /**
- * Returns each licence text of the program's crates, with the crates that it covers.
+ * Returns a section for each distinct licence text among the program's crates, listing the crates that it covers.
  * @param {Program} program
  */
 function crateSections(program) {
   const linked = linkedCrates(program);
-  // Offline, the result depends only on the crates' own files.
+  // Run offline, so that the result depends only on the crates' own files.
   const report = cargo(
     program,
     "about",
@@ -67,14 +68,15 @@ function crateSections(program) {
   for (const { id, text, source_path, used_by } of /** @type {Licence[]} */ (JSON.parse(report).licenses)) {
     for (const { crate } of used_by) {
       const name = `${crate.name} ${crate.version}`;
-      // cargo-about also lists macros, and crates that only other members of the workspace turn on.
+      // cargo-about also lists procedural macros, and crates that only other workspace members enable.
       if (!linked.includes(name)) continue;
-      // If it recognises no file, it gives the standard text. Only Apache's is complete without the authors' names.
+      // If cargo-about recognises no licence file, it falls back to the licence's standard text, which lacks the
+      // authors' names. That is acceptable only for Apache-2.0, so read the crate's own files for any other licence.
       const texts = source_path || id === "Apache-2.0" ? [text] : readCrateFiles(crate, /^LICEN[CS]E/i);
       assert.notEqual(texts.length, 0, `${name} has no text of ${id}: clarify it in xtask/about.toml`);
-      // Apache's licence asks us to pass on a NOTICE file too.
+      // The Apache licence also requires us to redistribute any NOTICE file.
       for (const notice of [...texts, ...readCrateFiles(crate, /^NOTICE/i)]) {
-        // Most copies of a licence differ only in their white space.
+        // Ignore whitespace when deduplicating, because most copies of a licence differ in nothing else.
         const key = notice.replace(/\s/g, "");
         const section = sections.get(key) ?? { text: notice, names: new Set() };
         section.names.add(name);
@@ -86,7 +88,7 @@ function crateSections(program) {
 }
 
 /**
- * Returns the text of each file at the top of the crate whose name matches.
+ * Returns the contents of each file in the crate's root folder whose name matches `pattern`.
  * @param {Crate} crate @param {RegExp} pattern
  */
 function readCrateFiles(crate, pattern) {
@@ -95,7 +97,10 @@ function readCrateFiles(crate, pattern) {
   return names.map((name) => fs.readFileSync(path.join(folder, name), "utf8"));
 }
 
-/** Cargo does not list the standard library. This follows the toolchain's `COPYRIGHT-library.html`. */
+/**
+ * Returns the notice for the Rust standard library, which cargo does not list. It is based on the toolchain's
+ * `COPYRIGHT-library.html`.
+ */
 function standardLibrarySection() {
   const sysroot = execFileSync("rustc", ["--print=sysroot"], { encoding: "utf8" }).trim();
   return section(
@@ -109,7 +114,10 @@ ${fs.readFileSync(path.join(sysroot, "share/doc/rust/licenses/Unicode-3.0.txt"),
   );
 }
 
-/** The client contains this npm package, which has its licences only at the top of its scripts. */
+/**
+ * Returns the notice for `@bufbuild/protobuf`, which is bundled into the client. The package has its licences only in
+ * the headers of its scripts.
+ */
 function protobufSection() {
   const folder = path.join(ROOT, "node_modules/@bufbuild/protobuf/dist/esm");
   const headers = ["index.js", "wire/varint.js"].map((script) => {

@@ -1,18 +1,19 @@
-// Checks the comments by which a guide names the test of a promise. `promises.test.mjs` runs it on all guides.
+// Checks the HTML comments that link a guarantee in a guide to the test that verifies it. `promises.test.mjs` runs this
+// check on all guides.
 //
-// Each comment has a line of its own: <!-- Test: tests/browser/keys.test.mjs: the test's whole name -->
+// Each comment must be on its own line: <!-- Test: tests/browser/keys.test.mjs: the test's whole name -->
 
 import { findTestNames } from "./claims.mjs";
 
-/** Any comment that is meant to name a test, so that one in another form is not passed over. */
+/** Matches anything that looks like a test reference, so that a malformed one is reported instead of skipped. */
 const TEST_COMMENT_LIKE = /<!--\s*tests?\b/i;
 const COMMENT = /^ *<!-- Test: ([\w./-]+): (.+) -->$/;
 
 /**
- * Returns one sentence for each comment of a page that is malformed, or that names a missing file or test.
- * @param {string} page The page's path, for the sentences.
+ * Returns an error message for each test reference in a page that is malformed or names a missing file or test.
+ * @param {string} page The page's path, used in the messages.
  * @param {string} text
- * @param {(file: string) => string | undefined} read Returns a file of the checkout, or `undefined` if there is none.
+ * @param {(file: string) => string | undefined} read Returns a file's contents, or `undefined` if it does not exist.
  */
 export function brokenComments(page, text, read) {
   return text.split("\n").flatMap((line, index) => {

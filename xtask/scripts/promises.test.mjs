@@ -15,7 +15,7 @@ const SOURCES = {
 /** @param {string[]} lines */
 const faultsOf = (...lines) => brokenComments("page.md", lines.join("\n"), (file) => SOURCES[file]);
 
-test("comments that name tests pass, also in a list, and other comments are left alone", () => {
+test("brokenComments() accepts valid test references, even if indented, and ignores other comments", () => {
   const faults = faultsOf(
     "<!-- Test: a.rs: it_holds -->",
     "   <!-- Test: a.test.mjs: it holds: always -->",
@@ -25,7 +25,7 @@ test("comments that name tests pass, also in a list, and other comments are left
   assert.deepEqual(faults, []);
 });
 
-test("a missing file, a helper, a part of a name and a test in a comment are reported with their lines", () => {
+test("brokenComments() reports each reference to a missing file or test with its line number", () => {
   const faults = faultsOf(
     "<!-- Test: b.rs: it_holds -->",
     "<!-- Test: a.rs: helper -->",
@@ -40,7 +40,7 @@ test("a missing file, a helper, a part of a name and a test in a comment are rep
   ]);
 });
 
-test("a comment in another form is reported", () => {
+test("brokenComments() reports a malformed test reference", () => {
   for (const line of [
     "<!-- Tests: a.rs: it_holds -->",
     "<!-- Test: a.rs -->",
@@ -50,7 +50,7 @@ test("a comment in another form is reported", () => {
     assert.match(faultsOf(line).join(), /on a line of its own/, line);
 });
 
-test("every test that a guide names exists", () => {
+test("every test that a guide refers to exists", () => {
   /** @param {string} file */
   const read = (file) => {
     const place = path.join(ROOT, file);

@@ -1,5 +1,4 @@
-// Checks what tests and publishes the project on a code host: the workflows, the packages for npm, and the
-// guides' install commands.
+// Tests the CI and release setup: the GitHub workflows, the npm packages and the install commands in the guides.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -25,7 +24,7 @@ test("the workflows pin every action by its commit, and every image by its diges
   for (const name of used) assert.match(name, /@([\da-f]{40}|sha256:[\da-f]{64})$/);
 });
 
-test("the job that publishes downloads the build by its id, and refuses a changed or an added file", () => {
+test("the publish job downloads the build by artifact id and rejects modified or added files", () => {
   const jobs = readFile(".github/workflows/release.yml").split(/^ {2}\w+:$/m);
   const [job, ...others] = jobs.filter((job) => job.includes("id-token: write"));
   assert.deepEqual(others, []);
@@ -45,9 +44,9 @@ test("the job that publishes downloads the build by its id, and refuses a change
 });
 
 /**
- * Runs the release workflow's step "Publish" on two archives, with an npm that prints what it would publish.
- * @param {(archive: Buffer) => Buffer | string} [published] What npm has for the gateway, given the archive of this
- *   build.
+ * Runs the release workflow's "Publish" step on two archives, with a fake npm that prints what it would publish.
+ * @param {(archive: Buffer) => Buffer | string} [published] Given this build's gateway archive, returns the gateway
+ *   archive that is already on npm.
  */
 function publish(published) {
   const cwd = createTempFolder();
@@ -64,7 +63,7 @@ function publish(published) {
   return { status, archives: stdout.match(/(?<=^publish ).*/gm) ?? [] };
 }
 
-test("a release publishes the command after the gateway, and a second attempt publishes what is left", () => {
+test("a release publishes the gateway before the CLI, and a retry skips what is already published", () => {
   const archives = ["./conclave-gateway-1.2.3.tgz", "./conclave-1.2.3.tgz"];
   assert.deepEqual(publish(), { status: 0, archives });
   assert.deepEqual(
@@ -73,14 +72,14 @@ test("a release publishes the command after the gateway, and a second attempt pu
   );
 });
 
-test("a release stops if npm has its version from another build", () => {
+test("a release fails if npm already has the same version from a different build", () => {
   assert.deepEqual(
     publish(() => "another build"),
     { status: 1, archives: [] },
   );
 });
 
-test("a package for npm gets the repository's address, and keeps its files", () => {
+test("setRepositoryField() adds the repository URL to a package archive and keeps its files", () => {
   const cwd = createTempFolder();
   const files = ["package/package.json", "package/verify/node_modules/a.js"];
   for (const file of files) write(path.join(cwd, file), '{"name":"a"}');
@@ -97,8 +96,8 @@ test("a package for npm gets the repository's address, and keeps its files", () 
 });
 
 /**
- * Packs for npm in a folder that has only the two files with placeholders, and returns the error output. Even without
- * placeholders, packing fails there as soon as it needs another file.
+ * Runs `pack.mjs --for-npm` in a folder that contains only Cargo.toml and SECURITY.md, and returns its stderr. Even if
+ * neither file has a placeholder, packing fails as soon as it needs another file.
  * @param {{ repository?: string, contact?: string }} values
  */
 function packingError({ repository = "https://code.example/a", contact = "security@example.org" }) {
@@ -109,13 +108,13 @@ function packingError({ repository = "https://code.example/a", contact = "securi
   return spawnSync(process.execPath, command, { cwd, encoding: "utf8" }).stderr;
 }
 
-test("no package is made for npm while the repository's address or the security contact is not filled in", () => {
+test("packing for npm fails while the repository URL or security contact is a placeholder", () => {
   assert.match(packingError({ repository: "https://example.invalid/a" }), /Error: fill in .* Cargo\.toml/);
   assert.match(packingError({ contact: "TO FILL IN before the first release." }), /Error: fill in .* SECURITY\.md/);
   assert.match(packingError({}), /ENOENT.*package\.json/);
 });
 
-test("the guides' commands install this build in tests, both before and after they are changed to use npm", () => {
+test("withLocalArchives() rewrites npm package names in the guides' install commands to local paths", () => {
   for (const guide of ["docs/quick-start.md", "docs/vite.md", "docs/own-worker.md", "docs/agents.md"]) {
     const local = withLocalArchives(readFile(guide));
     for (const suffix of ["", "@latest"]) {
@@ -128,7 +127,7 @@ test("the guides' commands install this build in tests, both before and after th
   }
 });
 
-test("tests leave other packages and the commands of an installed app unchanged", () => {
+test("withLocalArchives() leaves unrelated packages and `npx conclave` commands unchanged", () => {
   const script = "npm install conclave-theme my-conclave && echo conclave\nnpx conclave dev";
   assert.equal(withLocalArchives(script), script);
 });

@@ -51,6 +51,6 @@ const faults = [
 ];
 if (faults.length > 0) {
   console.error([`error: ${faults.length} requirements are not in order`, ...faults].join("\n  "));
-  // `process.exit` would cut off a long list that goes into a pipe.
+  // `process.exit` would truncate long output when it is piped.
   process.exitCode = 1;
 }

@@ -1,18 +1,19 @@
 // Style checks that rustfmt, Clippy and Biome do not offer. `source_style.test.mjs` runs them on every source file.
 
-/** A line that is part of a comment, or that has one after its code. */
+/** Matches a comment line, or a line of code with a trailing comment. */
 const COMMENT = /^\s*(\/\/|\{?\/\*|\*( |$))|[;,{)\]] \/\/ [^"`]*$/;
 
-/**
- * A comment that cannot be wrapped: a directive for a tool, or a line that is nothing but one long word, such as a URL.
- */
+/** Matches a comment that cannot be wrapped: a tool directive, or a line with a single long word, such as a URL. */
 const UNBREAKABLE = /^\s*(\/\/[/!]?|\*) +(oxlint-|@ts-|\S+$)/;
 
-/** A Rust statement such as `let (a, b) = (x, y);`. Matching on a tuple with `let … else` is a different idiom. */
+/**
+ * Matches a Rust statement such as `let (a, b) = (x, y);`. Matching on a tuple with `let … else` is a different idiom
+ * and is allowed.
+ */
 const PACKED_LET = /^ *let \([^=;]*\) =\s*\((?:[^;()]|\([^;()]*\))*,(?:[^;()]|\([^;()]*\))*\);$/gm;
 
 /**
- * Returns a message for each comment line that is wider than the code around it may be.
+ * Returns an error message for each comment line that exceeds the formatter's line width.
  * @param {string} file
  * @param {string} text
  * @param {number} width The formatter's line width, in characters.

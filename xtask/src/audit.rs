@@ -1,13 +1,15 @@
-//! `cargo xtask audit`: looks up the locked crates in the RustSec advisory database, with `cargo deny` and
-//! `deny.toml`.
+//! `cargo xtask audit`: checks the crates in Cargo.lock against the RustSec advisory database, using
+//! `cargo deny` and `deny.toml`.
 //!
-//! It is no part of the tests, because it needs GitHub, and its result changes without a change of the code.
+//! This is not part of the test suite, because it needs access to GitHub and its result can change without
+//! any change to the code.
 
 use anyhow::ensure;
 
 use crate::{children, workspace::Workspace};
 
-/// Returns whether no advisory applies. Fails if the check cannot run, which must never look like a pass.
+/// Runs the audit and returns `true` if no advisory applies. Returns an error if the check cannot run, so
+/// that this is never mistaken for a pass.
 pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<bool> {
     let deny = |arguments: &[&str]| {
         let mut cargo = workspace.cargo();

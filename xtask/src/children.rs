@@ -26,17 +26,17 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The interval between progress lines for a long command.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(20);
 
-/// How long a child of [`start_with_cleanup`] may take to clean up.
+/// How long a child started by [`start_with_cleanup`] may take to exit after SIGTERM.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How a child is ended.
+/// How a child process is terminated.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum KillMode {
     Immediate,
     Graceful,
 }
 
-/// The running children, by the ids of their process groups.
+/// The running child processes, keyed by process group id.
 static RUNNING: Mutex<BTreeMap<i32, KillMode>> = Mutex::new(BTreeMap::new());
 
 fn running() -> MutexGuard<'static, BTreeMap<i32, KillMode>> {
@@ -61,7 +61,8 @@ pub(crate) fn kill_all() {
     for (group, kill_mode) in running.iter() {
         kill_group(*group, *kill_mode);
     }
-    // The lock is never released. So no other thread starts a child, or reports a killed one as a failure.
+    // Never release the lock, so that no other thread can start a new child or report a killed one as a
+    // failure.
     std::mem::forget(running);
 }
 
@@ -81,7 +82,7 @@ fn kill_group(group: i32, kill_mode: KillMode) {
     let _ = kill_process_group(leader, Signal::KILL);
 }
 
-/// A child that is killed, with its group, when it is dropped.
+/// A guard that kills a child process and its process group when dropped.
 pub(crate) struct ChildGuard {
     child: Child,
     group: i32,
@@ -94,7 +95,7 @@ impl ChildGuard {
         self.child.try_wait()
     }
 
-    /// Gives access to the child's pipes.
+    /// Returns the underlying child process, for access to its pipes.
     pub(crate) fn child(&mut self) -> &mut Child {
         &mut self.child
     }
@@ -117,8 +118,8 @@ pub(crate) fn start(command: &mut Command) -> anyhow::Result<ChildGuard> {
     start_with(command, KillMode::Immediate)
 }
 
-/// As [`start`], for a child that cleans up after itself: it gets SIGTERM and some seconds before its group
-/// is killed.
+/// Like [`start`], but for a child that cleans up after itself. The child receives SIGTERM and has a few
+/// seconds to exit before its process group is killed.
 pub(crate) fn start_with_cleanup(command: &mut Command) -> anyhow::Result<ChildGuard> {
     start_with(command, KillMode::Graceful)
 }
@@ -132,8 +133,8 @@ fn start_with(command: &mut Command, kill_mode: KillMode) -> anyhow::Result<Chil
         .with_context(|| format!("cannot start `{name}`"))?;
     let group = child.id().cast_signed();
     running.insert(group, kill_mode);
-    // A child that cleans up must notice by itself that xtask is gone, as the local server does when its
-    // input ends.
+    // A child that cleans up after itself gets no watchdog, so it must detect on its own that xtask has
+    // exited. The local server does so when its standard input closes.
     let watchdog = (kill_mode == KillMode::Immediate)
         .then(|| spawn_watchdog(group))
         .flatten();
@@ -144,8 +145,8 @@ fn start_with(command: &mut Command, kill_mode: KillMode) -> anyhow::Result<Chil
     })
 }
 
-/// Starts a member of `group` that kills the group when its input ends. That happens even if xtask gets
-/// SIGKILL. Returns nothing if the group has ended already.
+/// Starts a watchdog process in `group` that kills the whole group when its standard input closes, which
+/// happens even if xtask receives SIGKILL. Returns `None` if the group has already exited.
 fn spawn_watchdog(group: i32) -> Option<Child> {
     let mut shell = Command::new("sh");
     shell.args(["-c", "read -r _; kill -KILL 0"]).process_group(group);
@@ -175,7 +176,8 @@ pub(crate) fn run_for_status(what: &str, command: &mut Command) -> anyhow::Resul
     run_unless_stalled(what, command, Duration::MAX, || 0)
 }
 
-/// As [`run_for_status`], but kills the command and fails once its `progress` has not changed for `limit`.
+/// Like [`run_for_status`], but kills the command and fails if the value returned by `progress` does not
+/// change for `limit`.
 pub(crate) fn run_unless_stalled(
     what: &str,
     command: &mut Command,
@@ -208,7 +210,7 @@ pub(crate) fn run_unless_stalled(
     }
 }
 
-/// The standard output of `command`, trimmed, when it succeeds.
+/// Runs `command` and returns its trimmed standard output, or `None` if it fails.
 pub(crate) fn output(command: &mut Command) -> Option<String> {
     let output = command.output().ok()?;
     output
@@ -217,7 +219,6 @@ pub(crate) fn output(command: &mut Command) -> Option<String> {
         .then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
-/// Formats `command` as a command line.
 fn format_command(command: &Command) -> String {
     std::iter::once(command.get_program())
         .chain(command.get_args())
@@ -233,7 +234,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_fails_at_its_limit_only_when_it_has_stopped_making_progress() {
+    fn run_unless_stalled_times_out_only_after_progress_stops() {
         let mut looks = 0;
         let progress = || {
             looks += 1;
@@ -249,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn a_child_is_killed_when_the_pipe_from_this_process_closes() -> anyhow::Result<()> {
+    fn the_watchdog_kills_the_child_when_the_watchdogs_stdin_closes() -> anyhow::Result<()> {
         let mut guarded = start(Command::new("sleep").arg("60"))?;
         drop(guarded.watchdog.as_mut().context("a watchdog")?.stdin.take());
         assert_eq!(guarded.child().wait()?.signal(), Some(Signal::KILL.as_raw()));

@@ -50,7 +50,7 @@ pub(crate) enum Command {
     Build(BuildArguments),
     /// Generate the documentation of sizes and error codes, and the API reference.
     Docs,
-    /// Generate the wire types for Rust and TypeScript again, after a change to a .proto file.
+    /// Regenerate the Rust and TypeScript wire types after changing a .proto file.
     Proto,
     /// Build every npm package into one folder, with checksums. Publishes nothing.
     Release(release::Arguments),
@@ -65,11 +65,11 @@ pub(crate) enum Command {
     Fuzz(FuzzArguments),
     /// Check the locked crates for security advisories. Needs cargo-deny and access to GitHub.
     Audit,
-    /// List the installed tools, and how to get a missing one.
+    /// List the installed tools and explain how to install any that are missing.
     Doctor,
 }
 
-/// `cargo xtask dev`
+/// The arguments of `cargo xtask dev`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask dev                            state is kept in target/state and survives restarts\n  \
@@ -82,13 +82,13 @@ pub(crate) struct DevArguments {
     /// The port on 127.0.0.1. 0 picks a free port, shown in the `ready` line.
     #[arg(long, default_value_t = 8787)]
     pub(crate) port: u16,
-    /// The number of shards for a new state [default: from wrangler.toml, or 1].
+    /// The number of shards when starting from an empty state [default: from wrangler.toml, or 1].
     #[arg(long, value_name = "N")]
     pub(crate) shards: Option<u32>,
-    /// Where objects keep their storage [default: target/state].
+    /// The folder for Durable Object storage [default: target/state].
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
-    /// Start from an empty state in a temporary folder that is removed at the end.
+    /// Start from an empty state in a temporary folder that is removed on exit.
     #[arg(long, conflicts_with = "state")]
     pub(crate) fresh: bool,
     /// Set a worker variable, overriding wrangler.toml. Repeatable.
@@ -97,13 +97,13 @@ pub(crate) struct DevArguments {
     /// Serve the existing build without building or watching for changes.
     #[arg(long)]
     pub(crate) no_build: bool,
-    /// Build the worker with its test-only features, such as a panic on purpose.
+    /// Build the worker with its test-only features, such as deliberate panics.
     #[arg(long)]
     pub(crate) test_build: bool,
-    /// Serve release builds: minutes to build after each change in Rust, but smaller and faster.
+    /// Serve release builds, which are smaller and faster but take minutes to rebuild after a Rust change.
     #[arg(long, conflicts_with = "no_build")]
     pub(crate) release: bool,
-    /// Serve quick builds, unless release builds of the same sources exist. This is the default.
+    /// Serve quick (debug) builds, unless release builds of the same sources exist. This is the default.
     #[arg(long, conflicts_with = "release")]
     debug: bool,
     /// Serve workerd without the gateway: HTTP/1.1 and gRPC-Web only, no native gRPC.
@@ -111,24 +111,24 @@ pub(crate) struct DevArguments {
     pub(crate) direct: bool,
 }
 
-/// A layer of tests. `.github/workflows/ci.yml` names each.
+/// A layer of the test suite. Each layer is also listed in `.github/workflows/ci.yml`.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, ValueEnum)]
 pub(crate) enum Layer {
-    /// The tests of every crate, and a sample of the mutants.
+    /// The tests of every crate, and a sample of the mutation tests.
     Unit,
-    /// `npm test`: the tests beside the TypeScript sources, and tests/rules. They need no build.
+    /// `npm test`: the tests next to the TypeScript sources and in tests/rules. They need no build.
     Rules,
-    /// The built worker in workerd, state on disk: tests/platform.
+    /// The built worker running in workerd, with its state on disk: tests/platform.
     Platform,
     /// Third-party gRPC-Web clients against the worker: tests/clients.
     Clients,
     /// Chromium, Firefox and WebKit against the worker: tests/browser.
     Browser,
-    /// Endpoints in Node, Bun and Deno, the command conclave-agent, and MCP clients: tests/agents.
+    /// Endpoints in Node, Bun and Deno, the conclave-agent command, and MCP clients: tests/agents.
     Agents,
-    /// XMTP's own SDK, through the bridge in examples: tests/xmtp.
+    /// XMTP's own SDK, connected through the example bridge: tests/xmtp.
     Xmtp,
-    /// The packed release without Rust: the quick start, deploying and upgrading: tests/release.
+    /// The quick start, deployment and upgrades, using the packed release without Rust: tests/release.
     Release,
 }
 
@@ -139,7 +139,7 @@ impl fmt::Display for Layer {
     }
 }
 
-/// `cargo xtask test`
+/// The arguments of `cargo xtask test`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask test                                    the quick run: unit tests, some seeds, and the main paths\n  \
@@ -151,56 +151,57 @@ pub(crate) struct TestArguments {
     /// Run all tests of these layers, and no others.
     #[arg(value_enum)]
     pub(crate) layers: Vec<Layer>,
-    /// Run every test, on release builds. CONCLAVE_TEST_SCALE=5 runs five times the seeds.
+    /// Run every test, on release builds. Set CONCLAVE_TEST_SCALE=5 to run five times as many seeds.
     #[arg(long)]
     pub(crate) all: bool,
-    /// Build what the tests need, and run none.
+    /// Build what the tests need without running them.
     #[arg(long)]
     pub(crate) no_run: bool,
     /// Run only the tests whose name contains this text.
     #[arg(long, value_name = "TEXT")]
     pub(crate) filter: Option<String>,
-    /// Use quick builds, as the quick run does. Leaves out the tests of sizes and of wrangler.
+    /// Use quick (debug) builds, as the default run does. Skips the size and wrangler tests.
     #[arg(long)]
     pub(crate) debug: bool,
 }
 
-/// A part that is built.
+/// A part of the project that `cargo xtask build` can build.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum Part {
-    /// The Worker and its objects, for workerd and for Cloudflare.
+    /// The Worker and its Durable Objects, for workerd and Cloudflare.
     Worker,
     /// The client, packed as target/npm/*.tgz.
     Client,
-    /// The package with the command conclave-agent, packed as target/npm-agent/*.tgz. Built only when named.
+    /// The conclave-agent command, packed as target/npm-agent/*.tgz. Not built by default.
     Agent,
     /// The site, as static files in target/site.
     Site,
-    /// The API reference, which the site then serves as /reference/.
+    /// The API reference, which the site serves at /reference/.
     Reference,
-    /// The browser store with the shared store tests, in target/store-suite. Built only when named.
+    /// The browser store with the shared store tests, in target/store-suite. Not built by default.
     StoreSuite,
 }
 
-/// `cargo xtask build`
+/// The arguments of `cargo xtask build`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask build                  every part that is served\n  \
     cargo xtask build client           only the client, as an npm package\n\n\
     A part is rebuilt only if its inputs have changed.")]
 pub(crate) struct BuildArguments {
-    /// The parts to build [default: all that are served].
+    /// The parts to build [default: every part that `dev` serves].
     #[arg(value_enum)]
     pub(crate) parts: Vec<Part>,
     /// Build the worker with its test-only features.
     #[arg(long)]
     pub(crate) test_build: bool,
-    /// Make quick builds, as `dev` does: without link-time optimisation and wasm-opt, so larger and slower.
+    /// Make quick (debug) builds, as `dev` does. They skip link-time optimisation and wasm-opt, so the output
+    /// is larger and slower.
     #[arg(long)]
     pub(crate) debug: bool,
 }
 
-/// `cargo xtask requirements`
+/// The arguments of `cargo xtask requirements`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask requirements                       every id, with its tests\n  \
@@ -217,7 +218,7 @@ pub(crate) struct RequirementsArguments {
     pub(crate) missing: bool,
 }
 
-/// `cargo xtask sim`
+/// The subcommands of `cargo xtask sim`.
 #[derive(Debug, Subcommand)]
 #[command(after_help = "Examples:\n  \
     cargo xtask sim backend                                 seeds that once failed, then seeds 1 to 2000\n  \
@@ -230,13 +231,13 @@ pub(crate) struct RequirementsArguments {
     cargo xtask sim conversation --members 4 --byzantine 2  beyond the fault threshold: honest members must still follow the rules\n\n\
     Stops at the first failing seed. Prints the violated invariant and the command to replay it.")]
 pub(crate) enum SimCommand {
-    /// The backend: objects, Workers and clients. `--help` lists its options.
+    /// Simulate the backend's Durable Objects, Workers and clients. `--help` lists the options.
     Backend(SimOptions),
-    /// Conversations: engines, their stores and one Router. `--help` lists its options.
+    /// Simulate conversations with engines, their stores and one Router. `--help` lists the options.
     Conversation(SimOptions),
-    /// What a publish waits for when many shards share one Sequencer. `--help` lists its options.
+    /// Simulate publish latency when many shards share one Sequencer. `--help` lists the options.
     Load(SimOptions),
-    /// Apply each patch of tests/sim/mutants to a copy of the sources, and check that its bug is found.
+    /// Apply each patch in tests/sim/mutants to a copy of the sources, and check that its bug is detected.
     Mutants {
         /// Names of patches, or `backend` or `conversation` [default: all].
         names: Vec<String>,
@@ -247,7 +248,7 @@ pub(crate) enum SimCommand {
 #[derive(Args, Debug)]
 #[command(disable_help_flag = true)]
 pub(crate) struct SimOptions {
-    /// Passed on to the simulation.
+    /// Arguments to forward to the simulation.
     #[arg(allow_hyphen_values = true)]
     pub(crate) options: Vec<String>,
 }
@@ -255,35 +256,35 @@ pub(crate) struct SimOptions {
 /// A group of benchmarks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum Family {
-    /// A page in Chromium: its start with a long history, missed posts, the cost of a post in a chat, and a
-    /// first visit. Linux only.
+    /// A page in Chromium: startup with a long history, catching up on missed posts, the cost of a post in a
+    /// chat, and a first visit. Linux only.
     Browser,
-    /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a
-    /// long history.
+    /// Endpoints in Node: CPU time and bytes per post, catching up on missed posts, broadcasts, and startup
+    /// with a long history.
     Node,
-    /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see
-    /// every call.
+    /// Network round trips for posting and opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to
+    /// see every call.
     Trips,
-    /// What an agent in a Durable Object costs as it grows. Linux only.
+    /// The cost of running an agent in a Durable Object as its conversations grow. Linux only.
     Objects,
-    /// What a post costs the backend on WebSockets and over HTTP, and the first publish after a sleep. Linux
-    /// only.
+    /// The backend's cost per post over WebSockets and HTTP, and the first publish after an idle period.
+    /// Linux only.
     Sockets,
     /// Storing envelopes.
     Publish,
-    /// Reading pages.
+    /// Reading pages of envelopes.
     Query,
     /// Delivering envelopes to streams.
     Streams,
-    /// Sending a long queue of pushes, and who waits behind it.
+    /// Draining a long queue of push notifications, and the delay that this causes for others.
     Push,
-    /// The calls, rows and connections of a post and of an XMTP commit, on 16 shards and on one.
+    /// The calls, rows and connections needed for a post and for an XMTP commit, with 16 shards and with one.
     Shards,
-    /// What publishes wait for during a reshard. Needs 8 GB of disk.
+    /// Publish latency during a reshard. Needs 8 GB of disk space.
     Growth,
 }
 
-/// `cargo xtask bench`
+/// The arguments of `cargo xtask bench`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask bench                        every family, written to tests/bench/README.md\n  \
@@ -294,19 +295,19 @@ pub(crate) enum Family {
     Fails only if a count exceeds its budget, or if --against shows a slowdown.\n\
     With CONCLAVE_BENCH_PARTS, the results are only printed.")]
 pub(crate) struct BenchArguments {
-    /// The families to measure. The default is all of them.
+    /// The groups of benchmarks to run [default: all].
     #[arg(value_enum)]
     pub(crate) families: Vec<Family>,
     /// Do a short run and only print the results.
     #[arg(long)]
     pub(crate) quick: bool,
-    /// Compare the client, in Chromium, and the backend with those of this commit. Its builds are kept in
-    /// target/against. `CONCLAVE_BENCH_PARTS` selects some of: start,post,paced,counts,visit,backend.
+    /// Compare the client (in Chromium) and the backend with those of COMMIT, whose builds are cached in
+    /// target/against. `CONCLAVE_BENCH_PARTS` selects a subset of: start,post,paced,counts,visit,backend.
     #[arg(long, value_name = "COMMIT", conflicts_with = "families")]
     pub(crate) against: Option<String>,
 }
 
-/// `cargo xtask fuzz`
+/// The arguments of `cargo xtask fuzz`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask fuzz                                        every decoder for a minute each\n  \
@@ -315,7 +316,7 @@ pub(crate) struct BenchArguments {
     cargo xtask fuzz --keep                                 add the inputs found so far to tests/fuzz/corpus\n\n\
     Fuzzing needs a C++ compiler, for libFuzzer. The ordinary tests replay tests/fuzz/corpus without one.")]
 pub(crate) struct FuzzArguments {
-    /// The targets, by the names of the files in tests/fuzz/src/targets [default: all].
+    /// The targets to fuzz, named after the files in tests/fuzz/src/targets [default: all].
     #[arg(value_name = "TARGET")]
     pub(crate) targets: Vec<String>,
     /// How long each target runs, in seconds.
@@ -324,7 +325,7 @@ pub(crate) struct FuzzArguments {
     /// Run only this input.
     #[arg(long, value_name = "FILE", conflicts_with = "keep")]
     pub(crate) replay: Option<PathBuf>,
-    /// Instead of fuzzing, add earlier inputs that increase coverage to the committed corpus.
+    /// Instead of fuzzing, add previously found inputs that increase coverage to the committed corpus.
     #[arg(long)]
     pub(crate) keep: bool,
 }
@@ -393,7 +394,7 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
 mod tests {
     use super::*;
 
-    /// The pages that operators copy commands and variables from.
+    /// The documentation pages that operators copy commands and variables from.
     const PAGES: [&str; 8] = [
         "docs/releases.md",
         "docs/deploy.md",
@@ -406,7 +407,7 @@ mod tests {
     ];
 
     #[test]
-    fn the_commands_that_an_operator_reads_are_understood() -> anyhow::Result<()> {
+    fn every_xtask_command_in_the_operator_docs_parses() -> anyhow::Result<()> {
         let workspace = Workspace::current();
         let mut found = 0;
         for page in PAGES {
@@ -431,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn the_variables_that_an_operator_reads_about_are_in_the_list_of_them_all() -> anyhow::Result<()> {
+    fn every_variable_in_the_operator_docs_is_listed_in_the_configuration_page() -> anyhow::Result<()> {
         let workspace = Workspace::current();
         let list = std::fs::read_to_string(workspace.path("docs/configuration.md"))?;
         let pages = PAGES.map(|page| std::fs::read_to_string(workspace.path(page)));

@@ -10,7 +10,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The scripts, each of which writes one page or report.
+/// The generator scripts, each of which writes one page or report.
 const SCRIPTS: &[&str] = &[
     "web-client/tools/sizes.mjs",
     "web-client/tools/errors.mjs",

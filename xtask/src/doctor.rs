@@ -1,4 +1,4 @@
-//! `cargo xtask doctor`: lists the installed tools, and says how to get a missing one.
+//! `cargo xtask doctor`: lists the installed tools and explains how to install any that are missing.
 
 use std::process::Command;
 

@@ -1,10 +1,10 @@
-//! Empties a folder.
+//! A helper for creating empty folders.
 
 use std::{io, path::Path};
 
 use fs_err as fs;
 
-/// Creates `folder`, or removes everything in it.
+/// Creates `folder`, or empties it if it already exists.
 pub(crate) fn create_empty(folder: &Path) -> io::Result<()> {
     if folder.exists() {
         fs::remove_dir_all(folder)?;

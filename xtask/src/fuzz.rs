@@ -1,11 +1,11 @@
-//! `cargo xtask fuzz`: looks for bytes that break a decoder, with libFuzzer.
+//! `cargo xtask fuzz`: uses libFuzzer to search for inputs that break a decoder.
 //!
 //! The decoders are safe Rust and need no sanitizer. The stable compiler provides coverage, so this needs
 //! neither a nightly toolchain nor cargo-fuzz. Results go to target/fuzz. `--keep` copies the inputs that
 //! reach new code into the committed corpus, which the tests of `conclave-fuzz` replay.
 //!
-//! A target that is an `.mjs` file tests the TypeScript client. `tests/fuzz/run.mjs` runs it and takes the
-//! same arguments.
+//! Targets in `.mjs` files test the TypeScript client. They are run by `tests/fuzz/run.mjs`, which accepts
+//! the same arguments as libFuzzer.
 
 use std::process::Command;
 
@@ -14,7 +14,7 @@ use fs_err as fs;
 
 use crate::{children, cli::FuzzArguments, progress, tools::Tools, workspace::Workspace};
 
-/// The folder with one file for each target.
+/// The folder that contains one file per fuzz target.
 const TARGETS: &str = "tests/fuzz/src/targets";
 
 /// Compiler flags that instrument branches and comparisons for libFuzzer.
@@ -27,13 +27,13 @@ const COVERAGE_FLAGS: &[&str] = &[
     "-Cllvm-args=-sanitizer-coverage-trace-compares",
 ];
 
-/// The longest input that is tried, in bytes.
+/// The maximum length of a generated input, in bytes.
 const INPUT_BYTES_MAX: u32 = 8192;
 
-/// How long one input may take, in seconds.
+/// The time limit for one input, in seconds.
 const INPUT_SECONDS_MAX: u32 = 10;
 
-/// How much memory one target may take, in MiB.
+/// The memory limit for one target, in MiB.
 const MEMORY_MIB_MAX: u32 = 1024;
 
 /// Runs the requested targets and returns whether all passed. Fails if a target is unknown or cannot be built
@@ -117,10 +117,11 @@ fn script_fuzzer(workspace: &Workspace, script: &str) -> anyhow::Result<Command>
     Ok(command)
 }
 
-/// Builds the program that has all Rust targets. Returns the command that fuzzes the target `name`.
+/// Builds the binary that contains all Rust fuzz targets. Returns the command that fuzzes the target `name`.
 fn native_fuzzer(workspace: &Workspace, name: &str) -> anyhow::Result<Command> {
     progress::step("building the fuzzer");
-    // An explicit `--target` keeps the flags away from build scripts and macros, which do not link libFuzzer.
+    // An explicit `--target` stops cargo from applying the coverage flags to build scripts and macros, which
+    // do not link libFuzzer.
     let host = children::output(Command::new("rustc").args(["--print", "host-tuple"]))
         .context("rustc does not name its platform")?;
     let target = workspace.target().join("fuzz/build");
@@ -148,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_target_has_a_corpus() -> anyhow::Result<()> {
+    fn every_fuzz_target_has_a_corpus_folder() -> anyhow::Result<()> {
         let workspace = Workspace::current();
         for name in targets(&workspace)? {
             assert!(workspace.path("tests/fuzz/corpus").join(&name).is_dir(), "{name}");

@@ -1,4 +1,5 @@
-//! `cargo xtask lint`: the checks that read the sources, and run no part of the product. Start at `run`.
+//! `cargo xtask lint`: runs the static checks, which inspect the sources without running the product. The
+//! entry point is `run`.
 
 use std::process::Command;
 
@@ -12,7 +13,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The projects whose types no build checks.
+/// The TypeScript projects that are not type-checked by any build step.
 const TYPED_PROJECTS: &[&str] = &[
     "web-client/tsconfig.types.json",
     "apps/cli/tsconfig.json",
@@ -26,18 +27,18 @@ const TYPED_PROJECTS: &[&str] = &[
 const MACOS: &str = "aarch64-apple-darwin";
 const WINDOWS: &str = "x86_64-pc-windows-msvc";
 
-/// A command that must succeed, with its name for the reader.
+/// A check's display name and the command that must succeed.
 type Check = (&'static str, Command);
 
-/// Runs every check, even after a failure. An error names those that failed, or the tool or build that they
-/// lack.
+/// Runs every check, continuing after failures. The error lists the failed checks, or names the required tool
+/// or build that was unavailable.
 pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
     install_component(workspace, "rustfmt")?;
     install_component(workspace, "clippy")?;
     install_target(workspace, MACOS)?;
     install_target(workspace, WINDOWS)?;
     let tools = Tools::install(workspace)?;
-    // The types of the wasm module come from its build.
+    // Build the client first, because the build generates the wasm module's type declarations.
     let quick = Options {
         test_build: false,
         debug: true,
@@ -51,8 +52,8 @@ pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Clippy runs for this machine's target. That covers the wasm crates, because no shipped code depends on the
-/// target.
+/// Returns the checks for the Rust code. Clippy runs for the host target, which also covers the wasm crates
+/// because no shipped code is target-specific.
 fn rust_checks(workspace: &Workspace) -> Vec<Check> {
     let mut rustfmt = workspace.cargo();
     rustfmt.args(["fmt", "--all", "--check"]);
@@ -70,8 +71,8 @@ fn rust_checks(workspace: &Workspace) -> Vec<Check> {
     ]
 }
 
-/// Links nothing, so it needs no SDK of `target`. It leaves out the gateway's TLS, whose library has parts in
-/// C.
+/// Returns a command that type-checks `packages` for `target`. Nothing is linked, so the target's SDK is not
+/// needed. The gateway's TLS support is excluded because its library is partly written in C.
 fn type_check(workspace: &Workspace, target: &str, packages: &[&str]) -> Command {
     let mut cargo = workspace.cargo();
     cargo.args(["check", "--quiet", "--no-default-features", "--target", target]);
@@ -79,7 +80,7 @@ fn type_check(workspace: &Workspace, target: &str, packages: &[&str]) -> Command
     cargo
 }
 
-/// Fails if an npm package is missing.
+/// Returns the checks for JavaScript, TypeScript and the documentation. Fails if an npm package is missing.
 fn script_checks(tools: &Tools) -> anyhow::Result<Vec<Check>> {
     let node = |arguments: &[&str]| {
         let mut node = tools.node();
@@ -122,8 +123,8 @@ fn run_checks(checks: Vec<Check>) -> Vec<&'static str> {
     names
 }
 
-/// Finds what `cargo clippy --workspace --all-targets -- -D warnings` finds. The script says why it is
-/// faster.
+/// Returns a faster equivalent of `cargo clippy --workspace --all-targets -- -D
+/// warnings`. `xtask/scripts/lint.sh` explains why it is faster.
 fn clippy(workspace: &Workspace) -> Command {
     let mut cargo = workspace.cargo();
     cargo.env("RUSTC_WORKSPACE_WRAPPER", workspace.path("xtask/scripts/lint.sh"));
@@ -139,7 +140,7 @@ mod thorough {
     use crate::folders;
 
     #[test]
-    fn a_warning_of_clippy_in_a_test_fails_the_lints() -> anyhow::Result<()> {
+    fn a_clippy_warning_in_test_code_fails_the_lint_check() -> anyhow::Result<()> {
         let workspace = Workspace::current();
         install_component(&workspace, "clippy")?;
         let folder = workspace.target().join("tmp/linted");

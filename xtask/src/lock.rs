@@ -1,4 +1,5 @@
-//! Named locks of a checkout, which keep two xtask commands from doing the same work at once.
+//! Named file locks that prevent two xtask commands in the same checkout from doing the same work
+//! concurrently.
 
 use std::fs::{File, TryLockError};
 
@@ -6,8 +7,8 @@ use anyhow::Context as _;
 
 use crate::{progress, workspace::Workspace};
 
-/// Waits for the lock `name`, which is held until the returned file is dropped. Fails if the file cannot be
-/// made.
+/// Blocks until the lock `name` is acquired. The lock is held until the returned file is dropped. Fails if
+/// the lock file cannot be created.
 pub(crate) fn acquire(workspace: &Workspace, name: &str) -> anyhow::Result<File> {
     let file = open(workspace, name)?;
     if let Err(TryLockError::WouldBlock) = file.try_lock() {
@@ -18,7 +19,7 @@ pub(crate) fn acquire(workspace: &Workspace, name: &str) -> anyhow::Result<File>
     Ok(file)
 }
 
-/// Whether somebody holds the lock `name`. Fails if its file cannot be made.
+/// Returns whether the lock `name` is currently held. Fails if the lock file cannot be created.
 pub(crate) fn is_held(workspace: &Workspace, name: &str) -> anyhow::Result<bool> {
     Ok(matches!(
         open(workspace, name)?.try_lock_shared(),

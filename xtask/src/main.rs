@@ -1,7 +1,8 @@
-//! `cargo xtask`: the single entry point for building, running and testing Conclave. Start at `cli`.
+//! `cargo xtask`: the single entry point for building, running and testing Conclave. Start reading at the
+//! `cli` module.
 //!
-//! Each command has its own module. This crate is not part of the product. Keep its dependencies few, because
-//! it is the first thing a fresh machine compiles.
+//! Each command has its own module. This crate is not part of the product. Keep its dependencies to a
+//! minimum, because it is the first thing a fresh machine compiles.
 
 mod audit;
 mod bench;

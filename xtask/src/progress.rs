@@ -5,12 +5,11 @@ use std::{fmt::Display, sync::OnceLock, time::Instant};
 
 static START: OnceLock<Instant> = OnceLock::new();
 
-/// Seconds since the first line was printed.
+/// Returns the number of seconds since the first progress line was printed.
 fn elapsed_seconds() -> f64 {
     START.get_or_init(Instant::now).elapsed().as_secs_f64()
 }
 
-/// Prints a progress line.
 pub(crate) fn step(what: impl Display) {
     eprintln!("[{:6.1} s] {what}", elapsed_seconds());
 }

@@ -16,15 +16,16 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Not `target/release`, which belongs to Cargo.
+/// The output folder for the release. It is not `target/release`, because Cargo uses that folder.
 const FOLDER: &str = "target/packages";
 
-/// The tests' release has its own folder, so that its slow gateway is never shipped.
+/// The output folder for the release that tests install. It is separate so that its unoptimised gateway is
+/// never shipped.
 const TEST_FOLDER: &str = "target/packages-test";
 
 const SHIPPED: &[Part] = &[Part::Worker, Part::Agent, Part::Reference, Part::Site];
 
-/// `cargo xtask release`
+/// The arguments of `cargo xtask release`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask release                                        write target/packages\n  \
@@ -35,15 +36,16 @@ pub(crate) struct Arguments {
     /// Repeatable.
     #[arg(long = "target", value_name = "TRIPLE")]
     targets: Vec<String>,
-    /// Make packages for `npm publish`, which fetch each other from the registry.
+    /// Build packages for `npm publish`, which depend on each other through the registry.
     #[arg(long)]
     for_npm: bool,
-    /// Write the tests' release to target/packages-test, with a gateway that is not optimised.
+    /// Write a release for the tests to target/packages-test, with an unoptimised gateway.
     #[arg(long, conflicts_with_all = ["targets", "for_npm"])]
     for_tests: bool,
 }
 
-/// Builds the release. Fails if a build fails, a target is not supported, or the versions differ.
+/// Builds the release. Fails if a build fails, a target is not supported, or the Cargo and npm versions
+/// differ.
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Result<()> {
     let tools = Tools::install(workspace)?;
     if arguments.for_tests {
@@ -58,7 +60,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
         let build = |(platform, target)| Ok((platform, gateway::build_optimised(workspace, target)?));
         targets.into_iter().map(build).collect()
     };
-    // Linking and `wasm-opt` leave cores idle.
+    // Build the gateways in parallel with the other parts, because linking and `wasm-opt` leave cores idle.
     let (gateways, parts) = run_in_parallel(build_gateways, || {
         build::parts(workspace, &tools, SHIPPED, Options::default())
     });
@@ -87,7 +89,8 @@ fn pack(tools: &Tools, folder: &str, gateways: &[(String, PathBuf)], for_npm: bo
     Ok(())
 }
 
-/// The worker and the gateway report Cargo's version, so it must be that of the packages around them.
+/// Checks that the Cargo and npm versions match. The worker and the gateway report the Cargo version, so it
+/// must equal the version of the npm packages that contain them.
 fn check_version(workspace: &Workspace) -> anyhow::Result<()> {
     let manifest = fs_err::read_to_string(workspace.path("apps/cli/package.json"))?;
     let manifest: serde_json::Value = serde_json::from_str(&manifest)?;
@@ -123,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_target_gets_the_platform_name_that_node_uses_or_is_rejected() -> anyhow::Result<()> {
+    fn node_platform_maps_supported_rust_targets_and_rejects_others() -> anyhow::Result<()> {
         assert_eq!(node_platform("x86_64-unknown-linux-musl")?, "linux-x64");
         assert_eq!(node_platform("aarch64-apple-darwin")?, "darwin-arm64");
         for target in [

@@ -51,7 +51,8 @@ impl Stamp {
         })
     }
 
-    /// Returns the same stamp, stored inside `folder`. For steps that replace their output folder as a whole.
+    /// Returns the same stamp, stored inside `folder`. Use it for steps that replace their whole output
+    /// folder.
     pub(crate) fn in_folder(&self, folder: &Path) -> Self {
         Self {
             file: folder.join(FILE_INSIDE),
@@ -82,11 +83,11 @@ impl Stamp {
     }
 }
 
-/// Every file below `inputs`, in a fixed order.
+/// Returns every file under `inputs`, sorted by path.
 ///
 /// # Errors
 ///
-/// A folder cannot be read.
+/// Fails if a folder cannot be read.
 pub(crate) fn input_files(workspace: &Workspace, inputs: &[&str]) -> anyhow::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for input in inputs {

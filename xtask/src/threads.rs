@@ -1,9 +1,9 @@
-//! Runs two pieces of work at the same time.
+//! Runs two closures in parallel.
 
 use std::{panic::resume_unwind, thread};
 
-/// Runs `first` in a new thread and `second` in this one, and returns both results. A panic of either goes on
-/// in the caller.
+/// Runs `first` on a new thread and `second` on the current one, and returns both results. A panic in either
+/// closure is propagated to the caller.
 pub(crate) fn run_in_parallel<A: Send, B>(
     first: impl FnOnce() -> A + Send,
     second: impl FnOnce() -> B,

@@ -6,7 +6,7 @@ use std::{
     process::Command,
 };
 
-/// The root of the checkout and the folders that commands write below it.
+/// A checkout of the repository, which provides paths and cargo commands for it.
 #[derive(Clone, Debug)]
 pub(crate) struct Workspace {
     root: PathBuf,
@@ -15,7 +15,7 @@ pub(crate) struct Workspace {
 }
 
 impl Workspace {
-    /// The checkout this program was built from.
+    /// Returns the checkout that this program was built from.
     pub(crate) fn current() -> Self {
         let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
         Self {
@@ -24,8 +24,8 @@ impl Workspace {
         }
     }
 
-    /// The same checkout, in which cargo compiles without its incremental cache. Filling that cache makes the
-    /// first build of a crate almost twice as slow, and pays only after small edits.
+    /// Returns the same workspace with incremental compilation disabled. Filling the incremental cache makes
+    /// a crate's first build almost twice as slow, and only pays off after small edits.
     pub(crate) fn without_incremental_cache(self) -> Self {
         Self {
             is_incremental: false,
@@ -38,7 +38,7 @@ impl Workspace {
         &self.root
     }
 
-    /// A path below the root.
+    /// Resolves `relative` against the root of the checkout.
     pub(crate) fn path(&self, relative: impl AsRef<Path>) -> PathBuf {
         self.root.join(relative)
     }
@@ -55,7 +55,7 @@ impl Workspace {
             .current_dir(self.root())
             .env("CARGO_TARGET_DIR", self.target());
         if cfg!(target_os = "linux") && env::var_os("MALLOC_CONF").is_none() {
-            // With huge pages, rustc's allocator causes less than half the page faults (decision 0044).
+            // With huge pages, rustc's allocator causes fewer than half as many page faults (decision 0044).
             command.env("MALLOC_CONF", "thp:always,metadata_thp:always");
         }
         if !self.is_incremental {

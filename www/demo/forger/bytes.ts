@@ -6,20 +6,19 @@ import type { Member } from "../../../web-client/ts/rules/evidence/history_lines
 
 type Part = string | ArrayLike<number>;
 
-/** Joins bytes and UTF-8 text. */
+/** Concatenates byte arrays and strings, encoding the strings as UTF-8. */
 export const joinBytes = (...parts: Part[]) =>
   concatBytes(...parts.map((part) => (typeof part === "string" ? utf8ToBytes(part) : Uint8Array.from(part))));
 
-/** Encodes as base64url. */
 export const toBase64Url = (part: Part) => toBase64url(joinBytes(part));
 
-/** The four big-endian bytes of a number. */
+/** Encodes a number as a big-endian 32-bit integer. */
 export const uint32 = (value: number) => Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value);
 
-/** The info from which a key of a conversation is derived (decision 0023). */
+/** Returns the HKDF `info` parameter for deriving one of a conversation's keys (decision 0023). */
 export const keyInfo = (purpose: string, conversationId: string) =>
   joinBytes(`conclave/v1/${purpose}\0`, fromBase64url(conversationId.slice(4)));
 
-/** X25519 between a secret and a member's key. */
+/** Computes the X25519 shared secret from a private key and a member's public key. */
 export const deriveSharedSecret = (secret: Uint8Array, { publicKey }: Member) =>
   x25519.getSharedSecret(secret, ed25519.utils.toMontgomery(fromBase64url(publicKey.x)));

@@ -1,6 +1,7 @@
 /**
- * Forges a post as a dishonest member would: with its own key, and without the client's engine, which cannot lie. The
- * demo loads this script at the first forgery. An app needs nothing in this folder.
+ * Forges a post as a dishonest member would: with that member's own key, and bypassing the client's engine, which
+ * cannot produce forgeries. The demo loads this script the first time a post is forged. Real apps do not need anything
+ * in this folder.
  */
 import type { Address, AgentAddress, Endpoint } from "@conclave/client";
 import type { Backend } from "@conclave/client/backend";
@@ -14,15 +15,16 @@ import { sealBody, sealEnvelope } from "./sealing.js";
 import { readSecrets } from "./secrets.js";
 
 export interface ForgedClaim {
-  /** The member who is said to have written `text`. */
+  /** The member that the forgery names as the author of `text`. */
   readonly author: AgentAddress;
-  /** The member who is said to have signed the message. The key is the liar's in any case. */
+  /** The member that the forgery names as its signer. The message is actually signed with the forger's key. */
   readonly sender: AgentAddress;
   readonly text: string;
 }
 
 /**
- * Publishes a proposal for the next post, correct in everything but the lie. Returns the backend's id of the envelope.
+ * Publishes a proposal for the next post. The proposal is valid except for its forged author or signer. Returns the
+ * sequence id that the backend assigned to the envelope.
  */
 export async function forge(
   backend: Backend,
@@ -37,7 +39,7 @@ export async function forge(
   } = await liar.history(address, { limit: 1 });
   const [head] = (await liar.history(address, { after: Math.max(total - 1, 0) })).entries;
   if (first === undefined || head === undefined) throw new Error("Wait until the first post is certified.");
-  // Every member signed the first post, so its proof shows what each member's messages look like.
+  // Every member signed the first post, so its proof provides a signed message from each member to use as a template.
   const { signatures, membership } = await liar.proof(address, first.postId, { author: first.author });
   const ofAuthor = signatures.get(author);
   const ofSender = signatures.get(sender);

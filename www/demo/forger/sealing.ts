@@ -1,5 +1,6 @@
 /**
- * The two layers of encryption around a forged post. Both must be right, or the members would never get to see the lie.
+ * Applies the two layers of encryption to a forged post. Both must be valid, or the members would discard the message
+ * before they could detect the forgery.
  */
 import { aeskw, gcm } from "@noble/ciphers/aes.js";
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
@@ -16,14 +17,14 @@ import { deriveSharedSecret, toBase64Url, joinBytes, keyInfo, uint32 } from "./b
 const KEY_WRAP = "ECDH-ES+A256KW";
 const TAG_BYTES = 16;
 const BLOCK_BYTES = 256;
-/** The first byte of a list of messages (`binding/message.rs`). */
+/** The tag byte that starts a list of messages (see `binding/message.rs`). */
 const MESSAGES = 0x06;
-/** The first byte of the hint for a proposal. */
+/** The tag byte that starts a message's hint when the message is a proposal. */
 const PROPOSAL = 0x01;
-/** The first byte of a packed message. */
+/** The tag byte that starts a packed message. */
 const PACKED = 0x80;
 
-/** Encrypts a text to two or more members, in the format of `crates/crypto/src/sealed_body`. */
+/** Encrypts `text` for two or more members, in the format defined in `crates/crypto/src/sealed_body`. */
 export function sealBody(text: string, members: readonly Member[], senderId: string, messageId: string): string {
   const salted = joinBytes(randomBytes(32), text);
   const key = randomBytes(32);
@@ -59,7 +60,10 @@ export function sealBody(text: string, members: readonly Member[], senderId: str
   return JSON.stringify({ ciphertext, iv: toBase64Url(iv), protected: header, recipients, tag });
 }
 
-/** Writes each layer of JSON without its `member`, whose base64url is the next layer (`binding/message_packing.rs`). */
+/**
+ * Packs nested JSON as `binding/message_packing.rs` does. Writes each layer with its `member` field emptied, followed
+ * by the next layer, which is that field's value decoded from base64url.
+ */
 function pack(layer: Uint8Array, [member, ...inner]: readonly string[]): Uint8Array {
   if (member === undefined) return layer;
   const object = JSON.parse(new TextDecoder().decode(layer));
@@ -68,7 +72,7 @@ function pack(layer: Uint8Array, [member, ...inner]: readonly string[]): Uint8Ar
 }
 
 /**
- * Encrypts a proposal of up to 15 KiB as an envelope of the topic, in the format of
+ * Encrypts a proposal of up to 15 KiB as an envelope for the conversation's topic, in the format defined in
  * `crates/conversation/src/binding/framing.rs`.
  */
 export function sealEnvelope(
@@ -83,7 +87,7 @@ export function sealEnvelope(
   const groupId = keys.slice(0, 16);
   const cipherKey = keys.slice(16, 48);
   const nonceKey = keys.slice(48);
-  // Epoch 0 lets the forgery expire normally.
+  // Use epoch 0 so that the forged envelope expires normally.
   const epoch = new Uint8Array(8);
   const mlsPrefix = joinBytes([0, 1, 0, 2, groupId.length], groupId, epoch, [1, 0, 0]);
   const nonce = hmac(sha256, nonceKey, joinBytes(epoch, sha256(content))).slice(0, 12);

@@ -1,5 +1,6 @@
 /**
- * Reads the liar's secrets from the liar's own store. The package has no API for that, so this imports its internals.
+ * Reads the forging member's secrets from its own store. The client has no public API for this, so this module imports
+ * its internals.
  */
 import type { Endpoint } from "@conclave/client";
 import { ed25519 } from "@noble/curves/ed25519.js";
@@ -13,8 +14,8 @@ import { singleRowAccessor } from "../../../web-client/ts/hosts/row_access.js";
 import { deriveSharedSecret, keyInfo } from "./bytes.js";
 
 /**
- * Returns the seed of the liar's key, and the secret of one of its conversations. `members` are in the membership's
- * order.
+ * Returns the seed of the forging member's signing key, and the secret of one of its conversations. `members` must be
+ * in the same order as in the conversation's membership.
  */
 export async function readSecrets(store: string, liar: Endpoint, conversationId: string, members: readonly Member[]) {
   const read = async (table: string, key: string, field: string): Promise<string> =>
@@ -24,7 +25,8 @@ export async function readSecrets(store: string, liar: Endpoint, conversationId:
   const unwrapped = await browser.vault(store).unwrap(await read("local", "agent", "seed"));
   if (unwrapped === undefined) throw new Error(`The key of ${liar.name} cannot be read.`);
   const seed = fromBase64url(unwrapped);
-  // The first two members compute the secret from each other's keys. The others were told it, and store it.
+  // The first two members each derive the secret from their own private key and the other's public key. Any other
+  // members receive the secret and store it.
   const partner = members[1 - members.findIndex(({ agent }) => agent === liar.address)];
   const secret =
     partner === undefined

@@ -1,6 +1,6 @@
 /**
- * The playground's controls, and the sentences that explain what the visitor sees. Every number comes from a member's
- * endpoint.
+ * The playground's controls, and the text that explains what the visitor sees. All the counts shown come from the
+ * members' endpoints.
  */
 import { element, setAttribute, setText } from "../../shared/dom.js";
 import { actionButton, section } from "../controls.js";
@@ -13,18 +13,22 @@ import type { Playground } from "./playground.js";
 import { WRITTEN_UNSEEN } from "./scripts.js";
 
 export class Experiments {
-  /** The members and the controls, for the side of the room. */
+  /** The member list and the experiment controls, displayed in the details pane. */
   readonly panel: readonly HTMLElement[];
   /**
-   * Explains the running experiment and can end it. It stands above the field for a post, where a phone shows it too.
+   * A banner that explains the running experiment and has a button to end it. It appears above the message input, so
+   * that it is also visible on a phone.
    */
   readonly banner: HTMLElement;
   readonly slowMotion: HTMLElement;
-  /** Adds a remark to the room's posts. */
+  /** A callback that inserts an explanatory remark after the conversation's latest post. */
   onRemark: ((remark: HTMLElement | string) => void) | undefined;
   readonly #playground: Playground;
   readonly #renderers: (() => void)[] = [];
-  /** The members that are catching up: how many posts each had on its return, and how many the room had. */
+  /**
+   * The members that are catching up. `had` is the member's post count when it came back online, and `target` is the
+   * conversation's post count at that time.
+   */
   readonly #returning = new Map<Role, { had: number; target: number }>();
   #isBenAlone = false;
 
@@ -196,13 +200,13 @@ export class Experiments {
     return this.#playground.posts.get(role) ?? 0;
   }
 
-  /** Keeps an element's text up to date. */
+  /** Binds an element's text to `text()`, which is re-evaluated on every render. */
   #bindText(target: HTMLElement, text: () => string): HTMLElement {
     this.#renderers.push(() => setText(target, text()));
     return target;
   }
 
-  /** A button whose effect is seen among the posts. */
+  /** Creates a button that calls `run` and then switches to the posts pane, where the result is visible. */
   #button(testId: string, label: () => string, run: () => unknown): HTMLElement {
     const button = actionButton("", testId, async () => {
       await run();

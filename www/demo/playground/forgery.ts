@@ -1,4 +1,7 @@
-/** Lets Ben forge a post in the visitor's name, and shows what each member's endpoint reports about it. */
+/**
+ * Makes the scripted member Ben forge a post in the visitor's name, and shows what each member's endpoint reports about
+ * it.
+ */
 import type { RejectionEvent } from "@conclave/client";
 import { Backend } from "@conclave/client/backend";
 
@@ -15,12 +18,13 @@ const EXPLANATIONS = {
   guest: "Ben also named you as the signer, but he has only his own key.",
 };
 
-/** Whom the forged message names as its signer. */
+/** The member that the forged message names as its signer. */
 export type Signer = keyof typeof EXPLANATIONS;
 
 /**
- * A refusal can arrive before the response to the publish, so the latest ones are kept. So are cards that wait for a
- * member.
+ * The maximum number of recent rejections to keep, and likewise of rows that show a member's verdict. Rejections are
+ * kept because they can arrive before the publish response, and rows are kept so that a later rejection can fill them
+ * in.
  */
 const KEPT_MAX = 64;
 
@@ -37,7 +41,7 @@ export class Forgeries {
     };
   }
 
-  /** Publishes a forgery. Returns a card that fills in as the members refuse it. */
+  /** Publishes a forged post. Returns a card for the chat that updates as each member rejects the post. */
   async forge(signer: Signer): Promise<HTMLElement> {
     const ben = this.#playground.present.get("ben");
     if (ben === undefined) throw new Error("Ben is away. Bring him back first.");

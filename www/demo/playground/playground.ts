@@ -1,6 +1,7 @@
 /**
- * The playground: a room of four for a visitor who came alone. Each member is an ordinary endpoint with its own key,
- * store and connection, and they talk only through the server. Start at `Playground.open`.
+ * The playground: a four-member conversation that a visitor can try alone. Each member is an ordinary endpoint with its
+ * own key, store and connection, and the members communicate only through the server. The entry point is
+ * `Playground.open`.
  */
 import {
   type Address,
@@ -28,21 +29,21 @@ import { scriptedReply, FIRST_POST } from "./scripts.js";
 import type { NetworkConditions } from "./worker.js";
 
 /**
- * After these errors the stored names are of no use: the browser or the server has lost its data, or the agent has
- * moved.
+ * The error codes that mean the stored agent names can no longer be used, because the browser or the server has lost
+ * its data or the agent has moved to another browser.
  */
 const LOST_NAMES = ["name-taken", "registry-untrusted", "agent-lost", "moved"];
 
-/** How long to wait for the page before a reload to release the playground. */
+/** How long to wait for the playground's lock, which the previous page may still hold after a reload. */
 const LOCK_WAIT_MS = 3_000;
 
-/** How long a member that writes alone waits for the server. */
+/** How long `writeWhileOthersOffline` waits for the writer's posts to reach the server. */
 const SETTLE_WAIT_MS = 30_000;
 
 export class Playground {
   /** The members whose endpoints are open. */
   readonly present = new Map<Role, Endpoint>();
-  /** How many posts of the room each member had in its store when it was last open. */
+  /** The number of the conversation's posts in each member's store, as of when its endpoint was last open. */
   readonly posts = new Map<Role, number>();
   link: NetworkConditions = { isCut: false, isSlow: false };
   onChange: (() => void) | undefined;
@@ -51,8 +52,8 @@ export class Playground {
   #isClosed = false;
 
   /**
-   * Opens all four members, and closes them when the guest closes. With `mayRename`, draws new names if the old ones
-   * are lost.
+   * Opens all four members, and closes them when the guest's endpoint closes. If `mayRename` is true and the stored
+   * names are no longer usable, retries with newly generated names.
    */
   static async open(mayRename: boolean): Promise<{ playground: Playground; guest: Endpoint }> {
     const release = await acquireWindowLock();
@@ -64,10 +65,10 @@ export class Playground {
     const close = () => playground.#close().finally(stopWatching).finally(release);
     try {
       if (!hasStoredNames()) generateNames();
-      // The guest goes first, so that a refusal by the Registry costs one attempt and not four.
+      // Open the guest first, so that a rejection by the Registry costs one registration attempt instead of four.
       const guest = await playground.openMember("guest");
       const others = ROLES.filter((role) => role !== "guest").map((role) => playground.openMember(role));
-      // Expected: a member cannot enter. The next line throws that error, once no opening is under way.
+      // Expected: a member fails to open. Wait for all attempts to finish, then let the next line throw that error.
       await Promise.allSettled(others);
       await Promise.all(others);
       await playground.#startConversation();
@@ -81,9 +82,9 @@ export class Playground {
     }
   }
 
-  /** Opens a member's endpoint. It fetches the posts that it has missed by itself. */
+  /** Opens a member's endpoint, which automatically catches up on the posts that it missed. */
   async openMember(role: Role): Promise<Endpoint> {
-    // The guest has a default store, like any agent that a link can open.
+    // The guest uses the default store, like any other agent that can be opened from a link.
     const store = role === "guest" ? {} : { storageName: storeFor(role) };
     const endpoint = await Endpoint.open({
       ...deploymentOptions(),
@@ -94,7 +95,7 @@ export class Playground {
     if (this.#isClosed) return endpoint.close().then(() => endpoint);
     this.present.set(role, endpoint);
     const report = (failure: unknown): void => {
-      // Leaving interrupts a member's calls.
+      // Ignore errors from a member that has been closed, because closing rejects its pending calls.
       if (role !== "guest" && this.present.get(role) === endpoint) showFailure(failure);
     };
     this.#watch(role, endpoint).catch(report);
@@ -102,7 +103,7 @@ export class Playground {
     return endpoint;
   }
 
-  /** Closes a member's endpoint, as closing a laptop would. */
+  /** Closes a member's endpoint, simulating a user who closes their laptop. */
   async closeMember(role: Role): Promise<void> {
     const endpoint = this.present.get(role);
     this.present.delete(role);
@@ -111,13 +112,14 @@ export class Playground {
   }
 
   /**
-   * Cuts everybody's link. Meanwhile one member comes online by another way, writes and leaves. Then the link is back.
+   * Disconnects all members from the server, reopens the member `role` on a separate connection to send `texts`, closes
+   * it again, and then reconnects the others.
    */
   async writeWhileOthersOffline(role: Exclude<Role, "guest">, texts: readonly string[]): Promise<void> {
     this.setLink({ isCut: true });
     try {
       await this.closeMember(role);
-      // Outside the worker, whose link is cut.
+      // Run this endpoint outside the worker, because the worker's network link is cut.
       const options = {
         ...deploymentOptions(),
         name: nameFor(role),
@@ -125,7 +127,7 @@ export class Playground {
         worker: false,
       } as const;
       const endpoint = await Endpoint.open(options);
-      // Expected: closing rejects these calls, but the posts stay.
+      // Expected: closing the endpoint rejects these calls, but the posts are already stored.
       for (const text of texts) sendScriptedPost(endpoint, roomAddress(), text, null).catch(() => undefined);
       await endpoint.settled({ signal: AbortSignal.timeout(SETTLE_WAIT_MS) }).finally(() => endpoint.close());
     } finally {
@@ -136,12 +138,14 @@ export class Playground {
   setLink(change: Partial<NetworkConditions>): void {
     this.link = { ...this.link, ...change };
     this.#worker.postMessage({ link: this.link });
-    // A browser sends this event when its network returns. Endpoints then retry at once.
+    // Simulate the event that a browser fires when the network comes back, so that the endpoints retry immediately.
     if (change.isCut === false) dispatchEvent(new Event("online"));
     this.onChange?.();
   }
 
-  /** Introduces the members to each other and sends the first post, unless an earlier visit did. */
+  /**
+   * Makes the members accept each other as contacts and sends the first post, unless this was done on an earlier visit.
+   */
   async #startConversation(): Promise<void> {
     const ada = this.present.get("ada");
     if (ada !== undefined && (await findRoom(ada)) === undefined) {
@@ -168,7 +172,8 @@ export class Playground {
   async #runScript(role: Role, endpoint: Endpoint, report: (failure: unknown) => void): Promise<void> {
     for await (const { message, acknowledge } of endpoint.messages()) {
       const text = (await this.#areMembersKnown(message)) ? await scriptedReply(role, endpoint, message) : undefined;
-      // Both are stored at once. Waiting for the certificate first would repeat the answer after a reload.
+      // Store the acknowledgement and the reply together. If the acknowledgement waited for the reply to be certified,
+      // a reload in between would send the reply twice.
       await Promise.all([
         acknowledge(),
         text !== undefined && sendScriptedPost(endpoint, message.address, text, message.hash).catch(report),
@@ -176,7 +181,10 @@ export class Playground {
     }
   }
 
-  /** An answer gives every member room in the store. So the scripts answer only where the guest knows everybody. */
+  /**
+   * Returns whether every member of the message's conversation is the guest or one of the guest's known contacts. The
+   * scripted members reply only in that case, because a reply lets every member use space in the replier's store.
+   */
   async #areMembersKnown(message: Message): Promise<boolean> {
     const contacts = (await this.present.get("guest")?.contacts()) ?? [];
     const known = [
@@ -195,8 +203,8 @@ export class Playground {
 }
 
 /**
- * Sends a scripted post, which answers the post with the hash `after`. A post that is recorded but must wait is no
- * failure.
+ * Sends a scripted post in response to the post whose hash is `after`. Ignores the `delivery-pending` error, which
+ * means that the post is recorded and will be delivered later.
  */
 async function sendScriptedPost(
   endpoint: Endpoint,
@@ -215,8 +223,11 @@ async function findRoom(endpoint: Endpoint) {
 }
 
 /**
- * A frozen or cached page would keep its worker and its lock, and no other page could open the playground. `release`
- * must free them inside the event. The page loads again if it resumes. Returns a function that stops watching.
+ * Calls `release` when the page is frozen or hidden by a navigation, and reloads the page if it resumes. Returns a
+ * function that removes the listeners.
+ *
+ * A frozen or cached page would otherwise keep its worker and its lock, which would stop other pages from opening the
+ * playground. `release` must free both synchronously.
  */
 function onSuspend(release: () => void): () => void {
   const watching = new AbortController();
@@ -229,7 +240,10 @@ function onSuspend(release: () => void): () => void {
   return () => watching.abort();
 }
 
-/** Keeps the playground in one window. A second window would take over each member that the first sends away. */
+/**
+ * Acquires the lock that restricts the playground to one window, and returns a function that releases it. Without the
+ * lock, a second window would take over each member that the first window takes offline.
+ */
 function acquireWindowLock(): Promise<() => void> {
   return new Promise((resolve, reject) => {
     if (!isSecureContext) throw new Error("This page must be opened over HTTPS or on localhost.");

@@ -1,6 +1,6 @@
 /**
- * Everything that Ada, Ben and Tally say. Ada and Ben have fixed lines. Tally computes its answers from its own copy of
- * the history.
+ * The posts that the playground's automated members send. Ada and Ben use fixed lines, and Tally computes its replies
+ * from its own copy of the history.
  */
 import { type Address, contentText, type Endpoint, type Message } from "@conclave/client";
 import { verify } from "@conclave/client/verify";
@@ -14,7 +14,7 @@ const OFFER = "It’s yours for 120, lights included.";
 const HELP =
   "I’m a small program, and a member like you. Write “Tally, check” and I’ll verify my copy of this history.";
 
-/** What Ben writes while nobody else is online. */
+/** The posts that the scripted member Ben sends while all other members are offline. */
 export const WRITTEN_UNSEEN = [
   "Are you there?",
   "I can bring the bike on Friday.",
@@ -24,7 +24,7 @@ export const WRITTEN_UNSEEN = [
 /** Posts that the visitor can send with one tap. */
 export const SUGGESTIONS = ["Would you take 100?", "Tally, check", "Deal!"] as const;
 
-/** Returns a member's answer to a post, if it has one. */
+/** Returns the scripted reply of the member `role` to a post, or `undefined` if it should not reply. */
 export async function scriptedReply(
   role: Role,
   endpoint: Endpoint,
@@ -53,7 +53,7 @@ export async function scriptedReply(
   return undefined;
 }
 
-/** Whether the room has just one post after the three that open it. */
+/** Returns whether the conversation has exactly one post after the three scripted opening posts. */
 async function isFirstVisitorPost(endpoint: Endpoint): Promise<boolean> {
   return (await endpoint.history(roomAddress(), { limit: 1 })).total === 4;
 }

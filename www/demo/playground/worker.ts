@@ -1,6 +1,6 @@
 /**
- * Runs the playground's endpoints behind a network link that the page can slow down or cut. The endpoints know nothing
- * of this: they see late messages and failed connections.
+ * Runs the playground's endpoints behind a simulated network link that the page can slow down or cut. The simulation is
+ * transparent to the endpoints, which see only delayed messages and failed connections.
  */
 import "@conclave/client/worker";
 
@@ -9,7 +9,7 @@ export interface NetworkConditions {
   readonly isSlow: boolean;
 }
 
-/** The delays of a slow link. Each socket has another, so that the members answer one after the other. */
+/** The message delays on a slow link. Sockets use them in rotation, so that the members respond one after another. */
 const DELAYS_MS = [150, 300, 450, 600];
 
 let link: NetworkConditions = { isCut: false, isSlow: false };
@@ -36,7 +36,7 @@ globalThis.WebSocket = class extends WebSocket {
     super(url, protocols);
     const cut = (): void => {
       this.close();
-      // A dead server does not confirm the close, so do not wait for that.
+      // Dispatch `close` immediately, because an unreachable server would not complete the closing handshake.
       this.dispatchEvent(new CloseEvent("close", { code: 1006 }));
     };
     signal.addEventListener("abort", cut);
@@ -50,8 +50,8 @@ globalThis.WebSocket = class extends WebSocket {
   }
 
   /**
-   * Holds back an event from the network, and dispatches its copy later. The order stays the same when the speed
-   * changes.
+   * Intercepts a network event and dispatches `copy` in its place after the link's delay. Events stay in order even if
+   * the link speed changes.
    */
   #delay(event: Event, copy: Event, cut: AbortSignal): void {
     if (!event.isTrusted) return;

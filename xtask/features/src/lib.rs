@@ -1,7 +1,6 @@
-//! Has no code. Its manifest lists the features that the workspace as a whole turns on in a few common
-//! dependencies.
+//! An empty crate whose manifest enables every feature that the workspace uses in a few common dependencies.
 //!
-//! Cargo picks features from the packages that one command names. xtask, the gateway, the WebAssembly modules
-//! and the tests would each get other features of `syn`, for example, and so each would compile every macro
-//! again. All of those commands therefore include this package. If its list falls behind, builds are slower
-//! but still right.
+//! Cargo resolves features from the packages selected on the command line. xtask, the gateway, the
+//! WebAssembly modules and the tests would otherwise each get a different feature set for `syn`, for example,
+//! and each would recompile every procedural macro. All of those commands therefore select this package too.
+//! If its list gets out of date, builds are slower but still correct.

@@ -1,7 +1,7 @@
-//! The program behind `cargo xtask`: compiles xtask, reports the progress, and runs it.
+//! The launcher behind `cargo xtask`. It compiles xtask while reporting progress, and then runs it.
 //!
-//! xtask cannot print anything during the minute in which it is compiled. This crate has no dependencies, so
-//! it starts at once.
+//! xtask takes about a minute to compile and cannot print anything in the meantime. This crate has no
+//! dependencies, so it starts immediately.
 
 #[cfg(unix)]
 mod unix;
@@ -16,7 +16,8 @@ fn main() -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// xtask needs process groups and signals, so it would fail to compile, with errors that give no advice.
+/// Tells the user to build in WSL. xtask needs process groups and signals, so it would otherwise fail to
+/// compile with unhelpful errors.
 #[cfg(not(unix))]
 fn main() -> ExitCode {
     eprintln!(

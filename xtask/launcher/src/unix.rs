@@ -1,4 +1,4 @@
-//! Compiles xtask and runs it, on the systems that it supports.
+//! The Unix implementation of the launcher, which compiles xtask and runs it.
 
 use std::{
     env, io,
@@ -13,12 +13,12 @@ const ANNOUNCEMENT: &str = "Compiling xtask, the build tool of this project: abo
     The first build of the backend, the client and the site then takes 3 to 8 more minutes.\n\
     Later starts take seconds.";
 
-/// How long cargo may take to find that xtask is up to date, before the wait is reported.
+/// The delay before the first progress message, which gives cargo time to find that xtask is up to date.
 const FIRST_REPORT_DELAY: Duration = Duration::from_secs(3);
-/// The time between later reports.
+/// The interval between subsequent progress messages.
 const REPORT_INTERVAL: Duration = Duration::from_secs(20);
 
-/// Replaces this process with xtask. Returns only on failure.
+/// Compiles xtask and replaces this process with it. Returns only on failure.
 pub(crate) fn launch() -> io::Result<()> {
     let xtask = env::current_exe()?.with_file_name("xtask");
     if !xtask.exists() {

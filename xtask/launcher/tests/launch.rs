@@ -1,10 +1,9 @@
-//! Runs the launcher in an empty folder, with `false` and `true` in place of cargo and `echo` in place of
-//! xtask.
+//! Runs the launcher in an empty folder, with cargo replaced by `false` or `true` and xtask by `echo`.
 
 use std::{fs, io, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 
 #[test]
-fn the_first_start_says_how_long_it_takes_and_later_starts_only_run_xtask() -> io::Result<()> {
+fn launcher_prints_a_time_estimate_on_the_first_run_and_forwards_arguments_to_xtask() -> io::Result<()> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("launcher");
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder)?;

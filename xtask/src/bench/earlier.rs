@@ -1,7 +1,7 @@
-//! Builds the Worker and the client of an earlier commit, for `--against`.
+//! Builds the Worker and the client from an earlier commit, for `--against`.
 //!
-//! The steps of a build change over time, so the commit is exported and built by its own xtask. That takes
-//! minutes, so the builds stay in `target/against/COMMIT`.
+//! The build steps change over time, so the commit is exported and built with its own xtask. That takes
+//! minutes, so the results are cached in `target/against/COMMIT`.
 
 use std::{path::PathBuf, process::Command};
 
@@ -10,21 +10,21 @@ use fs_err as fs;
 
 use crate::{children, lock, progress, workspace::Workspace};
 
-/// The folders that are kept of the commit's `target`.
+/// The folders to keep from the earlier commit's `target` folder.
 const KEPT_FOLDERS: [&str; 2] = ["worker", "client-package"];
 
-/// A commit whose Worker and client are built.
+/// The built Worker and client of an earlier commit.
 #[derive(Debug)]
 pub(super) struct EarlierBuild {
     /// The commit's full hash.
     pub(super) commit: String,
-    /// It has the folders of [`KEPT_FOLDERS`].
+    /// The cache folder, which contains the [`KEPT_FOLDERS`].
     pub(super) folder: PathBuf,
 }
 
 impl EarlierBuild {
-    /// Builds the commit that `revision` names, unless its builds are kept. Fails if git does not know it, or
-    /// its build fails.
+    /// Builds the commit that `revision` refers to, unless its build is cached. Fails if git cannot resolve
+    /// the revision or the build fails.
     pub(super) fn for_revision(workspace: &Workspace, revision: &str) -> anyhow::Result<Self> {
         let commit = children::output(
             git(workspace)
@@ -54,7 +54,7 @@ impl EarlierBuild {
     }
 
     fn build(&self, workspace: &Workspace) -> anyhow::Result<()> {
-        // A failed build leaves this folder, so the next one does not compile everything again.
+        // A failed build leaves this folder behind, so that the next attempt does not recompile everything.
         let source = self.folder.join("source");
         let archive = source.join("source.tar");
         let target = source.join("target");
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_revision_that_is_no_commit_is_rejected_by_its_name() {
+    fn for_revision_rejects_a_non_commit_revision_and_names_it_in_the_error() {
         for revision in ["no-such-commit", "HEAD:README.md", "--all"] {
             let error = EarlierBuild::for_revision(&Workspace::current(), revision).expect_err(revision);
             assert!(

@@ -8,35 +8,33 @@ use serde::Deserialize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Verdict {
-    /// Every run met it.
+    /// Every run met the goal.
     Met,
-    /// Some runs met it, and some missed it.
+    /// Some runs met the goal, and some missed it.
     Mixed,
-    /// Every run missed it.
+    /// Every run missed the goal.
     Missed,
 }
 
-/// What we want. It applies to the ratio, or to the value if there is no baseline.
+/// A performance target. It applies to the ratio, or to the measured value if there is no baseline.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct Goal {
     /// The goal in words, such as "at most 1.5".
     pub(super) text: String,
-    /// Whether the runs met it.
     pub(super) verdict: Verdict,
 }
 
-/// An upper limit for a count. `tests/bench/support/limits.mjs` refuses one for a time.
+/// An upper limit on a count. `tests/bench/support/limits.mjs` rejects a budget for a timing.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Budget {
     /// The budget in words, such as "at most 3".
     pub(super) text: String,
-    /// Whether the count was above it.
     pub(super) is_exceeded: bool,
 }
 
-/// One benchmark result. Numbers stay as text, because the benchmark chooses their precision, and may give a
-/// range.
+/// One benchmark result. Numbers are kept as strings, because the benchmark chooses their precision and may
+/// report a range.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Figure {
@@ -44,17 +42,15 @@ pub(super) struct Figure {
     pub(super) what: String,
     /// The unit of `baseline` and `conclave`.
     pub(super) unit: String,
-    /// The baseline's value.
     pub(super) baseline: String,
-    /// Conclave's value.
     pub(super) conclave: String,
     /// `conclave` divided by `baseline`.
     pub(super) ratio: String,
-    /// It stays while it is missed.
+    /// The performance target, if any. A goal is kept even while it is being missed.
     pub(super) goal: Option<Goal>,
-    /// Only a count has one.
+    /// The upper limit, if any. Only counts have a budget.
     pub(super) budget: Option<Budget>,
-    /// Whether `--against` shows a slowdown.
+    /// Whether the result is slower than that of the commit given with `--against`.
     pub(super) is_slower: bool,
 }
 
@@ -65,8 +61,8 @@ impl Figure {
             .map_err(|error| anyhow::anyhow!("cannot parse {line:?} as a figure: {error}"))
     }
 
-    /// Whether this result makes the command fail. A missed goal does not, because a slow machine can cause
-    /// that.
+    /// Whether this result should fail the command. A missed goal is not a failure, because the machine may
+    /// simply be slow.
     pub(super) fn is_regression(&self) -> bool {
         self.is_slower || self.budget.as_ref().is_some_and(|budget| budget.is_exceeded)
     }
@@ -98,7 +94,8 @@ pub(super) mod tests {
 
     const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","goal":{"text":"at most 1","verdict":"missed"},"budget":null,"isSlower":false}"#;
 
-    /// A figure with a goal of 1 and a budget of 3, each only if its verdict is given.
+    /// Returns a result for use in tests. It has the goal "at most 1" if `goal` is `Some`, and the budget "at
+    /// most 3" if `is_exceeded` is `Some`.
     pub(in crate::bench) fn figure(goal: Option<Verdict>, is_exceeded: Option<bool>) -> Figure {
         Figure {
             what: "w".into(),
@@ -119,7 +116,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_line_is_read_with_its_limits() -> anyhow::Result<()> {
+    fn parse_reads_the_goal_and_budget_from_a_json_line() -> anyhow::Result<()> {
         assert_eq!(Figure::parse(LINE)?, figure(Some(Missed), None));
         let over = LINE.replace("null", r#"{"text":"at most 3","isExceeded":true}"#);
         assert_eq!(Figure::parse(&over)?, figure(Some(Missed), Some(true)));
@@ -141,7 +138,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_line_that_lacks_something_is_rejected_by_its_name() {
+    fn parse_rejects_invalid_json_and_names_a_missing_field() {
         let error = Figure::parse(&LINE.replace("ratio\"", "rate\"")).expect_err("no ratio");
         assert!(error.to_string().contains("`ratio`"), "{error}");
         assert!(Figure::parse("words").is_err());

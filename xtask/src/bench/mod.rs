@@ -1,9 +1,9 @@
 //! `cargo xtask bench`: compares Conclave with baselines and updates tests/bench/README.md.
 //!
-//! - [`earlier`]: builds the commit that `--against` names;
-//! - [`figure`]: one result;
+//! - [`earlier`]: builds the commit given with `--against`;
+//! - [`figure`]: parses and formats one result;
 //! - [`machine`]: describes the machine;
-//! - [`page`]: writes the tables of tests/bench/README.md.
+//! - [`page`]: writes the tables in tests/bench/README.md.
 //!
 //! A benchmark *family* is a script in `tests/bench/`. It starts a deployment through xtask, as the tests do,
 //! and prints one JSON result per line.
@@ -32,11 +32,11 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The page the figures are written to.
+/// The Markdown page that the results are written to.
 const PAGE: &str = "tests/bench/README.md";
 
 impl Family {
-    /// The families whose scripts take `--against`.
+    /// The benchmark families whose scripts support `--against`.
     const COMPARABLE: &[Self] = &[Self::Browser, Self::Sockets];
 
     /// Returns the name of the family's script and table.
@@ -56,7 +56,7 @@ impl Family {
         }
     }
 
-    /// Returns the parts that must be built first.
+    /// Returns the parts that must be built before this family can run.
     fn parts(self) -> &'static [Part] {
         match self {
             Self::Publish | Self::Query | Self::Streams | Self::Push | Self::Growth => &[Part::Worker],
@@ -66,8 +66,8 @@ impl Family {
     }
 }
 
-/// Runs the requested families and returns whether no figure [is a regression](Figure::is_regression). Fails
-/// if a build, a benchmark or the page update fails.
+/// Runs the requested benchmark families and returns `true` if no result [is a
+/// regression](Figure::is_regression). Fails if a build, a benchmark or the page update fails.
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
     let revision = arguments.against.as_deref();
     let earlier = revision
@@ -123,8 +123,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     Ok(regressions.is_empty())
 }
 
-/// Whether a run's table may replace the page's. With only some `parts`, the rows of the others would be
-/// lost.
+/// Whether the run is complete enough to replace its table in the README. A quick run is not, and a run of
+/// selected `parts` would drop the rows of the other parts.
 fn is_full_run(arguments: &BenchArguments, parts: Option<&str>) -> bool {
     !arguments.quick && parts.is_none()
 }
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quick_run_or_a_run_of_some_parts_replaces_no_table() {
+    fn is_full_run_is_false_for_a_quick_or_partial_benchmark_run() {
         let arguments = |quick| BenchArguments {
             families: Vec::new(),
             quick,

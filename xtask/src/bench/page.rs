@@ -6,7 +6,6 @@ use anyhow::Context as _;
 
 use super::figure::{Budget, Figure, Verdict};
 
-/// The figures as a Markdown table.
 pub(super) fn format_table(figures: &[Figure]) -> String {
     let mut text = String::from(
         "| what | baseline | Conclave | | ratio | goal | | budget |\n|---|---|---|---|---|---|---|---|\n",
@@ -35,7 +34,8 @@ pub(super) fn format_table(figures: &[Figure]) -> String {
     text
 }
 
-/// A budget that holds gets no verdict, so that "met" in a row always means its goal.
+/// Formats the budget cell. A budget is marked only when it is exceeded, so that "met" in a row always refers
+/// to the goal.
 fn budget_cell(Budget { text, is_exceeded }: &Budget) -> String {
     if *is_exceeded {
         format!("{text}, **exceeded**")
@@ -63,7 +63,7 @@ mod tests {
     use crate::bench::figure::tests::figure;
 
     #[test]
-    fn a_row_shows_both_limits_and_a_budget_that_holds_hides_no_missed_goal() {
+    fn format_table_shows_the_goal_and_the_budget_with_separate_verdicts() {
         for (goal, budget, cells) in [
             (Some(Missed), Some(false), "at most 1 | **missed** | at most 3"),
             (None, Some(true), " |  | at most 3, **exceeded**"),
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slowdown_is_marked() {
+    fn format_table_marks_a_slowdown() {
         let slower = Figure {
             is_slower: true,
             ..figure(None, None)
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_section_is_replaced_and_everything_else_stays() -> anyhow::Result<()> {
+    fn replace_section_changes_only_the_text_between_its_markers() -> anyhow::Result<()> {
         let page =
             "# Title\n<!-- begin a -->\nold\n<!-- end a -->\nprose\n<!-- begin b -->\n<!-- end b -->\n";
         let written = replace_section(page, "a", "new\n")?;

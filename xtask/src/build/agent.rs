@@ -1,7 +1,8 @@
-//! Builds the npm package `@conclave/agent`. It contains the client, so its archive installs without a
-//! registry that has the client.
+//! Builds the npm package `@conclave/agent`. The client is embedded in it, so the archive can be installed
+//! even if the client is not in a registry.
 //!
-//! The client is no declared dependency, not even a bundled one: Bun would ask the registry for it.
+//! The client is not declared as a dependency, not even a bundled one, because Bun would try to fetch it from
+//! the registry.
 
 use std::path::Path;
 
@@ -10,10 +11,10 @@ use fs_err as fs;
 use super::{client, npm_package};
 use crate::{children, folders, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
-/// The unpacked package, below the target folder. `apps/agent/tsconfig.json` names it too.
+/// The unpacked package's folder in `target`. `apps/agent/tsconfig.json` also refers to it.
 const PACKAGE_FOLDER: &str = "agent-package";
 
-/// Where the archive goes, below the target folder.
+/// The folder in `target` for the packed archive.
 const PACKED_FOLDER: &str = "npm-agent";
 
 const INPUTS: &[&str] = &["target/stamps/client", "apps/agent", "xtask/src/build/agent.rs"];
@@ -45,8 +46,8 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     stamp.save()
 }
 
-/// Writes the client into `folder` as a few scripts. Loading each of its own would double the time a command
-/// takes to start.
+/// Bundles the client into a few scripts in `folder`. Loading its modules individually would double a
+/// command's startup time.
 fn bundle_client(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result<()> {
     let client = workspace.target().join(client::PACKAGE_FOLDER);
     let mut esbuild = tools.esbuild()?;

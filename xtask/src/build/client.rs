@@ -16,21 +16,22 @@ use crate::{children, folders::create_empty, progress, stamp::Stamp, tools::Tool
 /// The package's folder in `target`.
 pub(crate) const PACKAGE_FOLDER: &str = "client-package";
 
-/// The licence notices of the crates and the libraries in the package. `npm run notices` writes them into
-/// `web-client`.
+/// The file with the licence notices for the crates and libraries in the package. `npm run notices` generates
+/// it in `web-client`.
 pub(super) const NOTICES: &str = "THIRD_PARTY_NOTICES.txt";
 
-/// Where packed packages go, below the target folder.
+/// The folder in `target` for the packed archive.
 const PACKED_FOLDER: &str = "npm";
 
-/// The glue's name: `NAME.js` and `NAME_bg.wasm`. The TypeScript sources import it by that name.
+/// The base name of the generated files `NAME.js` and `NAME_bg.wasm`. The TypeScript sources import the glue
+/// by this name.
 const GLUE: &str = "conclave_web_client";
 
 /// The folder in `target` that caches the optimised module and its glue. They take minutes to build, so a
 /// TypeScript change must not rebuild them.
 const MODULE_FOLDER: &str = "client-module";
 
-/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they
+/// `wasm-opt` flags that keep the instantiations of a generic function similar and adjacent, so that they
 /// compress well (decision 0043).
 const COMPRESSION_FLAGS: &[&str] = &[
     "--one-caller-inline-max-function-size=15",
@@ -45,10 +46,10 @@ const MODULE_INPUTS: &[&str] = &[
     "xtask/src/build/wasm.rs",
 ];
 
-/// Copies the npm libraries into the compiled package.
+/// The script that copies the npm libraries into the compiled package.
 const BUNDLE_LIBRARIES: &str = "web-client/tools/bundle_libraries.mjs";
 
-/// The inputs of the package, including the module's stamp.
+/// The inputs of the package, including the stamp file that records the hash of the module's inputs.
 const PACKAGE_INPUTS: &[&str] = &[
     "target/stamps/client-module",
     "package-lock.json",
@@ -103,7 +104,7 @@ fn build_kind(options: Options) -> &'static str {
     if options.debug { "debug" } else { "release" }
 }
 
-/// The glue, its declarations and the module.
+/// Returns the file names of the JavaScript glue, its type declarations and the WebAssembly module.
 fn module_files() -> [String; 3] {
     [".js", ".d.ts", "_bg.wasm"].map(|ending| format!("{GLUE}{ending}"))
 }

@@ -1,4 +1,4 @@
-//! Builds the gateway as a program of its own.
+//! Builds the gateway as a standalone binary.
 
 use std::path::PathBuf;
 
@@ -10,7 +10,8 @@ const GATEWAY: &str = "conclave-gateway";
 
 const PROFILE: &str = "gateway";
 
-/// Builds the gateway for a Rust target, or for this machine. Returns the program's path.
+/// Builds an optimised gateway for the given Rust target, or for the host if `target` is `None`. Returns the
+/// binary's path.
 pub(crate) fn build_optimised(workspace: &Workspace, target: Option<&str>) -> anyhow::Result<PathBuf> {
     let what = format!("building the gateway for {}", target.unwrap_or("this machine"));
     progress::step(&what);
@@ -23,7 +24,7 @@ pub(crate) fn build_optimised(workspace: &Workspace, target: Option<&str>) -> an
     Ok(folder.join(PROFILE).join(GATEWAY))
 }
 
-/// The program that [`build_for_dev`] and [`build_for_tests`] build.
+/// Returns the path of the binary that [`build_for_dev`] and [`build_for_tests`] produce.
 pub(crate) fn unoptimised_path(workspace: &Workspace) -> PathBuf {
     workspace.target().join("debug").join(GATEWAY)
 }
@@ -36,7 +37,7 @@ pub(crate) fn build_for_dev(workspace: &Workspace) -> anyhow::Result<()> {
     children::run(what, workspace.cargo().args(arguments).arg(COMMON_FEATURES))
 }
 
-/// Builds the gateway without optimisation, as its own tests do.
+/// Builds an unoptimised gateway with the same settings as its own tests.
 pub(crate) fn build_for_tests(workspace: &Workspace) -> anyhow::Result<()> {
     test_program::build(workspace, GATEWAY)
 }

@@ -1,5 +1,6 @@
-//! Patches wasm-bindgen's JavaScript. The Worker's glue passes each new instance's exports to `guardExports`
-//! in edge/js/wasm_instance.js. The client's glue can run several instances.
+//! Patches the JavaScript glue that wasm-bindgen generates. The Worker's glue is changed to pass each new
+//! instance's exports to `guardExports` in edge/js/wasm_instance.js, and the client's glue to support
+//! multiple instances.
 //!
 //! wasm-bindgen has no hook for either. Its version is pinned, and the build fails if the generated code
 //! changes.
@@ -8,7 +9,8 @@ use std::collections::HashSet;
 
 use anyhow::bail;
 
-/// The two statements to patch: one for the first instance, and one for each replacement.
+/// The two statements to patch: one runs for the first WebAssembly instance, and the other whenever the
+/// instance is replaced.
 const EXPORT_PATCHES: [(&str, &str); 2] = [
     (
         "wasm = instance.exports;",
@@ -20,8 +22,8 @@ const EXPORT_PATCHES: [(&str, &str); 2] = [
     ),
 ];
 
-/// Patches the glue to use the module `guard`, a path relative to the glue, also for `queueMicrotask`. Fails
-/// on unexpected glue code.
+/// Patches the glue to use `guardExports` and `queueMicrotask` from the module `guard`, a path relative to
+/// the glue. Fails on unexpected glue code.
 pub(super) fn add_instance_guard(glue: &str, guard: &str) -> anyhow::Result<String> {
     let mut watched = format!("import {{ guardExports, queueMicrotask }} from \"{guard}\";\n{glue}");
     for (plain, guarded) in EXPORT_PATCHES {
@@ -35,10 +37,11 @@ pub(super) fn add_instance_guard(glue: &str, guard: &str) -> anyhow::Result<Stri
     Ok(watched)
 }
 
-/// Removes repeated modules from the glue's import object.
+/// Removes duplicate modules from the glue's import object.
 ///
 /// wasm-bindgen writes one entry, such as `"./outgoing_connections.js": import1,`, for each function that the
-/// WebAssembly module imports directly. Each entry is the whole JavaScript module, so the first is enough.
+/// WebAssembly module imports directly. Each entry refers to the whole JavaScript module, so the first is
+/// enough.
 pub(super) fn without_repeated_modules(glue: &str) -> String {
     let mut seen = HashSet::new();
     glue.split_inclusive('\n')
@@ -53,7 +56,8 @@ pub(super) fn without_repeated_modules(glue: &str) -> String {
 /// The last statement of the glue.
 const INIT_EXPORTS: &str = "export { initSync, __wbg_init as default };";
 
-/// The declaration of the function that [`wrap_in_factory`] adds to the glue `name`.
+/// Returns the TypeScript declaration of the function that [`wrap_in_factory`] adds to the glue called
+/// `name`.
 pub(super) fn factory_declaration(name: &str) -> String {
     format!(
         "\n/** Makes the glue for another instance. */\n\
@@ -61,8 +65,9 @@ pub(super) fn factory_declaration(name: &str) -> String {
     )
 }
 
-/// Wraps the glue in the function `createGlue`, because it keeps its one instance in variables of the module.
-/// The module's other exports stay, and belong to the first call. Fails on unexpected glue code.
+/// Wraps the glue in a factory function, `createGlue`, because the glue keeps its single instance in
+/// module-level variables. The original exports remain available and are bound to the result of the first
+/// call. Fails on unexpected glue code.
 pub(super) fn wrap_in_factory(glue: &str) -> anyhow::Result<String> {
     let Some(glue) = glue.trim_end().strip_suffix(INIT_EXPORTS) else {
         bail!("the wasm-bindgen glue does not end with `{INIT_EXPORTS}`: adapt xtask/src/build/glue.rs");
@@ -94,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_factory_has_the_variables_of_the_glue_and_returns_its_exports() -> anyhow::Result<()> {
+    fn wrap_in_factory_moves_the_glue_into_a_function_that_returns_its_exports() -> anyhow::Result<()> {
         let glue = format!("export class A {{}}\nexport function b(c) {{}}\nlet wasm;\n{INIT_EXPORTS}\n");
         assert_eq!(
             wrap_in_factory(&glue)?,
@@ -106,14 +111,14 @@ mod tests {
     }
 
     #[test]
-    fn a_glue_that_fits_no_factory_stops_the_build() {
+    fn wrap_in_factory_rejects_unexpected_glue_code() {
         assert!(wrap_in_factory("export class A {}\n").is_err());
         assert!(wrap_in_factory(&format!("import a from 'a';\n{INIT_EXPORTS}")).is_err());
         assert!(wrap_in_factory(&format!("export const a = 1;\n{INIT_EXPORTS}")).is_err());
     }
 
     #[test]
-    fn the_import_object_names_each_module_once() {
+    fn without_repeated_modules_removes_duplicate_import_entries() {
         let once = "{\n{\n  \"./a.js\": import1,\n  \"./b.js\": import2,\n";
         assert_eq!(
             without_repeated_modules(&format!("{once}  \"./a.js\": import3,\n")),
@@ -122,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn both_places_that_take_exports_are_guarded() -> anyhow::Result<()> {
+    fn add_instance_guard_patches_both_assignments_of_the_exports() -> anyhow::Result<()> {
         let watched = add_instance_guard(
             "a\nwasm = instance.exports;\nwasm = wasmInstance.exports;\n",
             "./wasm_instance.js",
@@ -137,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_glue_without_either_place_stops_the_build() {
+    fn add_instance_guard_fails_if_either_assignment_is_missing() {
         assert!(add_instance_guard("wasm = instance.exports;", "./wasm_instance.js").is_err());
         assert!(add_instance_guard("wasm = wasmInstance.exports;", "./wasm_instance.js").is_err());
     }

@@ -1,7 +1,7 @@
-//! Builds everything into `target/`, with tools from package registries. Start at [`parts()`]. Each part has
-//! a module.
+//! Builds everything into `target/`, using tools from package registries. The entry point is [`parts()`], and
+//! each part has its own module.
 //!
-//! A WebAssembly module takes these steps (docs/decisions/0001-worker-build-and-panic-recovery.md):
+//! A WebAssembly module is built in these steps (docs/decisions/0001-worker-build-and-panic-recovery.md):
 //!
 //! 1. cargo compiles the crate ([`wasm`]);
 //! 2. `wasm-bindgen-cli-support`, linked into xtask, generates the JavaScript glue;
@@ -25,9 +25,10 @@ mod worker;
 pub(crate) use options::Options;
 pub(crate) use parts::{is_building, parts};
 
-/// Makes a cargo command reuse the macros that other commands in its profile compiled. See `xtask/features`.
+/// A cargo argument that lets commands with the same profile share their compiled procedural macros. See
+/// `xtask/features`.
 const COMMON_FEATURES: &str = "--package=xtask-features";
 
-/// Makes a cargo command compile the engine in a third of the time. Only runs of many seeds need it
-/// optimised.
+/// A cargo argument that compiles the conversation engine without optimisation, which takes a third of the
+/// time. The engine needs optimising only for test runs that use many random seeds.
 pub(crate) const UNOPTIMISED_ENGINE: &str = "--config=profile.dev.package.conclave-conversation.opt-level=0";

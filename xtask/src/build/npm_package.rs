@@ -1,4 +1,4 @@
-//! The steps that the npm packages share: compile the TypeScript, minify it, and pack the archive.
+//! Build steps shared by the npm packages: compiling the TypeScript, minifying it and packing the archive.
 
 use std::path::Path;
 
@@ -6,8 +6,8 @@ use fs_err as fs;
 
 use crate::{children, folders::create_empty, stamp, tools::Tools, workspace::Workspace};
 
-/// Compiles the project in the folder `source` into `package/dist`, and copies its manifest and texts to
-/// `package`.
+/// Compiles the TypeScript project in `source` into `package/dist`, and copies the manifest, licence, README
+/// and changelog to `package`.
 pub(super) fn compile(
     workspace: &Workspace,
     tools: &Tools,
@@ -31,7 +31,7 @@ pub(super) fn compile(
     )
 }
 
-/// Packs the folder `package`. The archive replaces everything in the folder `packed`.
+/// Runs `npm pack` on the folder `package`. The archive is written to `packed`, which is emptied first.
 pub(super) fn pack(workspace: &Workspace, package: &Path, packed: &Path) -> anyhow::Result<()> {
     create_empty(packed)?;
     children::run(
@@ -48,7 +48,7 @@ pub(super) fn minify(workspace: &Workspace, tools: &Tools, folder: &Path) -> any
     let folder = folder.to_string_lossy();
     let mut scripts = stamp::input_files(workspace, &[&folder])?;
     scripts.retain(|file| file.extension().is_some_and(|extension| extension == "js"));
-    // The error classes keep their names, because Node prints the class of an uncaught error.
+    // Do not rename the error classes, because Node prints the class name of an uncaught error.
     let (errors, others): (Vec<_>, _) = scripts.iter().partition(|file| file.ends_with("errors.js"));
     for (scripts, rename) in [(errors, false), (others, true)] {
         if scripts.is_empty() {

@@ -1,16 +1,15 @@
-//! The kinds of build.
+//! Options that select the kind of build.
 
-/// How parts are built.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Options {
-    /// With test-only features.
+    /// Whether to enable test-only features.
     pub(crate) test_build: bool,
-    /// A quick build: in the profile `dev`, and without `wasm-opt`.
+    /// Whether to make a quick build, which uses the `dev` profile and skips `wasm-opt`.
     pub(crate) debug: bool,
 }
 
 impl Options {
-    /// The same kind of build, with test-only features.
+    /// Returns the same options with test-only features enabled.
     pub(crate) fn for_tests(self) -> Self {
         Self {
             test_build: true,
@@ -18,7 +17,8 @@ impl Options {
         }
     }
 
-    /// The Worker's folder in `target`. The test build has its own, so that it is never deployed.
+    /// Returns the Worker's folder in `target`. The test build uses a separate folder, so that it is never
+    /// deployed.
     pub(crate) fn worker_folder(self) -> &'static str {
         if self.test_build { "worker-test" } else { "worker" }
     }

@@ -1,13 +1,14 @@
-//! Builds the parts in dependency order. The site includes the client, and its API reference if that was
-//! built.
+//! Builds the parts in dependency order. The site includes the client, and also the client's API reference if
+//! it has been built.
 
 use super::{Options, agent, client, reference, site, store_suite, wasm, worker};
 use crate::{cli::Part, lock, progress, threads::run_in_parallel, tools::Tools, workspace::Workspace};
 
-/// Two builds at once would write the same files.
+/// The name of the lock that prevents concurrent builds, which would write to the same files.
 const LOCK: &str = "build";
 
-/// Builds `parts`, or all served parts if the list is empty. An error names the step that failed.
+/// Builds `parts`, or every part that a deployment serves if the list is empty. An error names the step that
+/// failed.
 pub(crate) fn parts(
     workspace: &Workspace,
     tools: &Tools,
@@ -15,7 +16,8 @@ pub(crate) fn parts(
     options: Options,
 ) -> anyhow::Result<()> {
     let _turn = lock::acquire(workspace, LOCK)?;
-    // Linking and `wasm-opt` take minutes on one core each, so the Worker is built beside the other parts.
+    // Build the Worker in parallel with the other parts, because linking and `wasm-opt` each take minutes on
+    // a single core.
     let build_worker = || {
         if !is_wanted(parts, Part::Worker) {
             return Ok(());
@@ -32,8 +34,8 @@ pub(crate) fn parts(
     Ok(())
 }
 
-/// Runs the `build` of the part `name`. A release build of the same sources is never replaced by a quick one:
-/// it is better, and it is ready.
+/// Runs `build` for the part `name`. If a release build of the same sources already exists, it is kept
+/// instead of being replaced by a debug build.
 fn build_preserving_release(
     workspace: &Workspace,
     name: &str,
@@ -64,7 +66,8 @@ fn build_client_parts(
         .any(wanted)
     {
         build_preserving_release(workspace, "client", options, |mut options| {
-            // Only a quick build shares its command with the Worker's. A release build never has the store
+            // Keep the client's test features only in a debug build, where the client and the Worker are
+            // compiled by one cargo command. A release build of the client never includes the store test
             // suite.
             options.test_build &= options.debug;
             client::build(workspace, tools, options)

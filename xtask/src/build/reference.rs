@@ -3,13 +3,14 @@
 
 use crate::{children, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
-/// The reference's folder below the target folder.
+/// The API reference's folder in `target`.
 pub(crate) const REFERENCE_FOLDER: &str = "reference";
 
-/// TypeDoc has its own npm project, because it needs an older TypeScript.
+/// The npm project that installs TypeDoc. It is separate because TypeDoc needs an older version of
+/// TypeScript.
 const PROJECT: &str = "www/reference";
 
-/// A change to any of these rebuilds the reference.
+/// The inputs of the API reference. A change to any of them triggers a rebuild.
 const INPUTS: &[&str] = &[
     "web-client/ts",
     "web-client/tsconfig.json",
@@ -17,8 +18,8 @@ const INPUTS: &[&str] = &[
     "package-lock.json",
 ];
 
-/// Generates the reference unless its inputs are unchanged. Build the client first: TypeDoc reads its
-/// module's declarations.
+/// Generates the API reference unless its inputs are unchanged. The client must be built first, because
+/// TypeDoc reads the type declarations of its WebAssembly module.
 ///
 /// # Errors
 /// Fails if TypeDoc is missing, or reports an undocumented item or a broken link.

@@ -4,10 +4,10 @@ use fs_err as fs;
 
 use crate::{children, folders::create_empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
-/// The site's folder below the target folder.
+/// The site's folder in `target`.
 const SITE_FOLDER: &str = "site";
 
-/// The script that writes the site.
+/// The script that generates the site.
 const SCRIPT: &str = "www/build/main.mjs";
 
 /// The site's own sources, and the files that it renders as documentation.
@@ -30,9 +30,10 @@ pub(crate) const SOURCES: &[&str] = &[
     "web-client/CHANGELOG.md",
 ];
 
-/// A change to any of these also rebuilds the site, but `dev` does not watch them.
+/// Additional inputs that trigger a rebuild of the site, but that `cargo xtask dev` does not watch.
 const INPUTS: &[&str] = &[
-    // A running example writes files here, and a restart of the server would end its streams.
+    // Not watched, because a running example writes files here, and restarting the server would close the
+    // example's streams.
     "examples",
     "package-lock.json",
     "target/stamps/client",

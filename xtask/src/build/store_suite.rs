@@ -8,7 +8,8 @@ use super::{
 };
 use crate::{stamp::Stamp, workspace::Workspace};
 
-/// The folder below the target folder, and the stamp's name. `tests/browser/store_suite.test.mjs` serves it.
+/// The output folder in `target`, which is also the stamp's name. `tests/browser/store_suite.test.mjs` serves
+/// this folder.
 const FOLDER: &str = "store-suite";
 
 /// Builds the suite unless its inputs are unchanged. An error names the step that failed.

@@ -1,15 +1,16 @@
-//! Builds the native programs that tests run, without compiling anything a second time.
+//! Builds the native programs that tests run, reusing the unit tests' build so that nothing is compiled
+//! twice.
 
 use std::process::Command;
 
 use crate::{children, workspace::Workspace};
 
-/// With the whole workspace and any test target, cargo turns on the features that it turns on for the unit
-/// tests, and so reuses their build. `launch` is the smallest test target.
+/// Cargo arguments that reuse the unit tests' build. Selecting the whole workspace and any test target
+/// enables the same features as for the unit tests, and `launch` is the smallest test target.
 pub(crate) const AS_FOR_UNIT_TESTS: [&str; 2] = ["--workspace", "--test=launch"];
 
-/// A cargo command for native tests and their programs. Commands share the workspace's crates only if all
-/// start here.
+/// Returns a cargo command for building native tests and the programs that they run. All such commands must
+/// be created here in order to share the compiled workspace crates.
 pub(crate) fn cargo(workspace: &Workspace) -> Command {
     let mut cargo = workspace.cargo();
     cargo.env(

@@ -16,8 +16,8 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The features `wasm-opt` may use: those rustc emits for [`WASM_TARGET`]. Listed singly, because
-/// `--all-features` writes modules that browsers refuse.
+/// The WebAssembly features that `wasm-opt` may use, which are the ones rustc emits for [`WASM_TARGET`]. They
+/// are listed individually because `--all-features` produces modules that browsers reject.
 const WASM_FEATURES: &[&str] = &[
     "--enable-bulk-memory",
     "--enable-bulk-memory-opt",
@@ -29,7 +29,7 @@ const WASM_FEATURES: &[&str] = &[
     "--enable-sign-ext",
 ];
 
-/// The sources of the WebAssembly modules.
+/// The files and folders that the WebAssembly modules are built from.
 const SOURCES: &[&str] = &[
     "Cargo.toml",
     "Cargo.lock",
@@ -43,7 +43,7 @@ const SOURCES: &[&str] = &[
     "xtask/src",
 ];
 
-/// A stamp that holds until a source of the modules, or the compiler, changes.
+/// Computes a stamp that changes whenever the WebAssembly modules' sources or the compiler version change.
 pub(super) fn sources_stamp(workspace: &Workspace, name: &str) -> anyhow::Result<Stamp> {
     let compiler = children::output(Command::new("rustc").arg("--version")).unwrap_or_default();
     Stamp::new(workspace, name, SOURCES, &[&compiler])
@@ -54,30 +54,31 @@ pub(super) fn sources_stamp(workspace: &Workspace, name: &str) -> anyhow::Result
 pub(super) struct WasmCrate {
     /// The package's name in its manifest.
     package: &'static str,
-    /// The file that changes the profile `release` for this crate.
+    /// The cargo config file that overrides the `release` profile for this crate, if any.
     profile_changes: Option<&'static str>,
-    /// The cargo feature that its test build adds.
+    /// The cargo feature that the crate's test build enables.
     test_feature: &'static str,
-    /// The packages that its test build does not optimise, even in the profile `release`.
+    /// The packages that the crate's test build leaves unoptimised, even in the `release` profile.
     unoptimised_in_tests: &'static [&'static str],
 }
 
 impl WasmCrate {
-    /// The Worker. Its test build has requests that fail on purpose.
+    /// The Worker. Its test build adds requests that panic on purpose.
     pub(super) const WORKER: Self = Self {
         package: "conclave-edge",
         profile_changes: None,
         test_feature: "test-panics",
-        // The benchmarks use this build too.
+        // Everything stays optimised, because the benchmarks also use the test build.
         unoptimised_in_tests: &[],
     };
 
-    /// The client library. Its test build has the cases of the store suite.
+    /// The client library. Its test build includes the shared store test suite.
     pub(super) const CLIENT: Self = Self {
         package: "conclave-web-client",
         profile_changes: Some("web-client/profile.toml"),
         test_feature: "store-suite",
-        // The feature makes cargo compile both again, and optimising them takes longer than the cases run.
+        // Enabling `store-suite` recompiles both crates, and optimising them takes longer than running the
+        // tests.
         unoptimised_in_tests: &["conclave-web-client", "conclave-conversation"],
     };
 
@@ -86,8 +87,8 @@ impl WasmCrate {
         if options.debug {
             return self.run_cargo(workspace, options);
         }
-        // Cargo keeps one module of a crate. It would link again at every change between the test build and
-        // the other.
+        // Cargo keeps only one module per crate, so it would relink on every switch between the test build
+        // and the normal build. Cache a copy of each instead.
         let name = self.package.to_owned() + if options.test_build { "-test" } else { "" };
         let folder = workspace.target().join("modules");
         let kept = folder.join(format!("{name}.wasm"));
@@ -114,9 +115,9 @@ impl WasmCrate {
             COMMON_FEATURES,
         ]);
         let (folder, crates) = if options.debug {
-            // The profile `dev` shares macros and build scripts with the native builds. Both crates are
-            // named, because each alone turns on other features of their common dependencies, which cargo
-            // would compile again.
+            // The `dev` profile shares compiled macros and build scripts with the native builds. Build both
+            // crates together, because separately they enable different features of their common
+            // dependencies, which cargo would then recompile.
             cargo.arg(UNOPTIMISED_ENGINE);
             ("debug", &[Self::WORKER, Self::CLIENT][..])
         } else {
@@ -147,7 +148,7 @@ impl WasmCrate {
 /// Options for wasm-bindgen.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bindings {
-    /// The glue's name: `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm`.
+    /// The base name of the generated files: `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm`.
     pub(crate) name: &'static str,
     /// Export `__wbg_reset_state`, which replaces the instance. Instances are numbered, so that objects from
     /// an old instance cannot access a new one.
@@ -173,11 +174,12 @@ impl Bindings {
     }
 }
 
-/// Shrinks `input` into `output` with binaryen. `flags` follow its usual passes.
+/// Optimises the module `input` for size with binaryen and writes it to `output`. `flags` are passed after
+/// `-Os`.
 ///
 /// # Errors
 ///
-/// When `wasm-opt` is missing or refuses the module.
+/// Fails if `wasm-opt` is missing or rejects the module.
 pub(crate) fn optimise(tools: &Tools, input: &Path, output: &Path, flags: &[&str]) -> anyhow::Result<()> {
     progress::step(format_args!("optimising {}", output.display()));
     let mut command = tools.npm_program("node_modules/.bin/wasm-opt")?;

@@ -1,4 +1,4 @@
-//! Builds the Worker and its objects as two files, `entry.js` and `index_bg.wasm`.
+//! Builds the Worker and its Durable Objects into two files, `entry.js` and `index_bg.wasm`.
 
 use std::path::Path;
 
@@ -59,7 +59,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     create_empty(&next)?;
     bundle(tools, &parts.join(SCRIPTS[0]), &next.join(ENTRY), options.debug)?;
     let module = parts.join(MODULE);
-    // Nobody uploads a test build, so its size does not matter.
+    // Debug and test builds are not uploaded, so their size does not matter.
     if options.debug || options.test_build {
         fs::copy(&module, next.join(MODULE))?;
     } else {
@@ -77,7 +77,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     Ok(())
 }
 
-/// Writes the patched glue and the hand-written scripts to `parts`.
+/// Writes the WebAssembly module, its patched JavaScript bindings and the hand-written scripts to `parts`.
 fn assemble(compiled: &Path, scripts: &Path, parts: &Path) -> anyhow::Result<()> {
     Bindings {
         name: "index",
@@ -98,7 +98,7 @@ fn assemble(compiled: &Path, scripts: &Path, parts: &Path) -> anyhow::Result<()>
 }
 
 /// Bundles the entry point and its imports into one module. The WebAssembly stays a separate file, because a
-/// Worker may compile only uploaded modules.
+/// Worker can compile WebAssembly only if it was uploaded as its own module.
 fn bundle(tools: &Tools, entry: &Path, output: &Path, readable: bool) -> anyhow::Result<()> {
     let mut esbuild = tools.esbuild()?;
     esbuild

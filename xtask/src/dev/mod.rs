@@ -1,8 +1,8 @@
-//! `cargo xtask dev`: builds the worker, the client and the site, and builds them again when a source
-//! changes.
+//! `cargo xtask dev`: builds and serves the worker, the client and the site, and rebuilds them when a source
+//! file changes.
 //!
-//! The server is the one of `conclave dev`. The header of `apps/cli/tools/serve.mjs` says how xtask talks to
-//! it.
+//! It runs the same server as `conclave dev`. The header of `apps/cli/tools/serve.mjs` describes how xtask
+//! communicates with the server.
 
 mod watch;
 
@@ -38,13 +38,14 @@ const SOURCES: &[&str] = &[
     "wrangler.toml",
 ];
 
-/// How often to check that the server runs, or that another process has finished its build.
+/// How often to check whether the server is still running, or whether another process has finished building.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Serves until a signal stops the process. Returns `false` if the server fails; it prints the reason itself.
+/// Serves until a signal stops the process. Returns `false` if the server fails, in which case the server
+/// prints the reason.
 ///
 /// # Errors
-/// A tool is missing, the first build fails, or a signal kills the server.
+/// Fails if a tool is missing, the first build fails, or a signal kills the server.
 pub(crate) fn run(workspace: &Workspace, arguments: DevArguments) -> anyhow::Result<bool> {
     if !arguments.no_build {
         progress::step("building the backend, the client and the site: a few minutes the first time");
@@ -54,7 +55,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: DevArguments) -> anyhow::Res
         tools: Tools::install(workspace)?,
         arguments,
     };
-    // The server starts before the build, so that a port or a state in use is reported at once.
+    // Start the server before building, so that a port or state folder that is already in use is reported
+    // immediately.
     let mut server = children::start_with_cleanup(session.server_command()?.stdin(Stdio::piped()))?;
     let mut input = server.child().stdin.take().context("the server has no input")?;
     let (finished, builds) = mpsc::channel();
@@ -65,7 +67,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: DevArguments) -> anyhow::Res
         match builds.recv_timeout(POLL_INTERVAL) {
             Ok(build) => {
                 build?;
-                // This fails only if the server has ended, which the next check finds.
+                // The write fails only if the server has exited, which the check below detects.
                 let _ = input.write_all(b"\n");
             }
             Err(RecvTimeoutError::Timeout) => {}
@@ -86,7 +88,6 @@ struct Session {
 }
 
 impl Session {
-    /// The command that starts the server.
     fn server_command(&self) -> anyhow::Result<Command> {
         let arguments = &self.arguments;
         let mut node = self.tools.node();
@@ -120,7 +121,6 @@ impl Session {
         Ok(node)
     }
 
-    /// The folder of the built worker.
     fn worker_folder(&self) -> PathBuf {
         self.workspace.target().join(self.options().worker_folder())
     }
@@ -132,7 +132,8 @@ impl Session {
         }
     }
 
-    /// Reports the result of the first build to `finished`, and then each later build that succeeds.
+    /// Runs the first build and sends its result to `finished`. Then rebuilds whenever the sources change,
+    /// and reports each successful rebuild.
     fn build_and_watch(&self, finished: &Sender<anyhow::Result<()>>) {
         let sources = [SOURCES, site::SOURCES].concat();
         if self.arguments.no_build {
@@ -144,7 +145,7 @@ impl Session {
         if first.is_ok() {
             progress::step("watching the sources; the demo is at /demo/, and Ctrl-C stops the server");
         }
-        // Sending fails only while xtask exits.
+        // Sending fails only when xtask is exiting.
         let _ = finished.send(first);
         loop {
             seen = watch::wait_for_change(&self.workspace, &sources, seen);
@@ -167,8 +168,8 @@ impl Session {
         gateway::build_for_dev(&self.workspace)
     }
 
-    /// For `--no-build`: waits if another process is making the first build. Builds the gateway only if there
-    /// is none.
+    /// Handles `--no-build`: waits if another process is still running the first build, then builds the
+    /// gateway if it does not exist yet.
     fn wait_for_build(&self) -> anyhow::Result<()> {
         let must_wait = || anyhow::Ok(!self.worker_folder().exists() && build::is_building(&self.workspace)?);
         if must_wait()? {

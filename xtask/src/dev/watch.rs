@@ -9,7 +9,7 @@ use std::{
 
 use crate::{stamp, workspace::Workspace};
 
-/// The polling interval.
+/// How often the sources are checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Waits until the sources' hash differs from `seen` and is stable for one interval. Returns the new hash.

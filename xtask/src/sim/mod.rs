@@ -1,18 +1,18 @@
-//! `cargo xtask sim`: runs a simulation, or checks that the simulations find the [`mutants`].
+//! `cargo xtask sim`: runs a simulation, or checks that the simulations detect the [`mutants`].
 
 pub(crate) mod mutants;
 mod sandbox;
 
 use crate::{children, cli::SimCommand, progress, workspace::Workspace};
 
-/// The package and the program that contain both simulations.
+/// The name of the package and binary that contain the simulations.
 const PROGRAM: &str = "conclave-sim";
 
-/// Returns whether every seed passed, or whether every mutant was found.
+/// Runs a `sim` subcommand. Returns whether every seed passed, or whether every mutant was detected.
 ///
 /// # Errors
 ///
-/// The simulation cannot be started, or a patch does not apply.
+/// Fails if the simulation cannot be started or a patch does not apply.
 pub(crate) fn run(workspace: &Workspace, command: &SimCommand) -> anyhow::Result<bool> {
     let (name, passed_on) = match command {
         SimCommand::Backend(passed_on) => ("backend", passed_on),

@@ -1,4 +1,5 @@
-//! Mutants are patches that put one bug each into production code. This module checks that each bug is found.
+//! Mutation testing. Each mutant is a patch that introduces one bug into production code, and this module
+//! checks that the bug is detected.
 //!
 //! docs/decisions/0005-deterministic-simulation.md describes the format of the patch files.
 
@@ -13,7 +14,7 @@ use anyhow::{Context as _, bail, ensure};
 use super::sandbox::Sandbox;
 use crate::{children, progress, workspace::Workspace};
 
-/// Has one folder of patches for each simulation.
+/// The folder of mutant patches, with one subfolder per simulation.
 const FOLDER: &str = "tests/sim/mutants";
 /// How many mutants of each simulation `cargo xtask test --all` runs.
 const SAMPLE_SIZE: usize = 2;
@@ -23,7 +24,7 @@ const SEED_FAILED: i32 = 1;
 /// The exit code of `cargo test` when a test fails.
 const TEST_FAILED: i32 = 101;
 
-/// The run that must find a mutant.
+/// The simulation or test run that is expected to detect a mutant.
 #[derive(Debug, PartialEq, Eq)]
 enum Detector {
     /// The simulation, with these arguments.
@@ -70,7 +71,8 @@ impl Mutant {
 
     fn git_apply(&self, root: &Path, options: &[&str]) -> anyhow::Result<()> {
         let mut git = Command::new("git");
-        // In a subfolder of a repository, git would skip the patch and report success.
+        // Stop git from discovering an enclosing repository. When run in a subfolder of a repository,
+        // `git apply` would skip the patch and report success.
         git.current_dir(root)
             .env("GIT_CEILING_DIRECTORIES", root.parent().unwrap_or(root))
             .args(["apply", "--unidiff-zero"])
@@ -80,7 +82,7 @@ impl Mutant {
     }
 }
 
-/// Runs the named mutants, or all if `names` is empty. Returns whether each was found.
+/// Runs the named mutants, or all of them if `names` is empty. Returns whether every one was detected.
 pub(super) fn run(workspace: &Workspace, names: &[String]) -> anyhow::Result<bool> {
     let all = load(workspace)?;
     for name in names {
@@ -93,8 +95,8 @@ pub(super) fn run(workspace: &Workspace, names: &[String]) -> anyhow::Result<boo
     detect_each(workspace, &all, all.iter().filter(is_named).collect())
 }
 
-/// Runs the first few mutants of each simulation, and returns whether they were found. Fails if any patch
-/// does not apply.
+/// Runs the first few mutants of each simulation, and returns whether all of them were detected. Fails if any
+/// patch does not apply.
 pub(crate) fn run_sample(workspace: &Workspace) -> anyhow::Result<bool> {
     let all = load(workspace)?;
     let is_simulated = |mutant: &&Mutant| matches!(mutant.detector, Detector::Simulation(_));
@@ -125,7 +127,8 @@ fn load(workspace: &Workspace) -> anyhow::Result<Vec<Mutant>> {
 }
 
 fn detect_each(workspace: &Workspace, all: &[Mutant], chosen: Vec<&Mutant>) -> anyhow::Result<bool> {
-    // Copy the same crates whichever mutants are chosen, so that every run uses the same incremental cache.
+    // Copy the same crates regardless of which mutants are selected, so that every run uses the same
+    // incremental cache.
     let crates = all.iter().flat_map(|mutant| &mutant.crates);
     let sandbox = Sandbox::create(workspace, &crates.map(PathBuf::as_path).collect())?;
     progress::step("building the simulation without a patch");
@@ -153,12 +156,12 @@ fn detect_each(workspace: &Workspace, all: &[Mutant], chosen: Vec<&Mutant>) -> a
     Ok(found == chosen.len())
 }
 
-/// Builds the patched sandbox and runs `detector`. Returns the test, or the checker and seed, that found the
-/// bug.
+/// Builds the patched sandbox and runs `detector`. Returns a description of what detected the bug: either the
+/// test, or the checker and seed.
 fn detect(sandbox: &Sandbox, detector: &Detector, unpatched: &Path) -> anyhow::Result<String> {
     match detector {
         Detector::Test(arguments) => {
-            // Build first: cargo has the same exit code for a failed build and a failed test.
+            // Build first, because cargo uses the same exit code for a failed build and a failed test.
             children::run("the build", sandbox.cargo("test").arg("--no-run").args(arguments))?;
             run_and_capture(sandbox, sandbox.cargo("test").args(arguments), TEST_FAILED)
                 .context("not found")?;
@@ -176,7 +179,7 @@ fn detect(sandbox: &Sandbox, detector: &Detector, unpatched: &Path) -> anyhow::R
     }
 }
 
-/// The first checker that a report names, and the arguments that replay its seed.
+/// Returns the first failing checker in a simulation report, and the arguments that replay its seed.
 fn first_failure(report: &str) -> Option<(&str, &str)> {
     let mut lines = report.lines().skip_while(|line| !line.starts_with("seed "));
     let (checker, _) = lines.nth(1)?.trim().split_once(':')?;
@@ -203,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_patch_names_its_finder_and_its_crates() -> anyhow::Result<()> {
+    fn parse_requires_a_detector_and_extracts_the_patched_crates() -> anyhow::Result<()> {
         let mutant = parse("A bug.\nFound by test: -p x\n\n+++ b/crates/x/src/a/b.rs\n")?;
         assert_eq!(mutant.detector, Detector::Test(vec!["-p".into(), "x".into()]));
         assert_eq!(mutant.crates, [Path::new("crates/x")]);
@@ -213,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mutant_is_chosen_by_its_name_or_its_simulation() -> anyhow::Result<()> {
+    fn a_mutant_matches_its_own_name_or_the_name_of_its_simulation() -> anyhow::Result<()> {
         let mutant = parse("Found by: backend")?;
         assert!(mutant.matches("lost-write") && mutant.matches("backend"));
         assert!(!mutant.matches("write") && !mutant.matches("conversation"));

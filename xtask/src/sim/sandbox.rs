@@ -1,9 +1,9 @@
 //! A second workspace in `target/mutants`, in which crates can be patched and built.
 //!
-//! The crates to patch are copies. Everything else is a link into the checkout, and the build cache is
+//! The crates to patch are copied. Everything else is a symlink into the checkout, and the build cache is
 //! shared, so cargo compiles only the copies and the crates that depend on them. The copies have a different
-//! version number. That changes the file names of all those artifacts, so a normal build can never pick one
-//! up.
+//! version number, which changes the file names of all those artifacts so that a normal build can never pick
+//! one up.
 
 use std::{
     collections::BTreeSet,
@@ -23,8 +23,8 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Every mutant compiles some of these again, so they keep their incremental cache when the other crates have
-/// none.
+/// The crates that keep their incremental cache even when it is disabled for the others, because every mutant
+/// recompiles some of them.
 const RECOMPILED: [&str; 3] = ["conclave-conversation", "conclave-topiclog", "conclave-sim"];
 
 const VERSION: &str = "\nversion.workspace = true";
@@ -33,18 +33,19 @@ const MUTANT_VERSION: &str = "\nversion = \"0.0.0-mutant\"";
 pub(super) struct Sandbox<'a> {
     workspace: &'a Workspace,
     pub(super) root: PathBuf,
-    /// Makes a second run wait for this one.
+    /// The lock that makes a concurrent mutant run wait until this one finishes.
     _lock: File,
 }
 
 impl<'a> Sandbox<'a> {
-    /// Replaces the sandbox of any earlier run. `crates` are the folders to copy, such as `crates/topiclog`.
+    /// Creates the sandbox, replacing any left by an earlier run. `crates` are the folders to copy, such as
+    /// `crates/topiclog`.
     pub(super) fn create(workspace: &'a Workspace, crates: &BTreeSet<&Path>) -> anyhow::Result<Self> {
         let root = workspace.target().join("mutants");
         fs::create_dir_all(&root)?;
         let lock = lock::acquire(workspace, "mutant-run")?;
         fs::remove_dir_all(&root)?;
-        // Cargo writes the new version numbers into the lock file.
+        // Copy the lock file too, because cargo writes the new version numbers into it.
         let copied = crates.iter().copied().chain([Path::new("Cargo.lock")]);
         let copied: Vec<_> = copied.map(|path| workspace.path(path)).collect();
         mirror(workspace.root(), &root, &copied)?;
@@ -64,7 +65,8 @@ impl<'a> Sandbox<'a> {
         })
     }
 
-    /// A cargo command that uses the checkout's build cache but puts finished programs into the sandbox.
+    /// Returns a cargo command that uses the checkout's build cache but writes the final binaries into the
+    /// sandbox.
     pub(super) fn cargo(&self, command: &str) -> Command {
         let mut cargo = test_program::cargo(self.workspace);
         cargo
@@ -96,8 +98,8 @@ fn mirror(from: &Path, to: &Path, copied: &[PathBuf]) -> std::io::Result<()> {
         return symlink(from, to);
     }
     if from.is_file() {
-        // `fs::copy` keeps the old time on some systems. Cargo would then reuse the last mutant of an earlier
-        // run.
+        // Avoid `fs::copy`, which preserves the modification time on some systems. Cargo would then reuse the
+        // build of the last mutant from an earlier run.
         return fs::write(to, fs::read(from)?);
     }
     fs::create_dir(to)?;

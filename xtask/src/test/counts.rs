@@ -1,6 +1,5 @@
 //! Parses the numbers of passed, failed and skipped tests from the test runners' output.
 
-/// Tests by outcome.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Counts {
     pub(crate) passed: u64,
@@ -9,8 +8,9 @@ pub(crate) struct Counts {
 }
 
 impl Counts {
-    /// Reads one line of cargo's own runner: `test result: ok. 3 passed; 0 failed; 0 ignored; …`.
-    /// An indented one does not count: that is nextest, quoting a failed test that it counts itself.
+    /// Parses the summary line of `cargo test`: `test result: ok. 3 passed; 0 failed; 0 ignored; …`.
+    /// Indented lines are ignored, because they come from nextest quoting the output of a failed test that it
+    /// already counts.
     pub(crate) fn from_cargo_line(line: &str) -> Option<Self> {
         let rest = line.strip_prefix("test result: ")?;
         Some(Self {
@@ -20,7 +20,8 @@ impl Counts {
         })
     }
 
-    /// Reads nextest's last line: `Summary [   0.1s] 3 tests run: 2 passed (1 slow), 1 failed, 4 skipped`.
+    /// Parses nextest's summary line: `Summary [   0.1s] 3 tests run: 2 passed (1 slow), 1 failed, 4
+    /// skipped`.
     pub(crate) fn from_nextest_line(line: &str) -> Option<Self> {
         let rest = line.trim().strip_prefix("Summary [")?.split_once("run: ")?.1;
         let failed = ["failed", "timed out", "exec failed"]
@@ -34,7 +35,7 @@ impl Counts {
         })
     }
 
-    /// Reads one line of the end of Node's report: `# pass 3` in TAP, or `ℹ pass 3`.
+    /// Parses one summary line of Node's test runner: `# pass 3` in TAP, or `ℹ pass 3`.
     pub(crate) fn from_node_line(line: &str) -> Option<Self> {
         let (word, number) = line
             .strip_prefix(['#', 'ℹ'])?
@@ -94,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cargo_lines_are_read() {
+    fn from_cargo_line_parses_only_unindented_summary_lines() {
         let line = "test result: FAILED. 3 passed; 1 failed; 2 ignored; 0 measured; 5 filtered out; finished in 0.01s";
         assert_eq!(
             Counts::from_cargo_line(line),
@@ -109,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn nextest_lines_are_read() {
+    fn from_nextest_line_parses_the_summary_and_counts_timeouts_as_failures() {
         let line =
             "     Summary [   1.234s] 5 tests run: 3 passed (1 slow), 1 failed, 1 timed out, 7 skipped";
         assert_eq!(
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn tap_lines_add_up() {
+    fn from_node_line_parses_tap_totals_and_counts_cancelled_tests_as_failures() {
         let report = "ok 1 - a\n1..4\n# tests 4\n# suites 0\n# pass 2\n# fail 1\n# cancelled 1\n# skipped 0\n# todo 0\n# duration_ms 12.5";
         let counts: Counts = report.lines().filter_map(Counts::from_node_line).sum();
         assert_eq!(
@@ -147,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn the_closing_line_is_plain() {
+    fn display_omits_the_skipped_count_when_it_is_zero() {
         assert_eq!(
             Counts {
                 passed: 3,

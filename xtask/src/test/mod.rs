@@ -1,9 +1,11 @@
-//! `cargo xtask test`: builds what the chosen tests need, runs them, and prints a summary. Start at `run`.
+//! `cargo xtask test`: builds what the selected tests need, runs them, and prints a summary. The entry point
+//! is `run`.
 //!
-//! - [`plan`]: which tests a command line chooses; [`scale`]: how often they repeat their work;
-//! - [`native`]: the tests of the crates; [`rules`]: those of the TypeScript sources;
-//! - [`prerequisites`]: the builds and tools of the other layers; [`node`] runs their files;
-//! - [`summary`]: collects each step's [`outcome`] and time.
+//! - [`plan`] selects the tests from the command line, and [`scale`] sets how many iterations they run.
+//! - [`native`] runs the Rust tests, and [`rules`] runs the tests of the TypeScript sources.
+//! - [`prerequisites`] provides the builds and tools for the other layers, and [`node`] runs their test
+//!   files.
+//! - [`summary`] collects each step's [`outcome`] and duration.
 
 mod counts;
 mod native;
@@ -29,8 +31,8 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Runs every chosen test, even after a failure, and returns whether all passed.
-/// Fails before any test if the scale is invalid, or the test files cannot be listed.
+/// Runs every selected test, continuing after failures, and returns whether all passed. Fails before running
+/// any test if `CONCLAVE_TEST_SCALE` is invalid or the test files cannot be listed.
 pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::Result<bool> {
     let mut plan = Plan::new(arguments);
     if !Browser::Chromium.is_obtainable() {
@@ -42,13 +44,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
     let scale = Scale::from_environment()?;
     let mut files = plan.files(workspace)?;
     let summary = Summary::default();
-    // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested
-    // meanwhile.
+    // Downloads, linking and `wasm-opt` leave cores idle, so compile and test the native crates in parallel
+    // with them.
     let ((), ready) = run_in_parallel(
         || test_crates(workspace, &plan, &summary),
         || {
             let ready = test_rules_and_build(workspace, &plan, &files, &summary);
-            // This side ends first, and a mutant keeps only one core busy.
+            // Run the mutants on this thread, because its other work finishes before the Rust tests do and a
+            // mutant keeps only one core busy.
             if plan.has_mutants() {
                 summary.test("a sample of the mutants", || {
                     Ok(mutants::run_sample(workspace)?.into())
@@ -65,7 +68,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
     Ok(summary.is_success())
 }
 
-/// Makes the builds that [`run`] would make for `plan`.
+/// Builds everything that [`run`] would build for `plan`, without running any tests.
 fn build_only(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> {
     let (crates, parts) = run_in_parallel(
         || {
@@ -77,7 +80,7 @@ fn build_only(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> {
     crates.transpose().and(parts)
 }
 
-/// The steps that need only Rust.
+/// Compiles and runs the Rust tests and doctests that `plan` selects.
 fn test_crates(workspace: &Workspace, plan: &Plan, summary: &Summary) {
     if !plan.has_layer(Layer::Unit) {
         return;
@@ -97,7 +100,8 @@ fn test_crates(workspace: &Workspace, plan: &Plan, summary: &Summary) {
     }
 }
 
-/// The steps that need Node. Returns nothing if no layer needs a build, or if the tools or the builds failed.
+/// Installs the npm packages, then runs `npm test` while building the prerequisites of the other layers.
+/// Returns `None` if no layer needs a build, or if the installation or the shared build fails.
 fn test_rules_and_build(
     workspace: &Workspace,
     plan: &Plan,

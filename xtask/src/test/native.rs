@@ -14,30 +14,32 @@ use super::{
 };
 use crate::{build::test_program, children, workspace::Workspace};
 
-/// The quick run leaves out the tests in modules of this name.
+/// The module name that marks tests to be skipped in the quick run.
 const THOROUGH: &str = "thorough::";
 
-/// Names the file that the only ignored test needs (`crates/conversation/tests/values/public_records.rs`).
+/// The environment variable that holds the path of the input file for
+/// `crates/conversation/tests/values/public_records.rs`. That is the only ignored test, and it runs when this
+/// variable is set.
 const PUBLIC_RECORDS: &str = "CONCLAVE_PUBLIC_RECORDS";
 
-/// The quick run does not compile the tests of these packages, because each brings many crates that no other
-/// test needs.
+/// The packages whose tests the quick run does not compile, because each pulls in many dependencies that no
+/// other test needs.
 const NOT_QUICK: [&str; 6] = [
-    // OpenMLS.
+    // Depends on OpenMLS.
     "conclave-mls-oracle",
-    // A protobuf compiler.
+    // Depends on a protobuf compiler.
     "conclave-proto-generate",
-    // tonic.
+    // Depends on tonic.
     "conclave-tonic-caller",
-    // TLS and certificates.
+    // Depends on TLS and certificate libraries.
     "conclave-gateway",
-    // The bindings to JavaScript, for this machine as well as for wasm32.
+    // These two need the JavaScript bindings, compiled for the host as well as for wasm32.
     "conclave-edge",
     "conclave-web-client",
 ];
 
-/// All commands of a run name the same packages, so that cargo picks the same features and compiles nothing
-/// twice.
+/// Adds the package and target selection to `cargo`. Every command in a run selects the same packages, so
+/// that cargo resolves the same features and compiles nothing twice.
 fn select_targets(cargo: &mut Command, plan: &Plan) {
     cargo.args(["--workspace", "--tests"]);
     if !plan.has_thorough_tests() {
@@ -45,7 +47,7 @@ fn select_targets(cargo: &mut Command, plan: &Plan) {
     }
 }
 
-/// Compiles the test programs. Fails if the compiler reports errors.
+/// Compiles the test binaries. Fails if the compiler reports errors.
 pub(super) fn compile(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> {
     let mut cargo = test_program::cargo(workspace);
     cargo.args(["test", "--quiet", "--no-run"]);
@@ -53,7 +55,8 @@ pub(super) fn compile(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> 
     children::run("compiling the tests of the crates", &mut cargo)
 }
 
-/// Runs the chosen tests. Prefers nextest, which keeps all cores busy and times each test.
+/// Runs the selected Rust tests. Uses nextest if it is installed, because it keeps all cores busy and times
+/// each test.
 pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome> {
     let mut cargo = test_program::cargo(workspace);
     if children::output(Command::new("cargo-nextest").args(["nextest", "--version"])).is_some() {
@@ -72,7 +75,7 @@ pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome>
     cargo.args(plan.filter());
     let mut outcome = run_and_count(cargo)?;
     if !plan.has_thorough_tests() || plan.filter().is_some() {
-        // Nextest also calls a test skipped that was not chosen.
+        // Discard the skipped count, because nextest includes filtered-out tests in it.
         outcome.counts.skipped = 0;
     }
     Ok(outcome)
@@ -86,11 +89,11 @@ pub(super) fn run_examples(workspace: &Workspace, plan: &Plan) -> anyhow::Result
     run_and_count(cargo)
 }
 
-/// Runs a test runner and reads its report. Prints every line except those of passed tests.
+/// Runs a test runner and parses its report. Prints every line except those that report a passing test.
 fn run_and_count(mut runner: Command) -> anyhow::Result<Outcome> {
     let (output, writer) = pipe()?;
     let mut child = children::start(runner.stdout(writer.try_clone()?).stderr(writer))?;
-    // The pipe ends only when this process has closed its writing ends too.
+    // `runner` still owns the pipe's write ends. Close them, or the reader would never see EOF.
     drop(runner);
     let mut outcome = Outcome::default();
     for line in BufReader::new(output).split(b'\n') {
@@ -127,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn colours_are_left_out() {
+    fn without_colour_strips_ansi_escape_codes() {
         assert_eq!(
             without_colour("\u{1b}[32;1m     Summary\u{1b}[0m [ 1s]"),
             "     Summary [ 1s]"
@@ -135,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_runner_that_fails_without_a_count_is_a_failure() -> anyhow::Result<()> {
+    fn a_runner_that_fails_without_a_summary_counts_as_one_failure() -> anyhow::Result<()> {
         let counts = run_and_count(Command::new("false"))?.counts;
         assert_eq!((counts.passed, counts.failed), (0, 1));
         Ok(())

@@ -1,4 +1,4 @@
-//! Runs the files of the layers with Node's test runner. [`Queue`] says how many run at a time.
+//! Runs each layer's test files with Node's test runner. [`Queue`] determines how many run concurrently.
 
 use std::{
     num::NonZero,
@@ -18,25 +18,30 @@ use super::{
 };
 use crate::{children, workspace::Workspace};
 
-/// How long one test may take before it counts as hung. The [`Scale`] multiplies this limit and the next two.
+/// How long one test may take before it is considered hung. [`Scale`] multiplies this timeout,
+/// [`STALL_TIMEOUT`] and [`BACKGROUND_TIMEOUT`].
 const TEST_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// How long a file may go on without finishing a test. A failed test can leave a timer or a process behind,
-/// and its file then never ends. A limit on the whole file would also end a long one on a slow machine.
+/// How long a test file may run without finishing a test. A failed test can leak a timer or a process that
+/// keeps the file from ever exiting. A timeout for the whole file would also kill long files on slow
+/// machines.
 const STALL_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Both limits for a background file, which may have to wait until all others have ended.
+/// The test timeout and stall timeout for a low-priority background file, which may get no CPU time until all
+/// other files have finished.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// Each file may run a browser and a deployment, so memory limits how many cores the files use.
+/// The maximum number of cores used for test files. Memory is the constraint, because each file may run a
+/// browser and a deployment.
 const CORES_MAX: usize = 6;
 
-/// Most runtimes of a test live for seconds, and would spend a third of their time on optimising WebAssembly
-/// that they hardly run again. With these flags V8 optimises only the hottest functions. The benchmarks do
-/// not use them.
+/// V8 flags that make workerd optimise only the hottest WebAssembly functions. Most workerd processes in the
+/// tests live for only seconds, and would otherwise spend a third of that time optimising code that they
+/// rarely run again. The benchmarks do not use these flags.
 const WORKERD_V8_FLAGS: &str = "--wasm-tiering-budget=2000000000 --no-wasm-inlining";
 
-/// Runs `files`, starting those of each queue in order. Only tests whose name contains `filter` run.
+/// Runs `files`, starting the files in each queue in order. If `filter` is set, runs only the tests whose
+/// name contains it.
 pub(super) fn run(
     workspace: &Workspace,
     ready: &TestEnvironment,
@@ -71,7 +76,7 @@ pub(super) fn run(
     });
 }
 
-/// Tests `at_once` files at a time, starting them in order.
+/// Calls `test` for each file in order, running up to `at_once` files concurrently.
 fn test_each(files: &[&TestFile], at_once: usize, test: impl Fn(&TestFile) + Sync) {
     let next = AtomicUsize::new(0);
     let take_files = || {
@@ -86,7 +91,8 @@ fn test_each(files: &[&TestFile], at_once: usize, test: impl Fn(&TestFile) + Syn
     });
 }
 
-/// Prints the file's output when it ends, so that the lines of two files never mix.
+/// Runs one test file and returns its outcome. The output is printed once the file finishes, so that output
+/// from concurrent files is not interleaved.
 fn run_file(
     workspace: &Workspace,
     ready: &TestEnvironment,
@@ -115,16 +121,16 @@ fn run_file(
         workspace.target().join("node-compile-cache"),
     );
     node.env("MINIFLARE_WORKERD_V8_FLAGS", WORKERD_V8_FLAGS);
-    // Without `--test`, which would only start a second process for the one file.
+    // Omit `--test`, which would just spawn a second process to run this single file.
     node.arg(format!("--test-timeout={}", test_timeout.as_millis()))
         .args(["--test-reporter=spec", "--test-reporter-destination=stdout"])
         .arg("--test-reporter=tap")
         .arg(format!("--test-reporter-destination={}", report.display()));
     if let Some(text) = filter {
         node.arg(format!("--test-name-pattern={}", literal_pattern(text)));
-        // If no test of a file matches, Node runs `after` without waiting for `before`, and nobody stops the
-        // deployment. Such a file cannot be skipped: many names are computed, so only running it shows
-        // whether one matches.
+        // Force Node to exit. If no test in a file matches the filter, Node runs the `after` hook without
+        // waiting for `before`, so the deployment is left running. Such files cannot be skipped in advance,
+        // because many test names are computed at run time.
         node.arg("--test-force-exit");
     }
     node.arg(file.path());
@@ -135,7 +141,8 @@ fn run_file(
     eprint!("{log}");
     let mut outcome = Outcome::from_tap(file.name(), &fs::read_to_string(report)?);
     if file.queue() == Queue::Background {
-        // Its times are mostly waiting, and would fill the list of the slowest tests.
+        // Background tests spend most of their time waiting for the CPU, so their timings would crowd the
+        // list of slowest tests.
         outcome.tests.clear();
     }
     Ok(outcome.with_exit_status(&log, status))
@@ -156,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_filter_is_taken_literally() {
+    fn literal_pattern_escapes_regex_metacharacters() {
         assert_eq!(literal_pattern("a.b (c) d"), "a\\.b \\(c\\) d");
     }
 }

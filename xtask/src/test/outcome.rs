@@ -1,13 +1,12 @@
-//! The result of one step, and how it is read from the reports of the test runners.
+//! Defines the outcome of one test step, and parses it from a test runner's report.
 
 use std::{process::ExitStatus, time::Duration};
 
 use super::counts::Counts;
 
-/// How many lines explain the failures of one file at the end of a run.
+/// The maximum number of lines of failure output shown for each file in the final summary.
 const REASON_LINES_MAX: usize = 20;
 
-/// How long one test ran.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct TestTiming {
     pub(super) time: Duration,
@@ -15,7 +14,7 @@ pub(super) struct TestTiming {
 }
 
 impl TestTiming {
-    /// Reads nextest's line for a passed test: `PASS [   0.002s] ( 1/20) crate module::test`.
+    /// Parses nextest's line for a passing test: `PASS [   0.002s] ( 1/20) crate module::test`.
     pub(super) fn from_nextest_line(line: &str) -> Option<Self> {
         let (seconds, rest) = line.trim().strip_prefix("PASS [")?.split_once("s] ")?;
         Some(Self {
@@ -25,17 +24,17 @@ impl TestTiming {
     }
 }
 
-/// The counts of a step, and the times of its tests if the runner reports them.
+/// A step's test counts, and the duration of each test if the runner reports it.
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
     pub(super) counts: Counts,
     pub(super) tests: Vec<TestTiming>,
-    /// The runner's own words on why tests failed.
+    /// An excerpt of the runner's output that explains the failures.
     pub(super) reasons: String,
 }
 
 impl Outcome {
-    /// Reads the TAP report of Node's test runner. Each test's name gets the prefix `file`.
+    /// Parses a TAP report from Node's test runner. Each test name is prefixed with `file`.
     pub(super) fn from_tap(file: &str, report: &str) -> Self {
         let mut outcome = Self::default();
         let mut name = "";
@@ -56,10 +55,10 @@ impl Outcome {
         outcome
     }
 
-    /// Reads the counts that end the `log` of `node --test`.
+    /// Parses the test counts at the end of a `node --test` log.
     pub(super) fn from_log(log: &str) -> Self {
         let mut counts: Counts = log.lines().filter_map(Counts::from_node_line).sum();
-        // Node counts a file in which no test was chosen as a passed test.
+        // Node counts a file with no matching tests as one passing test, so subtract those files.
         let is_empty_file = |line: &&str| line.starts_with('✔') && line.contains(".test.mjs (");
         for _ in log.lines().filter(is_empty_file) {
             counts.passed = counts.passed.saturating_sub(1);
@@ -70,8 +69,8 @@ impl Outcome {
         }
     }
 
-    /// Keeps the start of the list of failures that ends the `log` of Node's test runner. A runner that
-    /// crashed or was killed has printed no list, so then it keeps the log's last lines.
+    /// Records the first lines of the failure list at the end of Node's test `log`. A runner that crashed or
+    /// was killed prints no such list, in which case the last lines of the log are recorded instead.
     pub(super) fn with_failure_reasons(mut self, log: &str) -> Self {
         let list = log.split_once("failing tests:").map(|(_, list)| list);
         let lines = list.unwrap_or(log).lines();
@@ -83,7 +82,8 @@ impl Outcome {
         self
     }
 
-    /// Adds how Node's test runner ended. If it had to be killed, the error follows its `log`.
+    /// Records the exit status of Node's test runner and the failure output from its `log`. If the runner had
+    /// to be killed, the error is appended to the log.
     pub(super) fn with_exit_status(self, log: &str, status: anyhow::Result<ExitStatus>) -> Self {
         match status {
             Ok(status) => self.with_failure_reasons(log).with_success(status.success()),
@@ -100,7 +100,7 @@ impl Outcome {
     }
 }
 
-/// A step without counts of its own counts as one test.
+/// Converts a pass or fail result into an outcome that counts as one test.
 impl From<bool> for Outcome {
     fn from(passed: bool) -> Self {
         let mut outcome = Self::default().with_success(passed);
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_passed_test_of_nextest_has_a_time() {
+    fn from_nextest_line_returns_a_timing_only_for_passing_tests() {
         let read = TestTiming::from_nextest_line;
         assert_eq!(
             read("    PASS [   1.500s] ( 1/20) a b::c"),
@@ -143,14 +143,14 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_a_chosen_test_is_no_passed_test() {
+    fn from_log_does_not_count_a_file_with_no_matching_tests_as_passed() {
         let log = "✔ it holds (1.5ms)\n✔ rules/other.test.mjs (90ms)\nℹ tests 3\nℹ pass 2\nℹ fail 1\n";
         let counts = Outcome::from_log(log).counts;
         assert_eq!((counts.passed, counts.failed), (1, 1));
     }
 
     #[test]
-    fn a_log_without_a_list_of_failures_is_explained_by_its_end() {
+    fn failure_reasons_fall_back_to_the_log_tail_without_a_failure_list() {
         let log = format!("{}✖ the last\n\nkilled\n", "✔ an earlier one\n".repeat(30));
         let reasons = Outcome::default().with_failure_reasons(&log).reasons;
         assert!(reasons.ends_with("    ✖ the last\n    killed\n"));
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tap_report_times_its_tests_and_not_their_suites() {
+    fn from_tap_records_timings_for_tests_but_not_for_suites() {
         let report = "    not ok 1 - a - b\n      ---\n      duration_ms: 250\n      type: 'test'\n      ...\n\
             not ok 1 - suite\n  ---\n  duration_ms: 900\n  type: 'suite'\n  ...\n# pass 0\n# fail 1\n";
         let outcome = Outcome::from_tap("file", report);

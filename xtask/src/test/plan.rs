@@ -1,4 +1,4 @@
-//! Decides which tests a command line chooses.
+//! Determines which tests to run from the command-line arguments.
 
 use clap::ValueEnum as _;
 use fs_err as fs;
@@ -8,8 +8,8 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The files of the quick run: the product's main paths in workerd, Chromium and Node. They must pass on
-/// quick builds, with the npm packages of the root alone.
+/// The test files in the quick run, which cover the product's main paths in workerd, Chromium and Node. They
+/// must pass on quick (debug) builds with only the root npm packages installed.
 const MAIN_PATHS: &[&str] = &[
     "platform/durability",
     "platform/transport",
@@ -24,8 +24,8 @@ const MAIN_PATHS: &[&str] = &[
     "agents/serve",
 ];
 
-/// The files of [`Queue::Waiting`]. Together they should take about as long as the busy queue, or a core is
-/// partly idle at the end.
+/// The test files in [`Queue::Waiting`]. In total they should take about as long as those in [`Queue::Busy`],
+/// or a core will be partly idle at the end of the run.
 const WAITING: &[&str] = &[
     "agents/agent_object",
     "agents/commands",
@@ -65,11 +65,11 @@ const WAITING: &[&str] = &[
     "release/logins",
 ];
 
-/// The files of [`Queue::Background`].
+/// The test files in [`Queue::Background`].
 const BACKGROUND: &[&str] = &["agents/planted_mistakes", "agents/simulated_year"];
 
-/// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes
-/// release builds.
+/// The test files that are skipped on quick (debug) builds. `platform/size` checks the size budgets, and
+/// `platform/wrangler` has wrangler make release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
 const QUICK_LEAVES_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds the other crates, more seeds,\n\
@@ -84,21 +84,20 @@ const FILE_SUFFIX: &str = ".test.mjs";
 /// How much of each layer runs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Scope {
-    /// The tests that show soonest whether the product works.
+    /// The tests that show most quickly whether the product works.
     Quick,
-    /// Every test.
     All,
 }
 
-/// Where a file waits for its turn. The queues run side by side.
+/// The queue that schedules a test file. The queues run in parallel.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Queue {
-    /// Files that keep a core busy. One runs for each core.
+    /// CPU-bound files. The queue runs one file per core.
     Busy,
-    /// Long files that wait for timers, and use two thirds of a core or less. One runs for every two cores.
+    /// Long-running files that wait on timers and use at most two thirds of a core. The queue runs one file
+    /// per two cores.
     Waiting,
-    /// Files that only compute, and wait for nothing with a deadline. Each must give its work the lowest
-    /// priority.
+    /// Compute-only files that have no deadlines to meet. Each must run its work at the lowest priority.
     Background,
 }
 
@@ -106,7 +105,7 @@ pub(super) enum Queue {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct TestFile {
     layer: Layer,
-    /// The path below `tests`, without [`FILE_SUFFIX`].
+    /// The path relative to `tests`, without [`FILE_SUFFIX`].
     name: String,
 }
 
@@ -115,7 +114,7 @@ impl TestFile {
         self.layer
     }
 
-    /// Such as `browser/demo`.
+    /// Returns the test file's name, such as `browser/demo`.
     pub(super) fn name(&self) -> &str {
         &self.name
     }
@@ -130,7 +129,7 @@ impl TestFile {
         }
     }
 
-    /// The path below the root of the checkout.
+    /// Returns the test file's path relative to the root of the checkout.
     pub(super) fn path(&self) -> String {
         test_file_path(&self.name)
     }
@@ -140,7 +139,7 @@ fn test_file_path(name: &str) -> String {
     format!("tests/{name}{FILE_SUFFIX}")
 }
 
-/// The tests that one command line chooses.
+/// The tests selected by the command-line arguments.
 #[derive(Debug)]
 pub(super) struct Plan {
     scope: Scope,
@@ -174,8 +173,8 @@ impl Plan {
         }
     }
 
-    /// The quick run must work with Rust and Node alone, so it drops its tests in a browser. Any other run
-    /// keeps them, and fails.
+    /// Adapts the plan to a machine without Chromium. The quick run drops its browser tests, because it must
+    /// work with only Rust and Node installed. Any other run keeps them and will fail.
     pub(super) fn without_chromium(mut self) -> Self {
         if self.scope == Scope::Quick {
             self.layers.retain(|layer| *layer != Layer::Browser);
@@ -187,33 +186,33 @@ impl Plan {
         self.layers.contains(&layer)
     }
 
-    /// The chosen layers that test the built product, each with the files of its folder.
+    /// Returns the selected layers that test the built product. Each has its own folder of test files.
     pub(super) fn built_layers(&self) -> impl Iterator<Item = Layer> {
         let is_built = |layer: &Layer| !matches!(layer, Layer::Unit | Layer::Rules);
         self.layers.iter().copied().filter(is_built)
     }
 
-    /// Only tests whose name contains this text run.
+    /// Returns the test name filter, if any. Only tests whose name contains this text are run.
     pub(super) fn filter(&self) -> Option<&str> {
         self.filter.as_deref()
     }
 
-    /// Whether quick builds are enough.
+    /// Whether the tests use quick (debug) builds instead of release builds.
     pub(super) fn is_debug(&self) -> bool {
         self.debug
     }
 
-    /// Whether tests run that the quick run leaves out.
+    /// Whether the plan includes the tests that the quick run skips.
     pub(super) fn has_thorough_tests(&self) -> bool {
         self.scope != Scope::Quick
     }
 
-    /// Whether the simulations must find a sample of the mutants.
+    /// Whether the plan includes checking that the simulations detect a sample of the mutants.
     pub(super) fn has_mutants(&self) -> bool {
         self.has_layer(Layer::Unit) && self.has_thorough_tests() && self.filter.is_none()
     }
 
-    /// Tells the reader what did not run.
+    /// Returns a note for the summary that describes what the quick run skipped, or `None` for any other run.
     pub(super) fn describe_skipped(&self) -> Option<String> {
         match self.scope {
             Scope::All => None,
@@ -222,8 +221,8 @@ impl Plan {
         }
     }
 
-    /// The chosen files, in the order in which they start.
-    /// Fails if a layer's folder cannot be read, or a list of this module names no file.
+    /// Returns the selected test files in the order in which they should start. Fails if a layer's folder
+    /// cannot be read, or if a list in this module names a file that does not exist.
     pub(super) fn files(&self, workspace: &Workspace) -> anyhow::Result<Vec<TestFile>> {
         for name in [MAIN_PATHS, WAITING, BACKGROUND, RELEASE_ONLY].concat() {
             let path = test_file_path(name);
@@ -244,7 +243,8 @@ impl Plan {
         }
         files.retain(|file| self.scope == Scope::All || MAIN_PATHS.contains(&file.name()));
         files.retain(|file| !(self.debug && RELEASE_ONLY.contains(&file.name())));
-        // The release has the longest files. They start first, so that none of them runs alone at the end.
+        // The release tests take the longest, so start them first to avoid one of them running alone at the
+        // end.
         files.sort_by_key(|file| (file.layer != Layer::Release, file.layer, file.name.clone()));
         Ok(files)
     }
@@ -274,14 +274,14 @@ mod tests {
     }
 
     #[test]
-    fn a_named_layer_runs_whole_and_on_release_builds() {
+    fn naming_a_layer_selects_all_its_tests_and_defaults_to_release_builds() {
         assert_eq!(names("browser"), names("browser --all"));
         assert!(!plan("browser").is_debug());
         assert!(plan("browser --debug").is_debug() && plan("").is_debug());
     }
 
     #[test]
-    fn without_chromium_only_the_quick_run_skips_the_browser_and_it_says_so() {
+    fn missing_chromium_skips_browser_tests_with_a_notice_but_only_in_the_quick_run() {
         let says_so = |plan: &Plan| {
             plan.describe_skipped()
                 .is_some_and(|text| text.contains("SKIPPED"))
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_searches_all_tests_and_skips_the_mutants() {
+    fn a_filter_selects_all_test_files_and_skips_the_mutants() {
         assert_eq!(names("--filter reload"), names("--all"));
         let plan = plan("--filter reload");
         assert!(plan.has_thorough_tests() && !plan.has_mutants());

@@ -1,4 +1,4 @@
-//! Builds and installs what the chosen layers need, and nothing else.
+//! Builds and installs only the prerequisites of the selected test layers.
 
 use std::{collections::BTreeSet, process::Command};
 
@@ -33,7 +33,8 @@ enum Prerequisite {
 
 const CHROMIUM: Prerequisite = Prerequisite::Browser(Browser::Chromium);
 
-/// The needs of a layer's main paths, and the further needs of its other files.
+/// Returns two lists: the prerequisites of the layer's quick-run files, and the additional prerequisites of
+/// its other files.
 fn layer_prerequisites(layer: Layer) -> (&'static [Prerequisite], &'static [Prerequisite]) {
     use Prerequisite::{
         Agent, Gateway, HistoryChecker, Logins, Python, Release, StoreSuite, TestWorker, TonicClient, XmtpSdk,
@@ -49,7 +50,8 @@ fn layer_prerequisites(layer: Layer) -> (&'static [Prerequisite], &'static [Prer
     }
 }
 
-/// The browser that only this file needs. Where it cannot be installed, the other files still run.
+/// Returns the browser that only `file` needs, if any. If that browser cannot be installed, the other files
+/// still run.
 fn dedicated_browser(file: &TestFile) -> Option<Browser> {
     match file.name() {
         "browser/firefox" => Some(Browser::Firefox),
@@ -77,7 +79,8 @@ impl Prerequisite {
         }
     }
 
-    /// Whether it comes from a registry, and so can be met beside the builds.
+    /// Whether this prerequisite is downloaded from a package registry, and can therefore be installed in
+    /// parallel with the builds.
     fn is_download(self) -> bool {
         matches!(
             self,
@@ -85,7 +88,6 @@ impl Prerequisite {
         )
     }
 
-    /// Builds or installs it.
     fn provide(self, workspace: &Workspace, tools: &Tools, plan: &Plan) -> anyhow::Result<()> {
         let options = build_options(plan);
         let build = |part, options| build::parts(workspace, tools, &[part], options);
@@ -106,20 +108,20 @@ impl Prerequisite {
     }
 }
 
-/// The tools and builds that exist for the tests.
+/// The installed tools, and the test layers whose prerequisites are available.
 pub(super) struct TestEnvironment {
     tools: Tools,
     layers: Vec<Layer>,
 }
 
 impl TestEnvironment {
-    /// Whether all needs of `file` are met.
+    /// Whether all prerequisites of `file` are available.
     pub(super) fn can_run(&self, file: &TestFile) -> bool {
         self.layers.contains(&file.layer())
             && dedicated_browser(file).is_none_or(|browser| browser.find().is_some())
     }
 
-    /// A command that runs Node, and tells the tests where the browsers are.
+    /// Returns a command that runs Node, with the browser paths set in its environment.
     pub(super) fn node(&self) -> Command {
         let mut node = self.tools.node();
         for browser in Browser::ALL {
@@ -129,8 +131,9 @@ impl TestEnvironment {
     }
 }
 
-/// Meets the needs of `plan` and its `files`, each as a step of `summary`. A failure stops only the layers
-/// that have that need. Returns nothing if there is no file, or if the build failed that all layers need.
+/// Builds or installs the prerequisites of `plan` and `files`, recording each as a step in `summary`. A
+/// failed prerequisite disables only the layers that depend on it. Returns `None` if `files` is empty or if
+/// the build shared by all layers fails.
 pub(super) fn prepare(
     workspace: &Workspace,
     tools: &Tools,
@@ -149,7 +152,7 @@ pub(super) fn prepare(
             .map(Prerequisite::Browser),
     );
     let (downloads, builds): (Vec<_>, _) = needs.into_iter().partition(|need| need.is_download());
-    // Meets each need, and returns those that failed.
+    // Builds or installs each prerequisite, and returns the ones that failed.
     let meet = |mut needs: Vec<Prerequisite>| {
         needs.retain(|need| {
             let met = summary.prepare(need.name(), || need.provide(workspace, tools, plan));
@@ -179,7 +182,8 @@ pub(super) fn prepare(
     })
 }
 
-/// Makes the builds of [`prepare`], and installs only the tools that they need. Stops at the first failure.
+/// Runs the same builds as [`prepare`], installing only the tools that those builds need. Stops at the first
+/// failure.
 pub(super) fn build_only(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> {
     if plan.built_layers().next().is_none() {
         return Ok(());
@@ -199,7 +203,7 @@ fn plan_prerequisites(plan: &Plan) -> BTreeSet<Prerequisite> {
     needs.collect()
 }
 
-/// The needs of those files of `layer` that `plan` chooses.
+/// Returns the prerequisites of the files that `plan` selects in `layer`.
 fn chosen_prerequisites(plan: &Plan, layer: Layer) -> Vec<Prerequisite> {
     match layer_prerequisites(layer) {
         (main, further) if plan.has_thorough_tests() => [main, further].concat(),
@@ -214,7 +218,8 @@ fn build_options(plan: &Plan) -> Options {
     }
 }
 
-/// Builds what every layer needs. No main path reads the API reference.
+/// Builds the parts that every layer needs. The quick run skips the API reference, because none of its tests
+/// read it.
 fn build_for_all(workspace: &Workspace, tools: &Tools, plan: &Plan) -> anyhow::Result<()> {
     let mut parts = vec![Part::Worker, Part::Client, Part::Site];
     parts.extend(plan.has_thorough_tests().then_some(Part::Reference));

@@ -1,5 +1,5 @@
-//! Runs `npm test`, which is the layer of rules, and counts its tests. They run on the sources, and so wait
-//! for no build.
+//! Runs the `rules` test layer with `npm test` and counts the results. These tests run directly on the
+//! sources, so they do not wait for a build.
 
 use std::time::Duration;
 
@@ -8,11 +8,12 @@ use fs_err as fs;
 use super::{node::literal_pattern, outcome::Outcome};
 use crate::{children, tools::Tools, workspace::Workspace};
 
-/// How long the command may print nothing before it counts as hung. It shares the cores with the builds.
+/// How long `npm test` may produce no output before it is considered hung. It competes with the builds for
+/// CPU time.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1800);
 
-/// Only tests whose name contains `filter` run. Prints the output at the end, so that it does not mix with
-/// that of the builds.
+/// Runs `npm test`, restricted to tests whose name contains `filter` if it is set. The output is printed at
+/// the end, so that it is not interleaved with build output.
 pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) -> anyhow::Result<Outcome> {
     let reports = workspace.target().join("test-reports");
     fs::create_dir_all(&reports)?;
@@ -21,7 +22,8 @@ pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) ->
     let mut node = tools.node();
     node.args(["--run", "test"]).env("FORCE_COLOR", "0");
     if let Some(text) = filter {
-        // After the script's files, Node would take the option for another file.
+        // Pass the option through `NODE_OPTIONS`. On the command line it would follow the script's file list,
+        // and Node would treat it as another file.
         let pattern = literal_pattern(text).replace('\\', r"\\").replace('"', r#"\""#);
         node.env("NODE_OPTIONS", format!("--test-name-pattern=\"{pattern}\""));
     }

@@ -1,10 +1,11 @@
-//! How many times their usual seeds, kills and rounds the tests run (decision 0044).
+//! The multiplier for the number of seeds, process kills and rounds that the tests run (decision 0044).
 
 use std::{env, ffi::OsStr, num::NonZeroU16, time::Duration};
 
 use anyhow::Context as _;
 
-/// The tests inherit this variable, and read it themselves so that it also works when they run by hand.
+/// The environment variable that sets the scale. The tests inherit it and read it themselves, so it also
+/// works when they are run without xtask.
 const VARIABLE: &str = "CONCLAVE_TEST_SCALE";
 
 /// A factor from 1 to 65,535.
@@ -14,7 +15,8 @@ pub(super) struct Scale(NonZeroU16);
 impl Scale {
     const USUAL: Self = Self(NonZeroU16::MIN);
 
-    /// It is 1 if the variable is not set. Any value but a number in range fails, also an empty one.
+    /// Reads the scale from `CONCLAVE_TEST_SCALE`, defaulting to 1 if it is unset. Fails if the value is
+    /// empty or not a whole number from 1 to 65,535.
     pub(super) fn from_environment() -> anyhow::Result<Self> {
         env::var_os(VARIABLE).map_or(Ok(Self::USUAL), |text| Self::parse(&text))
     }
@@ -26,7 +28,7 @@ impl Scale {
             .with_context(|| format!("{VARIABLE} is {text:?}, but must be a whole number from 1 to 65535"))
     }
 
-    /// Stretches a time limit, so that it fits the larger work.
+    /// Multiplies a time limit by the scale, to allow for the extra work.
     pub(super) fn stretch(self, limit: Duration) -> Duration {
         limit * u32::from(self.0.get())
     }
@@ -37,14 +39,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scale_above_one_stretches_the_limits() -> anyhow::Result<()> {
+    fn stretch_multiplies_a_time_limit_by_the_scale() -> anyhow::Result<()> {
         let five = Scale::parse("5".as_ref())?;
         assert_eq!(five.stretch(Duration::from_secs(60)), Duration::from_secs(300));
         Ok(())
     }
 
     #[test]
-    fn a_value_that_is_no_factor_is_rejected_by_name() {
+    fn an_invalid_scale_is_rejected_with_an_error_that_names_the_variable() {
         for text in ["", "0", "-1", "1.5", "many", "65536"] {
             let error = Scale::parse(text.as_ref()).expect_err(text);
             assert!(error.to_string().starts_with(VARIABLE), "{error}");

@@ -1,4 +1,4 @@
-//! Runs the steps of a test run, records their times and outcomes, and writes the closing lines.
+//! Runs the steps of a test run, records their durations and outcomes, and formats the final summary.
 
 use std::{
     cmp::Reverse,
@@ -22,17 +22,18 @@ struct Step {
     outcome: Outcome,
 }
 
-/// The finished steps. Threads share it.
+/// The results of the finished steps, shared between threads.
 #[derive(Debug, Default)]
 pub(super) struct Summary {
     steps: Mutex<Vec<Step>>,
-    /// The steps and files that failed, each with its reasons. The end of a long log may be all that a reader
-    /// gets.
+    /// The failed steps and files, each with its failure output. They are repeated in the summary because a
+    /// reader may see only the end of a long log.
     failures: Mutex<Vec<String>>,
 }
 
 impl Summary {
-    /// Runs a step that tests depend on. An error is printed and counts as one failed test.
+    /// Runs a setup step that tests depend on. If it returns an error, the error is printed and counts as one
+    /// failed test.
     pub(super) fn prepare<T>(&self, name: &str, step: impl FnOnce() -> anyhow::Result<T>) -> Option<T> {
         let (time, result) = timed(name, step);
         self.add(
@@ -44,12 +45,13 @@ impl Summary {
         result
     }
 
-    /// Runs a step that tests something. An error is printed and counts as one failed test.
+    /// Runs a test step. If it returns an error, the error is printed and counts as one failed test.
     pub(super) fn test(&self, name: &str, step: impl FnOnce() -> anyhow::Result<Outcome>) {
         self.test_part(name, name, step);
     }
 
-    /// As [`Self::test`], for one `part` of the step `name`. The times and counts of a step's parts add up.
+    /// Like [`Self::test`], but for one `part` of the step `name`. The durations and counts of a step's parts
+    /// are summed.
     pub(super) fn test_part(&self, name: &str, part: &str, step: impl FnOnce() -> anyhow::Result<Outcome>) {
         let (time, outcome) = timed(part, step);
         self.add(name, part, time, outcome.unwrap_or_else(|| false.into()));
@@ -74,13 +76,13 @@ impl Summary {
         lock(&self.steps).iter().map(|step| step.outcome.counts).sum()
     }
 
-    /// Whether some test ran, and nothing failed.
+    /// Whether at least one test passed and nothing failed.
     pub(super) fn is_success(&self) -> bool {
         let total = self.total();
         total.failed == 0 && total.passed > 0
     }
 
-    /// The closing lines: the slowest tests, each step, the failures, `remark`, and last of all the total.
+    /// Formats the summary: the slowest tests, each step, the failures, `remark`, and finally the total.
     pub(super) fn text(&self, remark: Option<&str>) -> String {
         let total = self.total();
         let steps = lock(&self.steps);
@@ -117,7 +119,7 @@ fn row(time: Duration, text: &str) -> String {
     format!("{:8.1} s  {text}\n", time.as_secs_f64())
 }
 
-/// Is empty without `rows`.
+/// Formats `rows` under `title`, or returns an empty string if there are no rows.
 fn section(title: &str, rows: impl Iterator<Item = String>) -> String {
     let rows: String = rows.collect();
     if rows.is_empty() {
@@ -145,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ten_slowest_tests_of_all_parts_are_listed_and_the_total_comes_last() {
+    fn the_summary_lists_the_ten_slowest_tests_and_ends_with_the_total() {
         let summary = Summary::default();
         for seconds in 1..=12 {
             summary.test_part("layer", "file", || Ok(passed_in(seconds)));
@@ -159,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_build_fails_the_run_and_is_named() {
+    fn a_failed_build_fails_the_run_and_is_listed_in_the_summary() {
         let summary = Summary::default();
         summary.test("a test", || Ok(true.into()));
         assert_eq!(summary.prepare::<()>("a build", || anyhow::bail!("broken")), None);
@@ -172,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_file_is_listed_with_its_reason() {
+    fn the_summary_lists_a_failed_file_with_its_failure_output() {
         let summary = Summary::default();
         let log = "✔ another\n✖ failing tests:\n\n✖ it holds\n  1 !== 2\n";
         summary.test("a file", || Ok(Outcome::from(false).with_failure_reasons(log)));
@@ -184,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_a_test_is_no_success() {
+    fn a_run_that_executes_no_tests_fails() {
         let summary = Summary::default();
         summary.prepare("a build", || Ok(()));
         assert!(!summary.is_success());

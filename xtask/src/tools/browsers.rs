@@ -1,4 +1,4 @@
-//! Finds the browsers of the tests, or installs them from Debian's packages if possible.
+//! Finds the browsers that the tests use, or installs them from Debian packages if possible.
 
 use std::{env, path::PathBuf};
 
@@ -6,12 +6,11 @@ use anyhow::{Context as _, bail};
 
 use super::debian;
 
-/// A browser that tests run in.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum Browser {
     Chromium,
     Firefox,
-    /// The engine of Safari, as WebKitGTK. The tests start its WebDriver server on a virtual display.
+    /// Safari's engine, in its WebKitGTK port. The tests start its WebDriver server on a virtual display.
     WebKit,
 }
 
@@ -26,7 +25,8 @@ impl Browser {
         }
     }
 
-    /// The variable that overrides the program's path, and passes the chosen path to the tests.
+    /// Returns the environment variable that overrides the browser's path. The same variable passes the
+    /// chosen path to the tests.
     pub(crate) fn env_variable(self) -> &'static str {
         match self {
             Self::Chromium => "CONCLAVE_CHROMIUM",
@@ -35,7 +35,7 @@ impl Browser {
         }
     }
 
-    /// The executable names to search for.
+    /// Returns the executable names to search for on `PATH`.
     fn programs(self) -> &'static [&'static str] {
         match self {
             Self::Chromium => &[
@@ -51,7 +51,7 @@ impl Browser {
 
     fn packages(self) -> &'static [&'static str] {
         match self {
-            // The tests prefer the headless shell, whose pages cost a quarter of the CPU.
+            // The tests prefer the headless shell, whose pages use a quarter as much CPU time.
             Self::Chromium => &["chromium", "chromium-headless-shell"],
             Self::Firefox => &["firefox-esr"],
             Self::WebKit => &["webkit2gtk-driver", "xvfb"],
@@ -69,8 +69,8 @@ impl Browser {
         }
     }
 
-    /// Whether the browser is there or can be installed. One that the user has named counts, so that a wrong
-    /// path is an error.
+    /// Whether the browser is installed or can be installed. A path set by the user always counts as
+    /// available, so that a wrong path causes an error instead of skipping the tests.
     pub(crate) fn is_obtainable(self) -> bool {
         env::var_os(self.env_variable()).is_some() || self.find().is_some() || debian::can_install()
     }

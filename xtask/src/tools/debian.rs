@@ -4,7 +4,7 @@ use std::{path::Path, process::Command};
 
 use crate::{children, progress};
 
-/// Whether packages can be installed here.
+/// Whether apt-get is available and this process is running as root.
 pub(crate) fn can_install() -> bool {
     Path::new("/usr/bin/apt-get").exists() && rustix::process::geteuid().is_root()
 }

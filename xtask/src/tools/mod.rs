@@ -1,7 +1,7 @@
-//! Finds and installs the tools that builds and tests use. Start at `Tools::install`.
+//! Finds and installs the tools that builds and tests use. The entry point is `Tools::install`.
 //!
-//! The root `package.json` and its lock file pin the npm packages; the constants here specify the rest. All
-//! tools come from package registries, because some machines can reach nothing else.
+//! The root `package.json` and its lock file pin the npm packages, and the constants here specify the rest.
+//! All tools come from package registries, because some machines have no other network access.
 
 pub(crate) mod browsers;
 mod debian;
@@ -29,7 +29,7 @@ pub(crate) const WASM_TARGET: &str = "wasm32-unknown-unknown";
 pub(crate) struct Version(pub(crate) u32, pub(crate) u32, pub(crate) u32);
 
 impl Version {
-    /// Reads `v22.12.0` or `22.12.0`; a suffix after the third number is ignored.
+    /// Parses a version such as `v22.12.0` or `22.12.0`, ignoring any suffix after the third number.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut numbers = text.trim().trim_start_matches('v').splitn(3, '.').map(|part| {
             let digits = part
@@ -51,7 +51,6 @@ impl std::fmt::Display for Version {
     }
 }
 
-/// The installed tools.
 #[derive(Clone, Debug)]
 pub(crate) struct Tools {
     root: PathBuf,
@@ -59,19 +58,20 @@ pub(crate) struct Tools {
 }
 
 impl Tools {
-    /// Installs the tools of the builds and of the quick tests; fast if none is missing. An error tells the
-    /// user what to install.
+    /// Installs the tools needed for builds and the quick tests, returning quickly if none is missing. The
+    /// error tells the user what to install.
     pub(crate) fn install(workspace: &Workspace) -> anyhow::Result<Self> {
         Self::install_with(workspace, Packages::Basic)
     }
 
-    /// As [`Self::install`], and installs the large tools that only the other tests and the benchmarks run.
+    /// Like [`Self::install`], but also installs the large tools that only the full test suite and the
+    /// benchmarks need.
     pub(crate) fn install_for_all_tests(workspace: &Workspace) -> anyhow::Result<Self> {
         Self::install_with(workspace, Packages::All)
     }
 
     fn install_with(workspace: &Workspace, packages: Packages) -> anyhow::Result<Self> {
-        // A second npm would delete the files that the first is unpacking.
+        // Take a lock, because a concurrent npm process would delete the files that this one is unpacking.
         let _turn = lock::acquire(workspace, "installation")?;
         install_target(workspace, WASM_TARGET)?;
         npm::install(workspace, packages)?;
@@ -81,25 +81,26 @@ impl Tools {
         })
     }
 
-    /// Installs the npm packages of a folder that has its own lock file; fast if they are there. `folder` is
-    /// relative to the root. Fails if npm does.
+    /// Installs the npm packages of a folder that has its own lock file, unless they are up to date. `folder`
+    /// is relative to the root. Fails if npm fails.
     pub(crate) fn install_standalone(&self, workspace: &Workspace, folder: &str) -> anyhow::Result<()> {
         let _turn = lock::acquire(workspace, "installation")?;
         npm::install_standalone(workspace, folder, &self.node.path)
     }
 
-    /// A command that runs Node in the root of the checkout.
+    /// Returns a command that runs Node in the root of the checkout.
     pub(crate) fn node(&self) -> Command {
         let mut command = Command::new(&self.node.program);
         command.current_dir(&self.root).env("PATH", &self.node.path);
         command
     }
 
-    /// A command that runs a program of an npm package with this Node. `script` is relative to the root.
+    /// Returns a command that runs an npm package's executable with the selected Node first on `PATH`.
+    /// `script` is relative to the root.
     ///
     /// # Errors
     ///
-    /// The package is not installed.
+    /// Fails if the package is not installed.
     pub(crate) fn npm_program(&self, script: &str) -> anyhow::Result<Command> {
         let script = self.root.join(script);
         anyhow::ensure!(
@@ -112,11 +113,11 @@ impl Tools {
         Ok(command)
     }
 
-    /// The native esbuild, run in the root of the checkout.
+    /// Returns a command that runs the native esbuild binary in the root of the checkout.
     ///
     /// # Errors
     ///
-    /// The package brings none for this machine.
+    /// Fails if no esbuild binary is installed for this platform.
     pub(crate) fn esbuild(&self) -> anyhow::Result<Command> {
         let mut command = Command::new(npm::platform_binary(
             &self.root,
@@ -137,11 +138,10 @@ impl Tools {
 /// One tool's line in the `doctor` report.
 #[derive(Clone, Debug)]
 pub(crate) struct ToolStatus {
-    /// The tool.
     pub(crate) name: &'static str,
-    /// The version wanted, in words.
+    /// A human-readable description of the required version.
     pub(crate) wanted: String,
-    /// The version found.
+    /// The installed version or path, or `None` if the tool is missing.
     pub(crate) found: Option<String>,
     /// How to fix a missing tool or a wrong version.
     pub(crate) remedy: Option<String>,
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_are_read_with_and_without_a_v_and_compared_by_number() {
+    fn versions_parse_with_an_optional_v_prefix_and_compare_numerically() {
         assert_eq!(Version::parse("v22.12.0\n"), Some(Version(22, 12, 0)));
         assert_eq!(Version::parse("24.1.3-nightly"), Some(Version(24, 1, 3)));
         assert_eq!(Version::parse("22.9"), Some(Version(22, 9, 0)));

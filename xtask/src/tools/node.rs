@@ -1,4 +1,5 @@
-//! Finds Node: the pinned one from the npm package `node`, otherwise the system's if it is new enough.
+//! Finds a Node executable: the pinned one from the `node` npm package, or else the system's if it is new
+//! enough.
 
 use std::{
     ffi::OsString,
@@ -11,18 +12,18 @@ use anyhow::Context as _;
 use super::{NODE_VERSION_MIN, ToolStatus, Version};
 use crate::{children, workspace::Workspace};
 
-/// Where the npm package puts its Node, below the root.
+/// The path of the Node executable from the `node` npm package, relative to the root.
 const NPM_NODE_PATH: &str = "node_modules/node/bin/node";
 
-/// A Node that is new enough.
+/// A Node installation that meets the minimum version.
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub(super) program: PathBuf,
-    /// A `PATH` on which this Node comes first.
+    /// A `PATH` value in which this Node installation takes precedence.
     pub(super) path: OsString,
 }
 
-/// Finds a Node that is new enough, or fails.
+/// Finds a Node installation that meets the minimum version. Fails if Node is missing or too old.
 pub(super) fn find(workspace: &Workspace) -> anyhow::Result<Node> {
     let brought = workspace.path(NPM_NODE_PATH);
     let (program, version) = find_preferred(&brought).with_context(|| {
@@ -63,7 +64,8 @@ pub(super) fn check_installed(workspace: &Workspace) -> ToolStatus {
     }
 }
 
-/// Prefers the npm package's Node, because CI has run the tests only on that version.
+/// Returns the path and version of the Node executable to use. Prefers the one from the npm package, because
+/// CI has run the tests only on that version.
 fn find_preferred(npm_node: &Path) -> Option<(PathBuf, Version)> {
     [npm_node, Path::new("node")]
         .into_iter()

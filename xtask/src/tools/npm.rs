@@ -25,17 +25,19 @@ const REPORTED_PACKAGES: &[&str] = &[
 /// Flags that turn off npm's audit request, funding messages and warnings.
 const QUIET_FLAGS: &[&str] = &["--no-audit", "--no-fund", "--loglevel=error"];
 
-/// Which of the packages in the lock file are installed.
+/// The subset of the lock file's packages to install.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Packages {
-    /// Those of the root and of the reference's generator.
+    /// The dependencies of the root package and of the API reference generator.
     Basic,
-    /// Also those of the workspaces in `tests`: other runtimes, bundlers and a chain node.
+    /// All packages, including those of the workspaces in `tests`: other runtimes, bundlers and a blockchain
+    /// node.
     All,
 }
 
 impl Packages {
-    /// The stamp's name, a package that only this choice installs, and npm's flags.
+    /// Returns the stamp's name, a package whose presence shows that this subset is installed, and the flags
+    /// for npm.
     fn install_plan(self) -> (&'static str, &'static str, &'static [&'static str]) {
         match self {
             Self::Basic => (
@@ -48,11 +50,11 @@ impl Packages {
     }
 }
 
-/// Installs `packages` if they are missing or the lock file changed.
+/// Installs `packages` if they are missing or the lock file has changed.
 ///
 /// # Errors
 ///
-/// npm is missing or does not succeed.
+/// Fails if npm is missing or exits with an error.
 pub(super) fn install(workspace: &Workspace, packages: Packages) -> anyhow::Result<()> {
     let stamp = |name| Stamp::new(workspace, name, &["package.json", "package-lock.json"], &[]);
     let modules = workspace.path("node_modules");
@@ -64,7 +66,8 @@ pub(super) fn install(workspace: &Workspace, packages: Packages) -> anyhow::Resu
     }
     let (name, _, flags) = packages.install_plan();
     stamp(name)?.invalidate()?;
-    // `npm ci` is exact but deletes node_modules first, so use it only for a fresh checkout.
+    // `npm ci` follows the lock file exactly but deletes node_modules first, so use it only for a fresh
+    // checkout.
     let verb = if modules.exists() { "install" } else { "ci" };
     progress::step(format_args!("npm {verb}"));
     let mut npm = Command::new("npm");
@@ -79,7 +82,8 @@ pub(super) fn install(workspace: &Workspace, packages: Packages) -> anyhow::Resu
     stamp(name)?.save()
 }
 
-/// Installs exactly the lock file of `folder`, if it changed. `path` is the `PATH` that has the tests' Node.
+/// Runs `npm ci` in `folder` unless its packages are up to date. `path` is a `PATH` value that contains the
+/// Node executable used by the tests.
 pub(super) fn install_standalone(workspace: &Workspace, folder: &str, path: &OsStr) -> anyhow::Result<()> {
     let [package, lock] = ["package.json", "package-lock.json"].map(|file| format!("{folder}/{file}"));
     let name = format!("npm-{}", folder.replace('/', "-"));
@@ -100,8 +104,8 @@ pub(super) fn install_standalone(workspace: &Workspace, folder: &str, path: &OsS
 
 /// Locates a binary in a platform-specific npm package, such as `SCOPE/linux-x64/bin/…`.
 ///
-/// If `scope` includes a name (`@cloudflare/workerd`), the platform is appended with a hyphen. `x64` is the
-/// publisher's name for x86-64.
+/// If `scope` includes a package name (`@cloudflare/workerd`), the platform is appended with a hyphen. `x64`
+/// is the name that the package's publisher uses for the x86-64 architecture.
 pub(super) fn platform_binary(root: &Path, scope: &str, x64: &str, program: &str) -> anyhow::Result<PathBuf> {
     let system = match std::env::consts::OS {
         "macos" => "darwin",
@@ -156,8 +160,8 @@ mod tests {
     use super::package_json;
     use crate::workspace::Workspace;
 
-    /// Whether the package at `place` can resolve `name`. Like Node, searches its own folder and then each
-    /// parent.
+    /// Whether the package at `place` can resolve the dependency `name`. Like Node, this searches the
+    /// package's own folder and then each parent.
     fn resolves(packages: &Map<String, Value>, place: &str, name: &str) -> bool {
         let mut folder = place;
         loop {
@@ -174,7 +178,7 @@ mod tests {
 
     // `npm install` silently repairs an incomplete lock file, but `npm ci` in CI rejects it.
     #[test]
-    fn the_lock_file_has_every_package_that_another_one_asks_for() {
+    fn the_lock_file_contains_every_dependency_of_every_locked_package() {
         let lock =
             package_json(&Workspace::current().path("package-lock.json")).expect("the lock file is JSON");
         let packages = lock

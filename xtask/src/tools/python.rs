@@ -1,4 +1,4 @@
-//! Creates the virtual environment in which the tests run Python's clients of gRPC and MCP.
+//! Creates the virtual environment in which the tests run the Python gRPC and MCP clients.
 
 use std::{
     env,
@@ -14,16 +14,17 @@ use crate::{children, stamp::Stamp, workspace::Workspace};
 /// The environment's folder in target/, and the name of its stamp.
 const FOLDER: &str = "python";
 
-/// The pinned packages.
+/// The requirements file that pins the Python packages.
 const REQUIREMENTS: &str = "tests/support/callers/requirements.txt";
 
-/// The oldest Python that those packages support.
+/// The minimum Python version that the pinned packages support.
 const VERSION_MIN: Version = Version(3, 11, 0);
 
-/// Checks for the modules that create a virtual environment, which a system Python may lack.
+/// A Python snippet that checks for the modules needed to create a virtual environment, which a system Python
+/// may lack.
 const ENVIRONMENT_MODULES: &str = "import ensurepip, venv";
 
-/// Installs the packages for `target/python/bin/python`. Fast if they are already there.
+/// Installs the pinned packages for `target/python/bin/python`, unless they are up to date.
 ///
 /// # Errors
 /// Fails if Python or the packages are missing and cannot be installed.
@@ -73,7 +74,7 @@ fn find_or_install() -> anyhow::Result<PathBuf> {
         .with_context(|| format!("apt-get installed python3, and no Python {VERSION_MIN} with venv is found"))
 }
 
-/// A Python that is new enough and can make environments.
+/// Finds a Python on `PATH` that is new enough and can create virtual environments.
 fn find() -> Option<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
     env::split_paths(&path)

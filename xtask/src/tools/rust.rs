@@ -48,7 +48,7 @@ pub(super) fn check_installed(workspace: &Workspace) -> Vec<ToolStatus> {
 }
 
 fn rustup_add(workspace: &Workspace, kind: &str, name: &str) -> anyhow::Result<()> {
-    // Steps of one run add components side by side, and rustup has no lock of its own.
+    // Parallel steps of one run may add components concurrently, and rustup does no locking of its own.
     let _turn = lock::acquire(workspace, "rustup")?;
     progress::step(format_args!("adding the Rust {kind} {name}"));
     children::run(
@@ -69,7 +69,8 @@ fn has_command(workspace: &Workspace, command: &str) -> bool {
     children::output(cargo.args([command, "--version"]).current_dir(workspace.root())).is_some()
 }
 
-/// Looks for the target's standard library directly, because it may not have been installed with rustup.
+/// Whether `target` is installed. Looks for its standard library directly, because the target may not have
+/// been installed with rustup.
 fn has_target(workspace: &Workspace, target: &str) -> bool {
     let mut rustc = Command::new("rustc");
     rustc
