@@ -20,7 +20,7 @@ type Task = Pin<Box<dyn Future<Output = ()>>>;
 type ReadyQueue = Arc<Mutex<Vec<u64>>>;
 type Timers = Rc<RefCell<BTreeMap<(u64, u64), Rc<Timer>>>>;
 
-/// The executor. Tasks that have not ended when it is dropped are dropped with it.
+/// A deterministic executor with a virtual clock. Dropping it drops all unfinished tasks.
 #[derive(Default)]
 pub struct Executor {
     tasks: RefCell<BTreeMap<u64, (Task, Arc<TaskWaker>)>>,
@@ -79,7 +79,7 @@ impl Drop for Sleep {
 }
 
 impl Executor {
-    /// Adds a task.
+    /// Spawns a task and marks it as ready to run.
     pub fn spawn(&self, future: impl Future<Output = ()> + 'static) {
         let task = self.next_task.replace(self.next_task.get() + 1);
         let waker = Arc::new(TaskWaker {
@@ -93,17 +93,18 @@ impl Executor {
         waker.wake();
     }
 
-    /// Virtual nanoseconds since the simulation began.
+    /// Returns the virtual time since the simulation started, in nanoseconds.
     pub fn now_ns(&self) -> u64 {
         self.now_ns.get()
     }
 
-    /// How many times a task was polled so far. Two events in the same step happened in one turn of one task.
+    /// Returns the total number of task polls so far. Two events with the same step count happened during the
+    /// same poll of the same task.
     pub fn steps(&self) -> u64 {
         self.steps.get()
     }
 
-    /// Resolves `nanoseconds` from now.
+    /// Returns a future that resolves after `nanoseconds` of virtual time.
     pub fn sleep_ns(&self, nanoseconds: u64) -> Sleep {
         let id = self.next_timer.replace(self.next_timer.get() + 1);
         let key = (self.now_ns.get().saturating_add(nanoseconds), id);
@@ -153,7 +154,8 @@ impl Executor {
         true
     }
 
-    /// Moves the clock to the next timer, if that comes before `end_ns`.
+    /// Advances the clock to the next deadline and fires the timers that are due. Returns false if no timer
+    /// is due by `end_ns`.
     fn advance(&self, end_ns: u64) -> bool {
         let Some(due_ns) = self.timers.borrow().keys().next().map(|(due_ns, _)| *due_ns) else {
             return false;
@@ -181,7 +183,7 @@ impl Executor {
 
     /// Drops every task, to break reference cycles with this executor.
     pub fn clear(&self) {
-        // A task that is dropped may spawn or wake others.
+        // Repeat until no tasks remain, because dropping a task may spawn or wake others.
         loop {
             let tasks = std::mem::take(&mut *self.tasks.borrow_mut());
             if tasks.is_empty() {

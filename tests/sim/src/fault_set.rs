@@ -7,19 +7,19 @@ use clap::ValueEnum;
 
 use crate::{random::Random, simulation::cli_name};
 
-/// The kinds of fault of one simulation.
+/// An enum of the kinds of fault that a simulation can inject.
 pub trait FaultKind: Copy + PartialEq + ValueEnum {
-    /// The probability of this fault, in thousandths, at a `strength` from 1 to 100.
+    /// Returns the probability of this fault, in thousandths, at a `strength` from 1 to 100.
     fn rate(self, strength: u64) -> u64;
 
-    /// Whether each seed draws a rate for this kind. Any other kind is on whenever it is allowed, and takes
-    /// none of the run's random numbers.
+    /// Returns whether each seed picks a random rate for this kind. A kind without a rate is enabled whenever
+    /// it is allowed, and consumes none of the run's random numbers.
     fn has_rate(self) -> bool {
         true
     }
 }
 
-/// The kinds a simulation may inject: `all`, `none`, or names joined by commas.
+/// The kinds of fault that a run may inject. Parsed from `all`, `none`, or a comma-separated list of names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FaultSet<K>(Vec<K>);
 
@@ -30,18 +30,17 @@ impl<K: FaultKind> Default for FaultSet<K> {
 }
 
 impl<K: FaultKind> FaultSet<K> {
-    /// No kind at all.
+    /// Returns the empty set, which allows no faults.
     #[must_use]
     pub fn none() -> Self {
         Self(Vec::new())
     }
 
-    /// Whether a kind may be injected.
     pub(crate) fn allows(&self, kind: K) -> bool {
         self.0.contains(&kind)
     }
 
-    /// The value of `--faults` that gives this set. `None` for the default.
+    /// Returns the `--faults` value that selects this set, or `None` if it is the default.
     pub(crate) fn to_argument(&self) -> Option<String> {
         if self.0.is_empty() {
             return Some("none".to_owned());
@@ -101,25 +100,25 @@ impl<K: FaultKind> Rates<K> {
         )
     }
 
-    /// No fault at all.
+    /// Returns a rate of zero for every kind of fault.
     #[must_use]
     pub fn none() -> Self {
         Self(Vec::new())
     }
 
-    /// Turns a kind off.
+    /// Disables a kind of fault.
     pub fn remove(&mut self, kind: K) {
         self.0.retain(|(known, _)| *known != kind);
     }
 
-    /// Makes a kind rarer.
+    /// Divides the rate of `kind` by `divisor`, rounding up.
     pub fn divide(&mut self, kind: K, divisor: u64) {
         for (_, rate) in self.0.iter_mut().filter(|(known, _)| *known == kind) {
             *rate = rate.div_ceil(divisor);
         }
     }
 
-    /// The rate of a kind.
+    /// Returns the rate of `kind` in thousandths, or 0 if it is disabled.
     #[must_use]
     pub fn get(&self, kind: K) -> u64 {
         let found = self.0.iter().find(|(known, _)| *known == kind);
@@ -132,7 +131,7 @@ mod tests {
     use crate::backend::faults::FaultSet;
 
     #[test]
-    fn a_set_of_faults_is_read_as_it_is_written() {
+    fn fault_set_round_trips_through_its_command_line_argument() {
         let written = |text: &str| text.parse::<FaultSet>().map(|set| set.to_argument());
         for text in ["none", "lose,crash", "stream"] {
             assert_eq!(written(text), Ok(Some(text.to_owned())));

@@ -1,6 +1,7 @@
-//! The command line of the simulations. `cargo xtask sim` builds this program and passes its arguments on.
+//! The command-line interface of the simulations. `cargo xtask sim` builds this program and forwards its
+//! arguments.
 //!
-//! The exit code is 0 if every seed passed, 1 if a seed failed, and 2 for wrong arguments.
+//! The exit code is 0 if every seed passed, 1 if a seed failed, and 2 for invalid arguments.
 
 use std::{ops::RangeInclusive, process::ExitCode, sync::Mutex, thread, time::Instant};
 
@@ -20,27 +21,26 @@ use conclave_sim::{
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const DEFAULT_SEEDS: RangeInclusive<u64> = 1..=2000;
-/// The number of seeds between two lines of progress.
+/// The number of seeds to run between progress messages.
 const PROGRESS_EVERY: usize = 250;
 
 /// Deterministic simulation, replayable from a seed.
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask sim")]
 enum Command {
-    /// The backend: objects, Workers and clients, with faults.
+    /// Simulate the backend's objects, Workers and clients, with faults.
     Backend(RunArguments<backend::simulation::Options>),
-    /// Conversations: engines, their stores and one Router, with faults and Byzantine members.
+    /// Simulate conversation engines, their stores and one Router, with faults and Byzantine members.
     Conversation(RunArguments<conversation::simulation::Options>),
-    /// What a publish waits for when many shards share one Sequencer.
+    /// Measure publish latency when many shards share one Sequencer.
     Load(LoadOptions),
-    /// Reads the JSON history of a real deployment from standard input, and prints one line for each
-    /// violation.
+    /// Read the JSON history of a real deployment from standard input, and print one line per violation.
     CheckHistory,
 }
 
 #[derive(Args)]
 struct RunArguments<S: Args> {
-    /// The seeds to run, both ends included [default: the seeds that once failed, then 1..2000].
+    /// The inclusive range of seeds to run [default: the regression seeds, then 1..2000].
     #[arg(long, value_name = "A..B", value_parser = parse_seeds)]
     seeds: Option<RangeInclusive<u64>>,
     /// Run one seed and print its whole history.
@@ -49,7 +49,7 @@ struct RunArguments<S: Args> {
     /// Continue after a seed fails.
     #[arg(long)]
     keep_going: bool,
-    /// How many seeds run at the same time [default: one for each core].
+    /// The number of seeds to run in parallel [default: one per core].
     #[arg(long, value_name = "N")]
     threads: Option<std::num::NonZeroUsize>,
     #[command(flatten)]
@@ -74,7 +74,7 @@ fn main() -> ExitCode {
     ExitCode::from(u8::from(!passed))
 }
 
-/// Returns whether every publish succeeded.
+/// Runs the load simulation and prints its results. Returns whether every publish succeeded.
 fn print_load(load: &LoadOptions) -> bool {
     println!("{}", LoadReport::HEAD);
     let mut failures = 0;
@@ -85,7 +85,8 @@ fn print_load(load: &LoadOptions) -> bool {
     failures == 0
 }
 
-/// Exits with 1 if the history has violations, and with 2 if it cannot be read.
+/// Checks the history on standard input. Returns exit code 1 if it has violations, and 2 if it cannot be
+/// read.
 fn check_history() -> ExitCode {
     match backend::recorded::check(std::io::stdin().lock()) {
         Ok(violations) => {
@@ -101,7 +102,7 @@ fn check_history() -> ExitCode {
     }
 }
 
-/// Returns whether every seed passed.
+/// Runs the selected seeds in parallel and prints the totals. Returns whether every seed passed.
 fn run<S: Simulation>(arguments: &RunArguments<S>) -> bool {
     let (kept, range) = match (arguments.replay, arguments.seeds.clone()) {
         (Some(seed), _) => (Vec::new(), seed..=seed),

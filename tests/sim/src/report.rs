@@ -2,24 +2,24 @@
 
 use std::{any::Any, collections::BTreeMap, fmt};
 
-/// The most violations that a report prints.
+/// The maximum number of violations that a report prints.
 const VIOLATIONS_MAX: usize = 8;
-/// The most lines of history that a report prints for one violation.
+/// The maximum number of history lines that a report prints for one violation.
 const LINES_MAX: usize = 40;
 
 /// A broken invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The checker that found it.
+    /// The name of the checker that found the violation.
     pub checker: &'static str,
-    /// What the checker saw.
+    /// A description of the violation.
     pub text: String,
-    /// The sequence ids involved, if any. The report prints the requests that saw them.
+    /// The sequence ids involved, if any. The report prints the history entries that mention them.
     pub ids: Vec<u64>,
 }
 
 impl Violation {
-    /// The simulated code panicked with this payload.
+    /// Creates a violation from the payload of a panic in the simulated code.
     pub(crate) fn from_panic(payload: &(dyn Any + Send)) -> Self {
         let text = payload
             .downcast_ref::<String>()
@@ -33,17 +33,17 @@ impl Violation {
     }
 }
 
-/// A history as text. Formatting is slow, so it is done only for a failure or a replay.
+/// A history that can be formatted as text. Formatting is slow, so it is done only for a failure or a replay.
 pub(crate) trait Timeline {
-    /// Each event with its virtual time in nanoseconds, in any order.
+    /// Returns each event with its virtual time in nanoseconds, in any order.
     fn events(&self) -> Vec<(u64, String)>;
 
-    /// One entry for each stream, with all of its frames.
+    /// Returns one entry per stream, listing all of its frames.
     fn streams(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// The entries that mention one of these sequence ids.
+    /// Returns the entries that mention any of the given sequence ids.
     fn entries_mentioning(&self, _ids: &[u64]) -> Vec<String> {
         Vec::new()
     }
@@ -53,32 +53,32 @@ pub(crate) trait Timeline {
 pub struct Outcome {
     /// The size of the simulated system, such as "4 shards".
     pub setup: String,
-    /// Named figures, such as the number of requests. [`Totals`] adds them up.
+    /// Named counters, such as the number of requests. [`Totals`] sums them across seeds.
     pub counts: Vec<(String, u64)>,
-    /// Empty if the seed passed.
+    /// The violations that the checkers found. Empty if the seed passed.
     pub violations: Vec<Violation>,
-    /// `None` if a panic destroyed the history.
+    /// The run's history, or `None` if it was lost in a panic.
     pub(crate) history: Option<Box<dyn Timeline>>,
 }
 
-/// The result of one seed. Prints as its violations and the command that replays it.
+/// The result of one seed. Its `Display` output lists the violations and the command that replays the seed.
 pub struct Report {
-    /// The seed.
+    /// The seed that was run.
     pub seed: u64,
     /// The command that runs this seed again and prints its whole history.
     pub replay_command: String,
-    /// What the simulation returned.
+    /// The outcome of the simulation.
     pub outcome: Outcome,
 }
 
 impl Report {
-    /// Whether no checker found a violation.
+    /// Returns true if no checker found a violation.
     #[must_use]
     pub fn passed(&self) -> bool {
         self.outcome.violations.is_empty()
     }
 
-    /// All events in order of time, then all streams.
+    /// Formats the full history: all events in chronological order, followed by all streams.
     #[must_use]
     pub fn whole_history(&self) -> String {
         let Some(history) = &self.outcome.history else {
@@ -117,18 +117,18 @@ impl fmt::Display for Report {
     }
 }
 
-/// The sums over many seeds. Prints one line for each setup.
+/// Counters summed over many seeds. Its `Display` output has one line per [`Outcome::setup`].
 #[derive(Debug, Default)]
 pub struct Totals {
-    /// How many seeds ran.
+    /// The number of seeds that ran.
     pub seeds: usize,
-    /// How many of them failed.
+    /// The number of seeds that failed.
     pub failures: usize,
     counts: BTreeMap<String, BTreeMap<String, u64>>,
 }
 
 impl Totals {
-    /// Adds one seed.
+    /// Adds one seed's report to the totals.
     pub fn add(&mut self, report: &Report) {
         self.seeds += 1;
         self.failures += usize::from(!report.passed());

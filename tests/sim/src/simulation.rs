@@ -12,10 +12,12 @@ pub trait Simulation: Args + Sync {
     /// The simulation's name on the command line.
     const NAME: &str;
 
-    /// Seeds that once failed. Each line has a seed, its options, and after a `#` the reason for the failure.
+    /// The regression seeds, which have failed in the past. Each line contains a seed, its options, and a `#`
+    /// comment with the reason for the failure.
     const KEPT_SEEDS: &str;
 
-    /// The name of each option, with its value unless that is the default.
+    /// Returns the name and value of each command-line option. The value is `None` if the option has its
+    /// default.
     fn arguments(&self) -> Vec<(&'static str, Option<String>)>;
 
     /// Runs one seed and checks its history.
@@ -42,7 +44,7 @@ pub fn simulate<S: Simulation>(seed: u64, options: &S) -> Report {
     }
 }
 
-/// The seeds that once failed, each with its options.
+/// Returns the regression seeds, each with its options.
 ///
 /// # Panics
 /// If a line of [`Simulation::KEPT_SEEDS`] cannot be parsed.
@@ -67,7 +69,7 @@ pub fn kept_seeds<S: Simulation>() -> Vec<(u64, S)> {
         .collect()
 }
 
-/// The command line name of a fault, a bug or a workload, such as `torn-transactions`.
+/// Returns the command-line name of a fault, a bug or a workload, such as `torn-transactions`.
 pub(crate) fn cli_name(value: impl ValueEnum) -> String {
     let value = value.to_possible_value().expect("no variant is skipped");
     value.get_name().to_owned()

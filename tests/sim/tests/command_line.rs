@@ -1,4 +1,4 @@
-//! The exit codes of the program. `cargo xtask sim mutants` relies on them.
+//! Tests the exit codes of `conclave-sim`, which `cargo xtask sim mutants` relies on.
 
 use std::process::Command;
 
@@ -9,7 +9,7 @@ fn exit_code(arguments: &str) -> Option<i32> {
 }
 
 #[test]
-fn a_failed_seed_and_wrong_arguments_have_different_exit_codes() {
+fn failed_seed_and_invalid_arguments_have_different_exit_codes() {
     assert_eq!(exit_code("backend --seeds 1..2"), Some(0));
     assert_eq!(exit_code("backend --seeds 1..100 --bug pages-cached"), Some(1));
     assert_eq!(exit_code("backend --seeds 2..1"), Some(2));

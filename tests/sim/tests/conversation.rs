@@ -12,10 +12,11 @@ use conclave_sim::{
     simulate,
 };
 
-/// Seeds within which a planted bug must be found.
+/// The number of seeds within which a planted bug must be found.
 const SEEDS: u64 = 60;
 
-/// What runs with damaged stores must meet, or their checkers would have nothing to judge.
+/// The counters that must be nonzero after runs with damaged stores. A zero would mean that the runs never
+/// exercised that case.
 const DAMAGE_COUNTS: [&str; 4] = [
     "starts that rely on a MAC",
     "stores forged under a MAC",
@@ -39,7 +40,7 @@ fn find_planted_bug(bug: Bug, members: usize, byzantine: usize, faults: &str, fi
     find_planted_bug_in(None, bug, members, byzantine, faults, first)
 }
 
-/// Like [`find_planted_bug`], in a scenario.
+/// Like [`find_planted_bug`], but runs the given scenario.
 fn find_planted_bug_in(
     scenario: Option<Scenario>,
     bug: Bug,
@@ -59,13 +60,13 @@ fn find_planted_bug_in(
         .map(|seed| simulate(seed, &options))
         .find(|report| !report.passed());
     let found = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
-    // It is the bug that was found.
+    // The same seed must pass without the bug, which shows that the planted bug caused the failure.
     assert_passed(&simulate(found.seed, &Options { bug: None, ..options }));
     found
 }
 
 #[test]
-fn everything_holds_in_the_first_seeds() {
+fn all_invariants_hold_for_the_first_seeds() {
     run(1..=4);
 }
 
@@ -83,29 +84,29 @@ fn run_scenario(scenario: Scenario, members: usize, byzantine: usize) {
 }
 
 #[test]
-fn members_that_begin_at_the_same_moment_end_on_one_topic_and_one_first_post() {
+fn members_that_start_a_conversation_concurrently_agree_on_topic_and_first_post() {
     run_scenario(Scenario::Together, 4, 0);
 }
 
 #[test]
-fn a_later_post_takes_three_trips_and_a_first_post_at_most_five() {
+fn first_post_takes_at_most_five_network_trips_and_later_posts_take_three() {
     for members in [2, 4] {
         run_scenario(Scenario::Steady, members, 0);
     }
 }
 
 #[test]
-fn strangers_find_no_topic_and_stop_nobody() {
+fn strangers_cannot_derive_a_topic_or_block_a_conversation_by_flooding() {
     run_scenario(Scenario::Strangers, 3, 0);
 }
 
 #[test]
-fn forgeries_ahead_of_the_true_messages_cost_no_message_more() {
+fn forgeries_published_before_the_genuine_messages_cause_no_extra_messages() {
     run_scenario(Scenario::Forger, 3, 0);
 }
 
 #[test]
-fn a_member_that_returns_applies_records_early_with_and_without_a_liar() {
+fn returning_member_applies_records_early_with_and_without_a_byzantine_member() {
     for byzantine in [0, 1] {
         let options = Options {
             members: Some(4),
@@ -125,40 +126,40 @@ fn a_member_that_returns_applies_records_early_with_and_without_a_liar() {
 }
 
 #[test]
-fn a_copied_store_stops_the_endpoint_that_is_out_of_date() {
+fn copying_a_store_stops_the_endpoint_that_is_out_of_date() {
     run_scenario(Scenario::Copy, 2, 0);
 }
 
 #[test]
-fn members_that_never_overlap_see_every_sent_post_at_their_next_visit() {
+fn members_that_are_never_online_together_see_every_sent_post_on_their_next_visit() {
     run_scenario(Scenario::Visits, 2, 0);
 }
 
 #[test]
-fn false_notices_change_no_lock_and_no_delivery() {
+fn false_post_announcements_do_not_affect_locks_or_delivery() {
     run_scenario(Scenario::FalseNotices, 2, 0);
 }
 
 #[test]
-fn programs_that_sleep_finish_every_post_and_then_fall_silent() {
+fn agents_woken_by_webhooks_finish_every_post_and_then_go_idle() {
     run_scenario(Scenario::Sleepers, 3, 0);
 }
 
 #[test]
-fn honest_members_that_leave_in_mid_post_certify_every_post_although_envelopes_expire() {
+fn every_post_is_certified_when_members_disconnect_mid_post_and_envelopes_expire() {
     for members in [2, 4] {
         run_scenario(Scenario::Churn, members, 0);
     }
 }
 
 #[test]
-fn finds_a_latest_post_that_expires() {
+fn finds_retention_that_deletes_the_envelopes_of_the_latest_post() {
     let report = find_planted_bug_in(Some(Scenario::Churn), Bug::LatestPostExpires, 2, 0, "none", 1);
     let mut violations = report.outcome.violations.iter();
     assert!(violations.any(|found| found.checker == "liveness"), "{report}");
 }
 
-/// Runs seeds with many posts, and returns how much they count under each name.
+/// Runs `seeds` in the scenario with many posts, and returns the total of each counter by name.
 fn run_long(seeds: RangeInclusive<u64>, members: usize, byzantine: usize) -> BTreeMap<String, u64> {
     let options = Options {
         members: Some(members),
@@ -178,7 +179,7 @@ fn run_long(seeds: RangeInclusive<u64>, members: usize, byzantine: usize) -> BTr
 }
 
 #[test]
-fn a_start_judges_a_damaged_store_as_the_full_check_does() {
+fn startup_check_and_full_check_agree_on_a_damaged_store() {
     let sums = run_long(1..=3, 2, 0);
     for name in DAMAGE_COUNTS {
         assert!(sums[name] > 0, "no {name}");
@@ -186,7 +187,7 @@ fn a_start_judges_a_damaged_store_as_the_full_check_does() {
 }
 
 #[test]
-fn damage_changes_nothing_else_in_a_run() {
+fn enabling_the_store_damage_fault_does_not_change_the_history_of_a_run() {
     let [with, without] = ["crash,delay,damage", "crash,delay"].map(|faults| {
         let options = Options {
             members: Some(2),
@@ -199,7 +200,7 @@ fn damage_changes_nothing_else_in_a_run() {
 }
 
 #[test]
-fn a_seed_replays_exactly() {
+fn rerunning_a_seed_produces_the_same_history_and_counters() {
     let options = Options {
         members: Some(3),
         ..Options::default()
@@ -213,7 +214,7 @@ fn a_seed_replays_exactly() {
 }
 
 #[test]
-fn a_report_names_the_command_that_replays_it() {
+fn failure_report_includes_the_replay_command() {
     let report = find_planted_bug(Bug::OnlyAuthorShares, 2, 0, "all", 1);
     let command = format!(
         "cargo xtask sim conversation --replay {} --members 2 --byzantine 0 --bug only-author-shares",
@@ -227,20 +228,20 @@ mod thorough {
     use crate::scale;
 
     #[test]
-    fn seeds_that_once_failed_hold() {
+    fn seeds_that_previously_failed_now_pass() {
         for (seed, options) in kept_seeds::<Options>() {
             assert_passed(&simulate(seed, &options));
         }
     }
 
     #[test]
-    fn everything_holds_in_more_seeds() {
+    fn all_invariants_hold_for_additional_seeds() {
         run(5..=16 * scale());
     }
 
     // CONV-G11
     #[test]
-    fn macs_hold_through_late_signatures_lies_and_damage() {
+    fn store_macs_stay_sound_with_late_signatures_byzantine_members_and_damage() {
         for byzantine in [0, 1] {
             let sums = run_long(1..=3 * scale(), 4, byzantine);
             for name in DAMAGE_COUNTS {
@@ -250,7 +251,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_program_with_two_cache_slots_loses_no_work_of_a_crowd() {
+    fn agent_with_two_cache_slots_loses_no_work_across_many_conversations() {
         let options = Options {
             scenario: Some(Scenario::Crowd),
             ..Options::default()
@@ -261,7 +262,7 @@ mod thorough {
     }
 
     #[test]
-    fn finds_the_mistakes_of_a_lazy_engines_host() {
+    fn finds_bugs_planted_in_the_host_of_a_lazy_engine() {
         for (bug, faults, checker) in [
             (Bug::WebhookDroppedWhileOpen, "none", "nothing_due"),
             (Bug::SubscriptionNotMade, "none", "nothing_due"),
@@ -277,12 +278,12 @@ mod thorough {
     }
 
     #[test]
-    fn ten_members_take_no_more_trips_than_two() {
+    fn post_takes_no_more_network_trips_with_ten_members_than_with_two() {
         run_scenario(Scenario::Steady, 10, 0);
     }
 
     #[test]
-    fn finds_the_mistakes_with_notices_and_nudges() {
+    fn finds_bugs_planted_in_post_announcements_and_wake_up_nudges() {
         use Scenario::{FalseNotices, Sleepers, Visits};
         for (scenario, bug, members, faults, checker) in [
             (Visits, Bug::NoticeOnlyForFrontPost, 2, "none", "sent_is_seen"),
@@ -305,7 +306,7 @@ mod thorough {
         }
     }
 
-    /// Declares one test per bug. The arguments are those of `find`.
+    /// Declares one test per planted bug. The arguments are those of `find_planted_bug`.
     macro_rules! finds {
         ($($name:ident: $bug:expr, $members:expr, $byzantine:expr, $faults:expr, $first:expr;)*) => {
             $(
@@ -318,29 +319,29 @@ mod thorough {
     }
 
     finds! {
-        finds_relaxed_durability: Bug::DurabilityRelaxed, 2, 0, "crash", 1;
-        finds_effects_before_their_commit: Bug::EffectsBeforeCommit, 2, 0, "crash,store", 12;
+        finds_a_commit_treated_as_durable_too_early: Bug::DurabilityRelaxed, 2, 0, "crash", 1;
+        finds_effects_that_run_before_their_transaction_commits: Bug::EffectsBeforeCommit, 2, 0, "crash,store", 12;
         finds_torn_transactions: Bug::TornTransactions, 2, 0, "crash,store", 33;
-        finds_a_feed_that_passes_over_what_was_lost_in_a_crash: Bug::CursorBeforeEffects, 2, 0, "crash", 7;
-        finds_a_message_that_is_accepted_and_not_ordered: Bug::AcceptedNotOrdered, 2, 0, "all", 18;
-        finds_an_order_of_its_own: Bug::OrderOfItsOwn, 3, 0, "delay", 1;
-        finds_a_lock_that_survives_its_anchor: Bug::LockSurvivesReanchor, 2, 0, "restart,delay,lose", 10;
-        finds_evidence_that_outlives_its_lock: Bug::ReleasedLockKeepsEvidence, 2, 0, "restart,delay,lose", 10;
-        finds_a_lock_that_moves_without_its_certificate: Bug::SupersedeWithoutCertificate, 4, 1, "delay,crash", 1;
-        finds_copies_that_only_the_author_shares: Bug::OnlyAuthorShares, 2, 0, "none", 1;
-        finds_answers_that_wait_for_recovery: Bug::AnswersWaitForRecovery, 2, 0, "restart,crash,delay", 1;
-        finds_a_topic_that_is_read_from_its_head: Bug::TopicReadFromHead, 2, 0, "none", 1;
-        finds_signatures_that_outlive_their_beginning: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
-        finds_a_false_hint_that_hides_the_true_message: Bug::FalseHintHidesMessage, 2, 0, "none", 1;
+        finds_a_feed_that_resumes_past_its_durable_cursor_after_a_crash: Bug::CursorBeforeEffects, 2, 0, "crash", 7;
+        finds_a_router_that_accepts_a_message_but_drops_it: Bug::AcceptedNotOrdered, 2, 0, "all", 18;
+        finds_messages_delivered_out_of_order_to_one_member: Bug::OrderOfItsOwn, 3, 0, "delay", 1;
+        finds_a_lock_that_is_not_released_by_a_re_anchor: Bug::LockSurvivesReanchor, 2, 0, "restart,delay,lose", 10;
+        finds_signatures_and_votes_left_in_the_store_after_a_lock_is_released: Bug::ReleasedLockKeepsEvidence, 2, 0, "restart,delay,lose", 10;
+        finds_a_lock_superseded_without_storing_the_full_certificate: Bug::SupersedeWithoutCertificate, 4, 1, "delay,crash", 1;
+        finds_members_other_than_the_author_not_sending_their_copy_of_a_record: Bug::OnlyAuthorShares, 2, 0, "none", 1;
+        finds_a_recovering_member_that_ignores_catch_up_requests: Bug::AnswersWaitForRecovery, 2, 0, "restart,crash,delay", 1;
+        finds_a_new_feed_that_starts_at_the_end_of_its_topic: Bug::TopicReadFromHead, 2, 0, "none", 1;
+        finds_old_signatures_kept_after_an_empty_conversation_restarts: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
+        finds_a_genuine_message_dropped_as_a_duplicate_of_one_with_a_false_hint: Bug::FalseHintHidesMessage, 2, 0, "none", 1;
     }
 
     #[test]
-    fn false_epochs_break_no_safety_rule() {
+    fn byzantine_member_that_claims_false_epochs_does_not_violate_safety() {
         run_scenario(Scenario::Churn, 4, 1);
     }
 
     #[test]
-    fn a_bridge_between_two_topics_cuts_nobody_off() {
+    fn byzantine_member_relaying_between_two_topics_does_not_isolate_any_member() {
         run_scenario(Scenario::Bridge, 4, 1);
     }
 }

@@ -1,9 +1,10 @@
-//! Holds what decision 0004 says about the Sequencer, at an eighth of its size. All times are virtual.
+//! Checks the claims that decision 0004 makes about the Sequencer, at one eighth of the scale. All times are
+//! virtual.
 
 use clap::Parser as _;
 use conclave_sim::backend::load::{LoadOptions, LoadReport};
 
-/// The time in which the Sequencer serves each shard once.
+/// The time that the Sequencer takes to serve every shard once.
 const ROUND_MS: f64 = 64.0;
 
 fn run(options: &str) -> LoadReport {
@@ -13,11 +14,11 @@ fn run(options: &str) -> LoadReport {
 }
 
 #[test]
-fn at_five_times_the_sequencers_rate_batches_grow_and_a_publish_waits_two_rounds_at_most() {
+fn load_of_five_times_the_sequencer_rate_is_batched_with_p99_latency_of_two_rounds() {
     let figures = run("");
     assert_eq!(figures.failures, 0);
     assert!(figures.batch > 4.5, "{figures:?}");
     assert!(figures.median_ms > ROUND_MS, "{figures:?}");
-    // The rest is for the network.
+    // The extra 0.2 rounds allow for network latency.
     assert!(figures.p99_ms < 2.2 * ROUND_MS, "{figures:?}");
 }

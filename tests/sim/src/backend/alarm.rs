@@ -1,5 +1,5 @@
-//! Simulates an object's alarm. It becomes durable with the surrounding writes, and is retried a few times if
-//! it fails.
+//! Simulates a Durable Object's alarm. Setting the alarm becomes durable together with the surrounding
+//! writes, and a failed alarm handler is retried a few times.
 
 use std::rc::Rc;
 
@@ -38,7 +38,8 @@ impl Object {
             if object.armed_ms.get() != Some(at_ms) {
                 return;
             }
-            // A test that sets the clock back arms the alarm again, for later.
+            // A test may have set the clock back. The test then reschedules the alarm, so it must not fire
+            // early here.
             let is_early = world.script.is_active.get() && world.wall_ns() / MILLI_NS < at_ms;
             if is_early || world.script.silent_alarms.borrow().contains(&object.name) {
                 return;
@@ -58,7 +59,8 @@ impl Object {
         self.schedule_alarm(world);
     }
 
-    /// Runs the alarm until it succeeds; after some failures the platform forgets it.
+    /// Runs the alarm handler and retries it with backoff. Like the real platform, drops the alarm after
+    /// `ALARM_ATTEMPTS` failures.
     async fn fire_alarm(self: &Rc<Self>, world: &Rc<World>) {
         for attempt in 0..ALARM_ATTEMPTS {
             if attempt > 0 {

@@ -1,8 +1,8 @@
-//! Makes bodies move while the clients work, and checks that the archive ends with exactly the bytes that it
-//! needs.
+//! Makes the shards archive envelope bodies while the clients are running, and checks that the archive ends
+//! up with exactly the bytes that envelopes still refer to.
 //!
-//! The usual checkers notice a lost or wrong body. No client can notice a forgotten one, so this check reads
-//! the disks.
+//! The regular checkers detect a lost or corrupted body. A leaked body is invisible to clients, so this check
+//! reads the disks directly.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -17,33 +17,34 @@ use super::{
 };
 use crate::random::Random;
 
-/// Longer than an unused segment is kept.
+/// How far each time skip advances the clock. This is longer than an unused segment is retained.
 const SKIP_NS: u64 = 3 * 24 * 60 * 60 * 1_000 * MILLI_NS;
-/// The virtual time that the shards get after each skip, and how often.
+/// How long the shards are left to run after each time skip, in virtual milliseconds. There are up to
+/// `ROUNDS` skips.
 const WORK_MS: u64 = 5_000;
 const ROUNDS: usize = 12;
 
 const NEEDED: &str = "SELECT coalesce(name, 'an unlisted segment'), sum(archived_bytes) FROM envelope \
      LEFT JOIN segment ON id = envelope.segment AND is_used WHERE envelope.segment IS NOT NULL GROUP BY name";
 
-/// Whether bodies move in this seed.
+/// Returns whether this seed simulates archiving.
 pub(super) fn is_simulated(seed: u64) -> bool {
     seed % 4 == 3
 }
 
-/// Settings under which every body moves after a second, in small segments and small volumes.
+/// Returns settings that archive every body after one second, using small segments and small volumes.
 pub(super) fn random_settings(random: &Random) -> ArchiveSettings {
     ArchiveSettings {
         after_seconds: 1,
         body_bytes_min: 1,
         segment_bytes: random.between(200, 1_500),
-        // One page more than an empty volume has.
+        // One page more than the size of an empty volume.
         volume_bytes: 7 * 4_096,
         ..ArchiveSettings::default()
     }
 }
 
-/// Binds the bucket at once, later or never.
+/// Makes the bucket available to the objects immediately, after a delay or never, chosen at random.
 pub(super) async fn bind_bucket(world: Rc<World>) {
     if let Some(wait_ms) = *world.random.pick(&[Some(0), Some(4_000), None]) {
         world.sleep_ms(wait_ms).await;
@@ -52,7 +53,7 @@ pub(super) async fn bind_bucket(world: Rc<World>) {
     }
 }
 
-/// Lets the shards delete their unused segments under faults.
+/// Skips ahead so that the shards delete their unused segments while faults are being injected.
 pub(super) async fn delete_under_faults(client: &Client) {
     let world = &client.world;
     world.start_faults();
@@ -65,7 +66,8 @@ pub(super) async fn delete_under_faults(client: &Client) {
     world.sleep_ms(QUIET_MS).await;
 }
 
-/// Lets days pass without faults, and records what is still wrong with the archive.
+/// Skips several days at a time, without faults, until the archive is consistent. Records any problems that
+/// remain as liveness failures.
 pub(super) async fn settle_and_check(client: &Client) {
     for _ in 0..ROUNDS {
         client.world.skip_ns(SKIP_NS);
@@ -81,8 +83,8 @@ pub(super) async fn settle_and_check(client: &Client) {
         .extend(find_problems(&client.world));
 }
 
-/// Describes how the archive differs from one at rest, in which every body has moved and no other byte is
-/// stored.
+/// Describes how the archive differs from its expected final state, in which every eligible body is archived
+/// and no other bytes are stored.
 pub(super) fn find_problems(world: &World) -> Vec<String> {
     let waiting = format!(
         "SELECT seq FROM envelope JOIN topic ON id = topic_id WHERE length(body) >= {} AND substr(topic, 1, 1) != x'02' \

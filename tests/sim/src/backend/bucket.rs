@@ -1,5 +1,5 @@
-//! Simulates the deployment's bucket. A request to it can be lost, late or repeated, like a call to an
-//! object.
+//! Simulates the deployment's storage bucket. Like a call to an object, a request to the bucket can be lost,
+//! delayed or duplicated.
 
 use std::{
     cell::{Cell, RefCell},
@@ -20,16 +20,16 @@ const DEADLINE_MS: u32 = 10_000;
 /// The files of one folder, by name.
 pub type Files = BTreeMap<String, Bytes>;
 
-/// The bucket's contents. A test may read and change them.
+/// The bucket's contents, which tests may read and modify.
 #[derive(Debug, Default)]
 pub struct SimulatedBucket {
-    /// Whether the objects see the bucket.
+    /// Whether the bucket is bound to the deployment, so that objects can access it.
     pub is_bound: Cell<bool>,
     /// Each object's folder.
     pub folders: RefCell<BTreeMap<ObjectName, Files>>,
-    /// How many requests were sent.
+    /// The number of requests sent to the bucket.
     pub requests: Cell<usize>,
-    /// How many of them read a file.
+    /// The number of requests that read a file.
     pub reads: Cell<usize>,
 }
 
@@ -45,7 +45,7 @@ impl Folder {
         let world = Rc::clone(&self.world);
         let owner = self.owner;
         world.bucket.requests.update(|count| count + 1);
-        // A task of its own, so that the request outlives a crash of its sender.
+        // Run the request in a separate task, so that it continues even if its sender crashes.
         self.world.executor.spawn(async move {
             let run = || run(world.bucket.folders.borrow_mut().entry(owner).or_default());
             world.wait_for_network().await;

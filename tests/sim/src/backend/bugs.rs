@@ -1,45 +1,46 @@
-//! Bugs that the simulation plants outside the production code, to prove that the checkers find them.
+//! Bugs that the simulation plants outside the production code, to prove that the checkers detect them.
 //!
-//! Each one breaks a guarantee of the platform or changes a message between the parts. Bugs inside `topiclog`
-//! are the patches in `mutants/backend`.
+//! Each bug breaks a platform guarantee or alters a message between components. Bugs inside `topiclog` are
+//! planted by the patches in `mutants/backend` instead.
 
 /// A planted bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Bug {
-    /// An object sends answers, calls and pushes before its earlier writes are durable.
+    /// An object sends responses, calls and pushes before its earlier writes are durable.
     OutputGateIgnored,
-    /// Nothing waits for durability, the protocol included.
+    /// Neither the output gate nor an explicit `sync` waits for writes to become durable.
     DurabilityRelaxed,
-    /// A crash keeps a part of a transaction.
+    /// A crash persists only part of a transaction.
     TornTransactions,
     /// A publish of several envelopes to one shard is split into separate publishes.
     PublishSplit,
-    /// A repeated page request returns the first response again.
+    /// A repeated page request returns the cached first response.
     PagesCached,
-    /// The boundary is reported as the last allocated id.
+    /// The last allocated id is reported as the closed allocation boundary.
     BoundaryTooHigh,
-    /// Pushes claim to continue whatever came before.
+    /// Pushes omit the id of the previous envelope, so a session cannot detect gaps.
     ChainIgnored,
-    /// An envelope's time is the time of the answer.
+    /// A publish response reports the time of the response instead of each envelope's stored timestamp.
     MetadataOfTheAnswer,
     /// A publish that failed with OUT_OF_RANGE is stored later.
     StoredAfterOutOfRange,
     /// Alarms never fire.
     AlarmsForgotten,
-    /// A coordinator takes a failed prepare for a successful one, and decides the publish.
+    /// A coordinator treats a failed prepare as successful and commits the publish.
     DecideBeforeAllPrepared,
-    /// A coordinator takes a failed apply for a successful one, and drops its decision record.
+    /// A coordinator treats a failed apply as successful and deletes its decision record.
     DecisionDroppedEarly,
-    /// A coordinator answers "aborted" for a publish that it may still decide.
+    /// A coordinator reports a publish as aborted while it is still pending.
     PendingAnsweredAborted,
-    /// A participant stores its own time instead of the time of the publish.
+    /// A participant shard stores its local time instead of the publish's timestamp.
     ServerTimePerShard,
-    /// The head that a publish expects is not checked.
+    /// A publish's expected-head precondition is not checked.
     HeadIgnored,
-    /// A registration takes effect after its heads were read, so the stream misses the next push.
+    /// A stream's registration takes effect only after the topics' heads have been read, so the stream misses
+    /// the next push.
     TargetBeforeRegistration,
-    /// A session does not register again with a shard that has restarted.
+    /// A session does not re-register with a shard that has restarted.
     ReintroduceIgnored,
-    /// A shard takes a failed hand-over for a successful one, and deletes its rows for push.
+    /// A shard treats a failed hand-over to the Dispatcher as successful and deletes its queued push events.
     HandOverAssumed,
 }

@@ -1,4 +1,4 @@
-//! Cancels all work of an object's run or of a Worker when it ends.
+//! Cancels all outstanding work when a Worker or an object's run ends.
 
 use std::{
     cell::{Cell, RefCell},
@@ -8,7 +8,7 @@ use std::{
     task::{Poll, Waker},
 };
 
-/// A token that is cancelled when its `ObjectRun` ends.
+/// A token that is cancelled when its `ObjectRun` or Worker ends.
 #[derive(Clone, Default)]
 pub(super) struct CancellationToken(Rc<State>);
 
@@ -28,12 +28,13 @@ impl CancellationToken {
         self.0.waiting.take().iter().for_each(Waker::wake_by_ref);
     }
 
-    /// Wakes this task when the run ends. Once is enough: a task keeps its waker.
+    /// Registers `waker` to be woken on cancellation. A task only needs to register once, because its waker
+    /// does not change.
     pub(super) fn register(&self, waker: &Waker) {
         self.0.waiting.borrow_mut().push(waker.clone());
     }
 
-    /// Runs `future`, and cancels it if the run ends.
+    /// Runs `future` to completion, or drops it and returns `None` if the token is cancelled first.
     pub(super) async fn run_until_cancelled<T>(self, future: impl Future<Output = T>) -> Option<T> {
         let mut future = Box::pin(future);
         let mut is_registered = false;

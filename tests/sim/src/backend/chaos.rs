@@ -7,7 +7,7 @@ use super::{edge::Edge, faults::Fault, world::World};
 /// The maximum clock error: ten minutes.
 const CLOCK_OFFSET_NS_MAX: i64 = 600_000_000_000;
 
-/// Runs until faults stop.
+/// Injects background faults at random intervals until fault injection is turned off.
 pub(super) async fn run(world: Rc<World>, edges: Rc<Vec<Edge>>) {
     while world.are_faults_on() {
         let pause_ms = world.random.between(10, 400);
@@ -19,7 +19,8 @@ pub(super) async fn run(world: Rc<World>, edges: Rc<Vec<Edge>>) {
             if world.should_inject(Fault::Succeed) {
                 object.replace_run(&world);
             }
-            // Twelve tries, so that idle objects crash too. Busy objects get a try at every await.
+            // Give each object twelve chances to crash, so that idle objects crash too. Busy objects also
+            // have a chance to crash at every await point.
             if (0..12).any(|_| world.should_inject(Fault::Crash)) {
                 object.crash(&world);
             }

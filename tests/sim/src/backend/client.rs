@@ -1,8 +1,8 @@
-//! A simulated client that follows the contract.
+//! A simulated client that follows the API's retry rules.
 //!
-//! It retries the same bytes, through any Worker, after UNAVAILABLE and DEADLINE_EXCEEDED. It never retries
-//! after INVALID_ARGUMENT, OUT_OF_RANGE or UNIMPLEMENTED (API-224, API-284). After OUT_OF_RANGE it reads the
-//! topics (API-290).
+//! After UNAVAILABLE or DEADLINE_EXCEEDED, the client resends the same bytes through any Worker. It never
+//! retries after INVALID_ARGUMENT, OUT_OF_RANGE or UNIMPLEMENTED (API-224, API-284). After OUT_OF_RANGE, it
+//! queries the topics to find out what was stored (API-290).
 
 use std::{cell::RefCell, pin::pin, rc::Rc};
 
@@ -50,7 +50,7 @@ pub(super) struct PreparedPublish {
 }
 
 impl Client {
-    /// Publishes until the outcome is known.
+    /// Sends a publish request, and retries until it succeeds or fails permanently.
     pub(super) async fn publish(&self, prepared: &PreparedPublish) -> Result<Vec<EnvelopeMeta>, Status> {
         loop {
             match self.try_publish(prepared).await {
@@ -73,13 +73,14 @@ impl Client {
         }
     }
 
-    /// Each client is a caller of its own, so the shards reorder their queues and count budgets.
+    /// Returns a call context that identifies this client as a distinct caller, so that the shards' queue
+    /// reordering and budget accounting are exercised.
     pub(super) fn context(&self) -> CallContext {
         let account = CallerId::api_key(&self.index.to_string());
         CallContext::for_caller(Caller::with_account(account, None))
     }
 
-    /// Publishes once.
+    /// Sends a publish request without retrying.
     pub(super) async fn try_publish(&self, prepared: &PreparedPublish) -> Result<Vec<EnvelopeMeta>, Status> {
         let context = CallContext {
             expected_router_instance: prepared.expected_router_instance.clone(),
@@ -93,7 +94,7 @@ impl Client {
         .map(|response| response.envelope_metas)
     }
 
-    /// Asks for one page.
+    /// Queries one page, and returns its envelopes' metadata and its `has_more` flag.
     pub(super) async fn query(
         &self,
         positions: &[(Bytes, u64)],
@@ -150,14 +151,14 @@ impl Client {
                     }
                 }
                 Err(status) if may_retry(&status) => self.back_off().await,
-                // The page was longer than a response may be.
+                // The page exceeded the maximum response size, so retry with half the limit.
                 Err(status) if status.code == Code::OutOfRange && limit > 1 => limit /= 2,
                 Err(_) => return all,
             }
         }
     }
 
-    /// Asks for the newest envelope of each topic, once.
+    /// Queries the newest envelope of each topic, without retrying.
     pub(super) async fn query_newest(&self, topics: Vec<Bytes>) {
         let request = QueryNewestRequest {
             topics: topics.iter().map(to_topic).collect(),
@@ -283,7 +284,7 @@ impl Client {
     }
 }
 
-/// Whether the same bytes may be sent again (API-284).
+/// Returns whether a request that failed with `status` may be retried unchanged (API-284).
 pub(super) fn may_retry(status: &Status) -> bool {
     matches!(status.code, Code::Unavailable | Code::DeadlineExceeded)
 }

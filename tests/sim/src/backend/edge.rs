@@ -1,5 +1,5 @@
-//! Simulates a Worker, the platform of the stateless `Backend`. It may crash at any time and lose all running
-//! work.
+//! Simulates a Worker, which is the platform that the stateless `Backend` runs on. A Worker may crash at any
+//! time and lose all work in progress.
 
 use std::{
     cell::{Cell, RefCell},
@@ -15,7 +15,7 @@ use conclave_topiclog::{
 
 use super::{cancellation::CancellationToken, object::Object, pipe::Pipe, world::World};
 
-/// One location where the Worker runs and restarts.
+/// An edge location, which runs one Worker at a time and can restart it.
 pub(super) struct Edge {
     world: Rc<World>,
     clock_offset_ns: Rc<Cell<i64>>,
@@ -33,12 +33,13 @@ impl Edge {
         }
     }
 
-    /// The Worker that runs here now, and its cancellation token.
+    /// Returns the cancellation token and the backend of the current Worker.
     pub(super) fn current(&self) -> (CancellationToken, Rc<Backend<Worker>>) {
         self.now.borrow().clone()
     }
 
-    /// From now on, publishes here use the connections of a stream while they are open.
+    /// Makes later publishes at this location reuse a stream's shard connections for as long as they are
+    /// open.
     pub(super) fn set_shard_links(&self, links: ShardLinks<Worker>) {
         let (_, backend) = &mut *self.now.borrow_mut();
         *backend = Rc::new(backend.with_shard_links(links));
@@ -63,8 +64,8 @@ fn start_worker(
     let worker = Worker::new(world, Rc::clone(clock_offset_ns));
     let cancellation = worker.cancellation.clone();
     let mut configuration = world.configuration();
-    // Many Workers guess the shard count wrong. Not with a planted bug, which may rewrite requests without
-    // their count.
+    // Give many Workers a wrong initial shard count. Skip this if a bug is planted, because the bug may
+    // re-encode a request and drop its shard count.
     if world.bug.is_none() && world.random.chance(500) {
         Rc::make_mut(&mut configuration).shard_count = [1, 2, 3, 16, 32][world.random.below(5)];
     }

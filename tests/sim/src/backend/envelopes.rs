@@ -1,5 +1,6 @@
 //! Builds well-formed envelopes for clients to publish: group messages, commits, welcomes, commit-log entries
-//! and identity updates, of both editions. The simulation does not validate identity updates.
+//! and identity updates, in both editions of XMTP's wire format. The simulation does not validate identity
+//! updates.
 
 use bytes::Bytes;
 use conclave_proto::xmtp::{
@@ -17,25 +18,26 @@ use super::signer::{Signer, mls_vector};
 const APPLICATION: u8 = 1;
 const COMMIT: u8 = 3;
 
-/// Where an envelope goes.
+/// The kind and identifier of the topic that an envelope is published to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Destination {
-    /// Messages of a group.
+    /// A group's messages.
     Group([u8; 16]),
-    /// Welcomes to an installation.
+    /// The welcome messages for an installation.
     Installation([u8; 32]),
     /// The commit log of a group.
     CommitLog([u8; 16]),
-    /// Messages of a group of the newest edition, by the name of its [`Signer`].
+    /// A group's signed messages, as in the newest edition of XMTP's wire format. Contains the name of the
+    /// group's [`Signer`].
     SignedGroup([u8; 16]),
-    /// A sealed commit log, by the name of its [`Signer`].
+    /// A sealed commit log. Contains the name of the log's [`Signer`].
     SealedLog([u8; 16]),
     /// The association log of an inbox.
     Inbox([u8; 32]),
 }
 
 impl Destination {
-    /// The topic of an envelope that goes here (TOPIC-001).
+    /// Returns this destination's topic (TOPIC-001).
     pub(super) fn topic(self) -> Bytes {
         let topic = |kind: u8, identifier: &[u8]| [&[kind][..], identifier].concat().into();
         match self {
@@ -48,7 +50,7 @@ impl Destination {
         }
     }
 
-    /// An envelope for this destination; different numbers give different bytes.
+    /// Builds an envelope for this destination. Each value of `number` produces different bytes.
     pub(super) fn envelope(self, number: u64, is_commit: bool) -> ClientEnvelope {
         let payload = match self {
             Self::Group(group) => Payload::GroupMessage(message(&group, is_commit, number)),
@@ -103,8 +105,9 @@ pub(super) fn envelope_epoch(envelope: &ClientEnvelope) -> u64 {
     }
 }
 
-/// Chooses the epoch of a message. As in a conversation, epochs rise and repeat, some messages arrive after a
-/// higher epoch, and some have none. Draws no random number, so that it does not change what a seed does.
+/// Chooses a message's epoch. As in a real conversation, epochs increase and repeat, some messages arrive
+/// after one with a higher epoch, and some have no epoch. Does not use the random generator, so that it does
+/// not affect the rest of a seed's run.
 const fn choose_epoch(number: u64) -> u64 {
     match number % 4 {
         0 => 0,
@@ -113,7 +116,7 @@ const fn choose_epoch(number: u64) -> u64 {
     }
 }
 
-/// An unsigned message: an MLS PrivateMessage whose ciphertext is `number`.
+/// Builds an unsigned group message: an MLS PrivateMessage whose ciphertext is `number`.
 fn message(group: &[u8], is_commit: bool, number: u64) -> GroupMessage {
     let content_type = if is_commit { COMMIT } else { APPLICATION };
     let data = [

@@ -1,5 +1,5 @@
-//! The faults that a scripted test has ordered. The platform looks here wherever a simulation would draw a
-//! fault.
+//! The faults that a scripted test has requested. The simulated platform consults this script wherever a
+//! seeded simulation would choose a fault at random.
 
 use std::{
     cell::{Cell, RefCell},
@@ -20,35 +20,35 @@ pub enum MessageFate {
     Drop,
     /// The message arrives twice.
     Duplicate,
-    /// The message arrives after the next one of the same stream.
+    /// The message arrives after the next message on the same stream.
     Overtake,
 }
 
 /// What happens to a call to an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CallFate {
-    /// The call runs once and its answer arrives.
+    /// The call runs once and its response arrives.
     Respond,
-    /// The call never runs.
+    /// The request is lost, so the call never runs.
     LoseRequest,
-    /// The call runs, and its answer is lost.
+    /// The call runs, but its response is lost.
     LoseResponse,
-    /// The call runs twice, and one of the answers arrives.
+    /// The call runs twice, and one of the responses arrives.
     Repeat,
-    /// The call runs, and its answer waits until the test releases it.
+    /// The call runs, but its response is held until the test releases it.
     HoldResponse,
 }
 
 type MessageFault = Box<dyn FnMut(&FromShard) -> MessageFate>;
 type CallFault = Box<dyn FnMut(ObjectName, &str) -> CallFate>;
 
-/// Tasks that wait until this list is dropped.
+/// The senders that waiting tasks are blocked on. Dropping the list wakes the tasks.
 type Waiters = Vec<oneshot::Sender<()>>;
 
-/// The default orders nothing, as in a seeded simulation.
+/// The faults that a test has requested. Seeded simulations use the default, which requests none.
 #[derive(Default)]
 pub(super) struct FaultScript {
-    /// Whether a test drives the deployment. Then messages and disk writes take no virtual time.
+    /// Whether a scripted test drives the deployment. If so, messages and disk writes take no virtual time.
     pub(super) is_active: Cell<bool>,
     pub(super) message_fault: RefCell<Option<MessageFault>>,
     pub(super) call_fault: RefCell<Option<CallFault>>,
@@ -58,12 +58,12 @@ pub(super) struct FaultScript {
     pub(super) held_syncs: RefCell<BTreeMap<ObjectName, Waiters>>,
     pub(super) failing_syncs: RefCell<BTreeSet<ObjectName>>,
     pub(super) silent_alarms: RefCell<BTreeSet<ObjectName>>,
-    /// A Worker's shorter delays are stretched to this length.
+    /// The minimum length of a Worker's delays. Shorter delays are extended to this value.
     pub(super) delay_ms_min: Cell<u32>,
 }
 
 impl FaultScript {
-    /// Records a call and returns its fate.
+    /// Records a call and returns what the script says should happen to it.
     pub(super) fn record_call(&self, to: ObjectName, method: &str) -> CallFate {
         if self.is_active.get() {
             self.calls.borrow_mut().push((to, method.to_owned()));
@@ -81,7 +81,7 @@ impl FaultScript {
         }
     }
 
-    /// Waits until the test releases the held answers.
+    /// Waits until the test releases the held responses.
     pub(super) async fn hold_response(&self) {
         let (sender, released) = oneshot::channel();
         self.held_responses.borrow_mut().push(sender);

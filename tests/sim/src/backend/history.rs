@@ -14,43 +14,43 @@ pub(super) type Moment = u64;
 /// The idempotency key of an envelope: topic and hash.
 pub(super) type EnvelopeKey = (Bytes, Bytes);
 
-/// What clients saw.
+/// Everything that the clients sent and received during a simulation.
 #[derive(Debug, Default)]
 pub(super) struct History {
     next_moment: Moment,
     pub(super) publishes: Vec<Publish>,
-    /// The epochs of the published envelopes. An envelope that is not listed has the epoch 0.
+    /// The epoch of each published envelope. Envelopes that are not listed have epoch 0.
     pub(super) epochs: BTreeMap<EnvelopeKey, u64>,
     pub(super) attempts: Vec<Attempt>,
     pub(super) streams: Vec<Stream>,
     pub(super) subscriptions: Vec<Subscription>,
-    /// The output buffer is so small that even a client that keeps reading can lose its stream.
+    /// Whether the output buffer is so small that a stream can overflow it and be closed even if the client
+    /// keeps reading.
     pub(super) is_output_short: bool,
     /// The complete log of each topic, read at the end.
     pub(super) logs: Vec<(Bytes, Vec<EnvelopeMeta>)>,
-    /// The topics after expiry and deletion, if this seed simulates that.
+    /// The topics' logs after expired envelopes have been deleted, if this seed simulates expiry.
     pub(super) swept: Option<LogsAfterExpiry>,
-    /// Descriptions of liveness failures.
     pub(super) liveness_failures: Vec<String>,
     pub(super) notes: Vec<Note>,
 }
 
-/// The topics after deletion.
+/// The topics' logs after expired envelopes have been deleted.
 #[derive(Debug)]
 pub(super) struct LogsAfterExpiry {
-    /// When they were read, in nanoseconds since the Unix epoch.
+    /// When the logs were read, in nanoseconds since the Unix epoch.
     pub(super) at_ns: u64,
     pub(super) logs: Vec<(Bytes, Vec<EnvelopeMeta>)>,
-    /// The highest id seen on each topic by then.
+    /// The highest id seen on each topic before the logs were read.
     pub(super) newest: Vec<u64>,
 }
 
-/// One publish request; every attempt of it carries the same bytes.
+/// One publish request. Every attempt sends the same bytes.
 #[derive(Debug, Default)]
 pub(super) struct Publish {
     /// The key of each envelope, in the order of the request.
     pub(super) keys: Vec<EnvelopeKey>,
-    /// The publish expects the wrong Router instance, so it must store nothing.
+    /// Whether the publish expects the wrong Router instance, in which case it must store nothing.
     pub(super) is_misdirected: bool,
     pub(super) conditions: Vec<Condition>,
 }
@@ -61,13 +61,13 @@ pub(super) struct Condition {
     pub(super) topic: Bytes,
     /// The id that the new envelope must directly follow.
     pub(super) expected_head: u64,
-    /// The most envelopes the topic may hold afterwards.
+    /// The maximum number of envelopes on the topic after the publish.
     pub(super) entries_max: u32,
     /// The handle claimed for this topic's inbox.
     pub(super) handle: Option<Bytes>,
 }
 
-/// One request and its answer.
+/// One attempt at a request, and its response if one arrived.
 #[derive(Debug)]
 pub(super) struct Attempt {
     pub(super) client: usize,
@@ -79,10 +79,9 @@ pub(super) struct Attempt {
     pub(super) response: Option<RecordedResponse>,
 }
 
-/// A request.
 #[derive(Clone, Debug)]
 pub(super) enum RecordedRequest {
-    /// The number of the publish.
+    /// A publish, identified by its index in `History::publishes`.
     Publish(usize),
     Query {
         positions: Vec<(Bytes, u64)>,
@@ -92,7 +91,6 @@ pub(super) enum RecordedRequest {
     Status,
 }
 
-/// A response.
 #[derive(Clone, Debug)]
 pub(super) enum RecordedResponse {
     Receipts(Vec<EnvelopeMeta>),
@@ -108,14 +106,14 @@ pub(super) enum RecordedResponse {
     Failure(Code, String),
 }
 
-/// One stream from its opening to its end.
+/// The record of one static stream, from when it opened until it ended.
 #[derive(Debug)]
 pub(super) struct Stream {
     pub(super) client: usize,
     pub(super) positions: Vec<(Bytes, u64)>,
     pub(super) targets: Vec<u64>,
     pub(super) frames: Vec<(Moment, Vec<EnvelopeMeta>)>,
-    /// Open to the end of the simulation.
+    /// Whether the stream was still open at the end of the simulation.
     pub(super) is_open: bool,
     pub(super) ended: Option<Code>,
 }
@@ -147,7 +145,6 @@ impl History {
         self.attempts.len() - 1
     }
 
-    /// Records an attempt's response.
     pub(super) fn record_response(&mut self, attempt: usize, response: RecordedResponse) {
         let now = self.now();
         let attempt = &mut self.attempts[attempt];
@@ -156,7 +153,7 @@ impl History {
     }
 }
 
-/// The sequence id of an envelope; 0 when its metadata has none, which no check accepts.
+/// Returns an envelope's sequence id, or 0 if the metadata has none. The checkers reject an id of 0.
 pub(super) fn meta_id(meta: &EnvelopeMeta) -> u64 {
     meta.cursor.as_ref().map_or(0, |cursor| cursor.sequence_id)
 }
@@ -176,7 +173,7 @@ pub(super) fn envelope_key(meta: &EnvelopeMeta) -> EnvelopeKey {
     (meta_topic(meta), hash)
 }
 
-/// The first bytes of a topic or hash, enough to tell it from others in a report.
+/// Formats the first five bytes of a topic or hash as hex, which is enough to identify it in a report.
 pub(super) fn short_hex(bytes: &[u8]) -> String {
     let shown = bytes.iter().take(5);
     shown.map(|byte| format!("{byte:02x}")).collect()

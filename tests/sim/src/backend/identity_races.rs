@@ -52,7 +52,8 @@ pub(super) async fn run(client: &Client, plan: &Plan) {
     }
 }
 
-/// Updates `inboxes`, claiming `claimed` or sometimes a random handle. Sometimes adds a group message.
+/// Publishes an identity update to each of `inboxes`. The updates claim the handle `claimed` if it is given,
+/// and otherwise sometimes a random handle. The publish sometimes includes a group message too.
 async fn update_inboxes(client: &Client, plan: &Plan, inboxes: &[Destination], claimed: Option<&Bytes>) {
     let mut conditions = Vec::new();
     let mut request = StoreRequest::default();
@@ -61,7 +62,7 @@ async fn update_inboxes(client: &Client, plan: &Plan, inboxes: &[Destination], c
         let log = client.read_to_end(vec![(topic.clone(), 0)], 5).await;
         let mut head = log.last().map_or(0, meta_id);
         if client.world.random.chance(100) {
-            // Use a stale head, like a client that read earlier.
+            // Use a stale head, as if the client had read the topic before its latest update.
             head = log.iter().rev().nth(1).map_or(0, meta_id);
         }
         let (_, update) = plan.envelope(inbox, false);
@@ -129,7 +130,7 @@ fn to_new_envelope(topic: Bytes, envelope: &ClientEnvelope, retention: Retention
     }
 }
 
-/// Sends the request once, to the lowest shard involved.
+/// Sends the request to the coordinator (the lowest-numbered shard involved), without retrying.
 async fn store(client: &Client, number: usize, request: &StoreRequest) -> Result<(), Status> {
     let world = &client.world;
     let routing = ShardRouting::initial(world.shard_count.get());

@@ -1,8 +1,8 @@
-//! Shows what a publish waits for when many shards share one Sequencer (decision 0004). Start at
+//! Measures publish latency when many shards share one Sequencer (decision 0004). The entry point is
 //! [`LoadOptions::run`].
 //!
-//! The real Worker, shards and Sequencer run in virtual time, without faults. Calls arrive as a Poisson
-//! process, whether or not the earlier ones are answered. Only the network, the disks and the Sequencer take
+//! The real Worker, shard and Sequencer code runs in virtual time, without faults. Calls arrive as a Poisson
+//! process, whether or not earlier calls have completed. Only the network, the disks and the Sequencer take
 //! time.
 
 use std::{
@@ -30,43 +30,44 @@ use super::{
 };
 use crate::random::Random;
 
-/// Each user writes ten posts a day, and a post among four takes nine publishes.
+/// The number of publishes per user per day: ten posts, each of which takes nine publishes in a group of
+/// four.
 const PUBLISHES_A_DAY: u64 = 10 * 9;
-/// A starting client calls `GetInstance` and opens a stream. Each asks the Sequencer for the Router instance.
+/// The number of Sequencer calls per client startup. A client calls `GetInstance` and opens a stream, and
+/// both fetch the Router instance from the Sequencer.
 const CALLS_A_START: u64 = 2;
-/// The peak rate, over the mean rate of a day.
+/// The ratio of the peak rate to the daily mean rate.
 const PEAK_FACTOR: u64 = 5;
 const SECOND_NS: u64 = 1_000 * MILLI_NS;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
 
-/// The assumptions of a run. The defaults are those of decision 0004.
+/// The parameters of a load simulation. The defaults are the assumptions in decision 0004.
 #[derive(Clone, Debug, clap::Parser)]
 pub struct LoadOptions {
-    /// The numbers of users. Each gets a run, at the peak of its day.
+    /// The user counts to simulate. Each gets a separate run at the daily peak rate.
     #[arg(long, value_delimiter = ',', default_value = "1000,200000,1000000")]
     users: Vec<NonZeroU32>,
-    /// How often each user starts the client in a day.
+    /// How many times per day each user starts the client.
     #[arg(long, default_value_t = 0)]
     starts: u8,
-    /// The number of shards.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(2..=64))]
     shards: u32,
-    /// The calls that the Sequencer serves in a second.
+    /// The number of calls that the Sequencer can serve per second.
     #[arg(long, default_value = "1000")]
     sequencer_rate: NonZeroU32,
-    /// The milliseconds until a write is durable.
+    /// The time until a write is durable, in milliseconds.
     #[arg(long, default_value_t = 10)]
     disk_ms: u16,
-    /// How many publishes are timed. Half as many come first, as a warm-up.
+    /// The number of publishes to measure, after a warm-up of half as many.
     #[arg(long, default_value = "20000")]
     publishes: NonZeroUsize,
-    /// The same seed gives the same figures.
+    /// The random seed. The same seed gives the same results.
     #[arg(long, default_value_t = 1)]
     seed: u64,
 }
 
 impl LoadOptions {
-    /// Runs once for each number of users.
+    /// Runs the simulation once for each user count.
     pub fn run(&self) -> impl Iterator<Item = LoadReport> {
         self.users.iter().map(|users| self.run_with(users.get()))
     }
@@ -112,18 +113,18 @@ impl LoadOptions {
     }
 }
 
-/// How a call ended, and its time in the Worker.
+/// The latency of a call, measured in the Worker, and whether the call succeeded.
 struct TimedCall {
     wait_ns: u64,
     is_success: bool,
 }
 
-/// The calls of all users.
+/// The load generator, which makes the calls of all simulated users.
 struct Traffic {
     world: Rc<World>,
     backend: Backend<Worker>,
     users: u64,
-    /// Of publishes only.
+    /// The completed publishes. Other calls are not recorded.
     timed_calls: RefCell<Vec<TimedCall>>,
 }
 
@@ -140,7 +141,8 @@ impl Traffic {
         traffic
     }
 
-    /// Runs until `count` more publishes are answered. Each has a deadline, so this also ends in an overload.
+    /// Runs until `count` more publishes have completed, and returns their timings. Every publish has a
+    /// deadline, so this terminates even under overload.
     fn collect_timed_calls(&self, count: usize) -> Vec<TimedCall> {
         let World { executor, random, .. } = &*self.world;
         executor.run(random, u64::MAX, u64::MAX, || {
@@ -166,8 +168,8 @@ impl Traffic {
         }
     }
 
-    /// Publishes to a random topic. The publishes of a real post share their topic, so they share batches
-    /// more often.
+    /// Publishes to a random topic. This is pessimistic: the publishes of a real post share a topic, so they
+    /// are batched together more often.
     async fn publish(&self) {
         let mut group = [0; 16];
         self.world.random.fill(&mut group);
@@ -199,26 +201,26 @@ impl Traffic {
 pub struct LoadReport {
     /// The number of users.
     pub users: u32,
-    /// The publishes answered in a second.
+    /// The number of publishes completed per second.
     pub publish_rate: f64,
-    /// The calls that reached the Sequencer in a second.
+    /// The number of calls that reached the Sequencer per second.
     pub sequencer_rate: f64,
     /// The mean number of publishes in a batch.
     pub batch: f64,
-    /// The mean time of a batch's call at the Sequencer, with its queue.
+    /// The mean time that a batch's call spends at the Sequencer, including time in the queue.
     pub sequencer_ms: f64,
-    /// The median time from a publish's arrival in the Worker to its answer.
+    /// The median publish latency, from arrival at the Worker to the response.
     pub median_ms: f64,
-    /// The 99th percentile of that time.
+    /// The 99th percentile of publish latency.
     pub p99_ms: f64,
-    /// The longest such time.
+    /// The maximum publish latency.
     pub longest_ms: f64,
-    /// The publishes that were answered with an error. The other figures include them.
+    /// The number of publishes that failed. They are included in the other figures.
     pub failures: usize,
 }
 
 impl LoadReport {
-    /// The head of the table.
+    /// The header of the Markdown table.
     pub const HEAD: &str = "| users | publishes/s | calls/s to the Sequencer | publishes in a batch | \
         a batch at the Sequencer | a publish: median | p99 | longest | failed |\n|---|---|---|---|---|---|---|---|---|";
 }

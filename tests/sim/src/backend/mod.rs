@@ -1,20 +1,20 @@
-//! Simulation of the backend: a whole deployment, its clients, and everything that can go wrong between them,
-//! in one thread under virtual time (docs/decisions/0005-deterministic-simulation.md).
+//! Simulates a whole backend deployment, its clients and the faults between them, in one thread with virtual
+//! time (docs/decisions/0005-deterministic-simulation.md).
 //!
 //! - `world`, `object`, `object_run`, `alarm`, `sockets`, `storage`, `object_runtime`, `pipe`: the simulated
 //!   platform and its faults; `edge`: the Workers;
-//! - `bucket`, `archive`: the simulated bucket, and the settings and checks for moving old bodies;
-//! - `reshard`: an operator who adds shards while the clients work; `reshard_faults`: when faults strike
-//!   then; `reshard_checks`: checks the rows;
-//! - [`receivers`]: the simulated webhooks and push services; `pushes`: the workload and the checks for push;
+//! - `bucket`, `archive`: the simulated bucket, and the settings and checks for archiving old bodies;
+//! - `reshard`: an operator who adds shards while the clients are running; `reshard_faults`: the timing of
+//!   faults during a reshard; `reshard_checks`: checks that each row is on the right shard;
+//! - [`receivers`]: the simulated webhooks and push services; `pushes`: the workload and checks for push
+//!   notifications;
 //! - [`faults`], [`bugs`], `planted_bugs`, `chaos`: injected faults and planted bugs;
-//! - [`scripted_deployment`], `fault_script`: the same machine, driven by a test; [`recorded`]: checks
-//!   histories of a real deployment;
+//! - [`scripted_deployment`], `fault_script`: the same simulated platform, driven by a test; [`recorded`]:
+//!   checks histories recorded from a real deployment;
 //! - `client`, `reader`, `subscriber`, `workload`, `identity_races`, `sweep`, `envelopes`: the clients and
-//!   their requests;
-//!   [`signer`]: signs envelopes of the newest edition;
+//!   their requests; [`signer`]: signs envelopes for the newest edition of XMTP's wire format;
 //! - `history`, `subscription`: the recorded responses; [`checkers`]: the invariants they must satisfy;
-//! - [`load`], `speeds`: the waiting times of many users, without faults;
+//! - [`load`], `speeds`: latency measurements with many users and no faults;
 //! - [`simulation`]: runs one seed; `timeline`: formats its history.
 
 mod alarm;

@@ -1,5 +1,5 @@
-//! Simulates a Durable Object: its disk, its streams and its runs. At most one run is current. A replaced run
-//! may still finish its work, but its writes never become durable.
+//! Simulates a Durable Object: its disk, its streams and its runs (in-memory instances). At most one run is
+//! current. A replaced run may still finish its work, but its writes never become durable.
 
 use std::{
     cell::{Cell, RefCell},
@@ -32,7 +32,7 @@ pub(super) struct Object {
     pub(super) disk: Rc<Disk>,
     pub(super) run: RefCell<Option<Rc<ObjectRun>>>,
     pub(super) sockets: RefCell<BTreeMap<SocketId, Rc<Pipe>>>,
-    /// How far this object's clock is from the true one.
+    /// The offset of this object's clock from the true time.
     pub(super) clock_offset_ns: Cell<i64>,
     /// The time of the scheduled alarm.
     pub(super) armed_ms: Cell<Option<u64>>,
@@ -50,12 +50,13 @@ impl Object {
         }
     }
 
-    /// The object's own clock, in nanoseconds since the Unix epoch.
+    /// Returns the time on this object's clock, in nanoseconds since the Unix epoch.
     pub(super) fn clock_ns(&self, world: &World) -> u64 {
         world.wall_ns().saturating_add_signed(self.clock_offset_ns.get())
     }
 
-    /// Starts a call on this object. The receiver fails if the object crashes before it answers.
+    /// Starts a call on this object and returns a receiver for the response. The receiver fails if the object
+    /// crashes before responding.
     pub(super) fn call(
         self: &Rc<Self>,
         world: &Rc<World>,
@@ -77,7 +78,7 @@ impl Object {
         receiver
     }
 
-    /// Starts a background task of a run.
+    /// Spawns a background task that belongs to `run`.
     pub(super) fn spawn(
         self: &Rc<Self>,
         world: &Rc<World>,
@@ -200,11 +201,12 @@ impl Object {
             gated: RefCell::default(),
         });
         let machine = ObjectRuntime::new(Rc::clone(world), Rc::clone(self), Rc::clone(&run));
-        // The simulated Registry answers every call with its request.
+        // The simulated Registry echoes every request.
         let host = ObjectProgramHost::new(machine, self.name, world.configuration(), |_| {
             Ok(Rc::new(|_, request| Ok(request.into())))
         });
-        // After a failure, each call tries again and gets the error.
+        // The error can be ignored, because each later call tries to open the host again and reports any
+        // failure.
         let _ = host.open();
         *run.program.borrow_mut() = Some(Rc::new(host));
         *self.run.borrow_mut() = Some(Rc::clone(&run));

@@ -20,13 +20,14 @@ pub(super) struct ObjectRun {
     pub(super) program: RefCell<Option<Program>>,
     pub(super) view: StorageView,
     pub(super) cancellation: CancellationToken,
-    /// Requests and tasks that have not ended.
+    /// The number of requests and background tasks in progress.
     pub(super) busy: Cell<usize>,
-    /// The unfinished requests alone, without background tasks.
+    /// The number of requests in progress, excluding background tasks.
     pub(super) requests: Cell<usize>,
     pub(super) is_flushing: Cell<bool>,
     pub(super) waiting: RefCell<Vec<Waker>>,
-    /// Stream messages that wait for durability, each with the number of writes that must be durable first.
+    /// Stream messages held by the output gate, each with the number of writes that must be durable before it
+    /// is sent.
     pub(super) gated: RefCell<VecDeque<(u64, SocketId, Vec<u8>)>>,
 }
 
@@ -41,7 +42,7 @@ pub(super) enum WorkKind {
     Task,
 }
 
-/// Counts as unfinished work of a run until it is dropped.
+/// A guard that marks a run as having work in progress until the guard is dropped.
 pub(super) struct WorkGuard(Rc<ObjectRun>, WorkKind);
 
 impl Drop for WorkGuard {
@@ -53,7 +54,7 @@ impl Drop for WorkGuard {
     }
 }
 
-/// The writes were lost.
+/// The error returned when a run ends before its writes become durable.
 pub(super) struct WritesLost;
 
 impl ObjectRun {
@@ -92,7 +93,8 @@ impl ObjectRun {
         .await
     }
 
-    /// The output gate: waits until earlier writes are durable, unless a planted bug disables it.
+    /// Waits until earlier writes are durable, as a Durable Object's output gate does. Returns immediately if
+    /// a planted bug disables the gate.
     pub(super) async fn wait_for_output_gate(&self, world: &World) -> Result<(), WritesLost> {
         if world.has_bug(Bug::OutputGateIgnored) || world.has_bug(Bug::DurabilityRelaxed) {
             return Ok(());

@@ -17,9 +17,9 @@ use super::{fault_script::MessageFate, faults::Fault, object::Object, planted_bu
 /// Both directions of one stream.
 #[derive(Default)]
 pub(super) struct Pipe {
-    /// On the way to the Worker.
+    /// Messages in transit to the Worker.
     sent: RefCell<VecDeque<Vec<u8>>>,
-    /// Arrived at the Worker.
+    /// Messages that have reached the Worker but have not been read yet.
     pub(super) arrived: RefCell<VecDeque<Vec<u8>>>,
     to_shard: RefCell<VecDeque<Vec<u8>>>,
     overtaken: RefCell<Option<Vec<u8>>>,
@@ -48,8 +48,9 @@ impl Pipe {
         let overtaken = self.overtaken.borrow_mut().take();
         let fate = if world.should_inject(Fault::Stream) {
             match world.random.below(8) {
-                // A socket is reliable until it breaks. Only pushes are dropped, repeated or reordered,
-                // because a session must treat them as hints (docs/decisions/0012-streams-and-websocket-calls.md).
+                // A socket is reliable until it disconnects. Only pushes are dropped, duplicated or
+                // reordered, because a session must treat them as hints
+                // (docs/decisions/0012-streams-and-websocket-calls.md).
                 0 => {
                     self.close();
                     return;
@@ -87,7 +88,8 @@ impl Pipe {
         });
     }
 
-    /// Queues a message for the shard, which handles messages in order. It does not wait for a publish.
+    /// Queues a message for the shard. The shard handles messages in order, except that it does not wait for
+    /// a publish to finish before it handles the next message.
     pub(super) fn send_to_shard(
         self: &Rc<Self>,
         world: &Rc<World>,

@@ -21,13 +21,12 @@ use prost::Message;
 
 use super::{bugs::Bug, world::World};
 
-/// The state of the planted bugs.
 #[derive(Default)]
 pub(super) struct PlantedBugState {
     pages: RefCell<BTreeMap<Vec<u8>, Vec<u8>>>,
 }
 
-/// Runs a call in its object, with the request or the answer changed by the planted bug.
+/// Runs a call on the target object, altering the request or the response if the planted bug affects it.
 pub(super) async fn run_call(
     world: &Rc<World>,
     to: ObjectName,
@@ -79,7 +78,8 @@ pub(super) async fn run_call(
     }
 }
 
-/// The success that the planted bug reports to the caller if this call is lost.
+/// Returns the fake success response that the planted bug gives the caller if this call fails, or `None` if
+/// no bug affects the call.
 pub(super) fn false_success(world: &World, method: &str, request: &[u8]) -> Option<Vec<u8>> {
     let response = match (world.bug?, method) {
         (Bug::DecisionDroppedEarly, "apply") | (Bug::HandOverAssumed, "hand_over") => Vec::new(),
@@ -144,7 +144,7 @@ async fn split_publish(world: &Rc<World>, to: ObjectName, request: &[u8]) -> Opt
     ))
 }
 
-/// Whether a message from a shard announces new envelopes.
+/// Returns whether a message from a shard is a push, which announces new envelopes.
 pub(super) fn is_push(message: &[u8]) -> bool {
     let decoded = FromShard::decode(message).expect("a message of a shard decodes");
     matches!(decoded.message, Some(Outgoing::Push(_)))
@@ -157,7 +157,7 @@ pub(super) struct StreamFilter {
 }
 
 impl StreamFilter {
-    /// The message that the session receives. `None` if the bug drops it.
+    /// Returns the message as the session will receive it, or `None` if the planted bug drops it.
     pub(super) fn filter_message(&self, world: &World, message: Vec<u8>) -> Option<Vec<u8>> {
         let Some(bug) = world.bug else {
             return Some(message);

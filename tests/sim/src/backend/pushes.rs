@@ -1,11 +1,11 @@
-//! The workload for push, and its checks. Start at `run`.
+//! The workload and checks for push notifications. The entry point is `run`.
 //!
-//! Clients publish all the time, while each subscriber follows one of three stories. In the end, every
-//! envelope that was stored after a subscription must have had an attempt, and no other may have had one
-//! (PUSH-257).
+//! Clients publish throughout the run, while each subscriber follows one of three scenarios. By the end,
+//! delivery must have been attempted for every envelope that was stored after a matching subscription, and
+//! for no other envelope (PUSH-257).
 //!
-//! A lost or repeated call can arrive late. So a subscriber waits `QUIET_MS` before a request that undoes an
-//! earlier one.
+//! A lost or duplicated call can arrive late, so a subscriber waits `QUIET_MS` before it sends a request that
+//! undoes an earlier one.
 
 use std::{
     cell::{Cell, RefCell},
@@ -51,17 +51,19 @@ const DESTINATIONS: [Destination; 3] = [
     Destination::Installation([3; 32]),
 ];
 const HOUR_NS: u64 = 3_600_000 * MILLI_NS;
-/// For how long faults are injected, and how long the whole seed may take, in virtual milliseconds.
+/// How long faults are injected, in virtual milliseconds. `SEED_MS_MAX` is the time limit for the whole run.
 const FAULTS_MS: u64 = QUIET_MS + 40_000;
 const SEED_MS_MAX: u64 = 20 * QUIET_MS;
 
-/// One subscription. The ids are the topic's head before it was asked for, and after it was confirmed.
+/// One push subscription, with the topic's head id from before the subscription was requested and from after
+/// it was confirmed.
 struct TrackedSubscription {
     subscriber: usize,
     destination: Destination,
     include_commits: bool,
     head_before: u64,
-    /// `None` once the subscription has ended. It is then owed nothing.
+    /// The topic's head after the subscription was confirmed, or `None` once the subscription has ended and
+    /// no deliveries are required.
     head_after: Option<u64>,
 }
 
@@ -77,7 +79,7 @@ fn webhook_url(subscriber: usize) -> String {
 }
 
 impl Subscriber {
-    /// Subscribes to one more topic in each half of the seed.
+    /// Subscribes to one topic in the first half of the run, and to another in the second half.
     async fn keep_subscribing(&self) {
         let first = self.client.world.random.below(DESTINATIONS.len());
         self.register("first").await;
@@ -87,7 +89,8 @@ impl Subscriber {
             .await;
     }
 
-    /// Leaves a topic, which its shard then ceases to watch while others subscribe to it.
+    /// Subscribes to a topic and later unsubscribes, so that the shard may stop watching the topic while
+    /// other clients are subscribing to it.
     async fn subscribe_and_leave(&self) {
         let world = &self.client.world;
         let destination = *world.random.pick(&DESTINATIONS);
@@ -99,7 +102,7 @@ impl Subscriber {
         world.skip_ns(HOUR_NS);
     }
 
-    /// Registers another URL while the old one is answering that it is gone.
+    /// Subscribes to a topic, then registers a new URL while the old URL is responding with 410 Gone.
     async fn change_url(&self) {
         let world = &self.client.world;
         let destination = *world.random.pick(&DESTINATIONS);
@@ -216,8 +219,8 @@ async fn read_log(client: &Client, destination: Destination) -> Vec<EnvelopeMeta
     client.read_to_end(vec![(destination.topic(), 0)], 100).await
 }
 
-/// Publishes in both halves of the seed. It never retries, because a retry would wake a shard that has
-/// crashed.
+/// Publishes envelopes in both halves of the run. Never retries, because a retry would restart a shard that
+/// has crashed.
 async fn publish(client: &Client, plan: &Plan) {
     let world = &client.world;
     for pause_ms in [0, QUIET_MS - 15_000] {
@@ -232,7 +235,7 @@ async fn publish(client: &Client, plan: &Plan) {
     }
 }
 
-/// Runs the clients, waits until all is quiet, and checks the attempts.
+/// Runs the clients, waits until the deployment is idle, and checks the push delivery attempts.
 async fn run_scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
     let publishers = [client(10), client(11)];
     let subscriptions = Rc::default();
@@ -243,7 +246,7 @@ async fn run_scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
             client: client(index),
             subscriptions: Rc::clone(&subscriptions),
         };
-        // Some hosts are slow or failing. That must not cost anybody an attempt.
+        // Some hosts are slow or failing, which must not cause any subscriber to miss a delivery attempt.
         let (status, after_ms) = *world.random.pick(&[(200, 0), (200, 0), (200, 700), (503, 0)]);
         world
             .receivers
@@ -262,7 +265,7 @@ async fn run_scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
     while world.are_faults_on() {
         world.sleep_ms(1_000).await;
     }
-    // A clock that was ahead may have put work up to twenty minutes into the future.
+    // A clock that was running ahead may have scheduled work up to twenty minutes in the future.
     for _ in 0..2 {
         world.sleep_ms(QUIET_MS).await;
         world.skip_ns(HOUR_NS);

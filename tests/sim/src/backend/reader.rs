@@ -20,7 +20,7 @@ use super::{
     history::{History, Stream, meta_id, meta_topic},
 };
 
-/// Reads for as long as the simulation runs.
+/// Reads `topics` until the simulation ends, reconnecting whenever the stream closes with a retryable status.
 pub(super) async fn run(client: Client, topics: Vec<Bytes>) {
     let mut positions: Vec<(Bytes, u64)> = topics.into_iter().map(|topic| (topic, 0)).collect();
     loop {

@@ -1,5 +1,5 @@
-//! Simulates the servers that push notifications go to. It records every request, and answers as it was told
-//! to.
+//! Simulates the servers that receive push notifications. They record every request and respond as the test
+//! has configured.
 
 use std::{cell::RefCell, collections::BTreeMap, pin::pin, rc::Rc};
 
@@ -11,17 +11,17 @@ use super::{
     world::{MILLI_NS, World},
 };
 
-/// One attempt, whether or not it got an answer.
+/// One push delivery attempt, whether or not it received a response.
 #[derive(Clone)]
 pub struct ReceivedRequest {
-    /// The request.
+    /// The HTTP request that was sent.
     pub post: PushRequest,
-    /// The virtual time, in milliseconds.
+    /// The virtual time of the attempt, in milliseconds.
     pub at_ms: u64,
 }
 
 impl ReceivedRequest {
-    /// The sequence id in a webhook's body.
+    /// Returns the sequence id in a webhook request's body.
     #[must_use]
     pub fn sequence_id(&self) -> Option<u64> {
         let body: serde_json::Value = serde_json::from_slice(&self.post.body).ok()?;
@@ -29,23 +29,23 @@ impl ReceivedRequest {
     }
 }
 
-/// All other servers. Each URL answers 200 at once, until it is told otherwise.
+/// The simulated external servers. By default, every URL responds immediately with status 200.
 #[derive(Default)]
 pub struct PushReceivers {
-    /// By the beginning of a URL: the status, and how long it takes in milliseconds.
+    /// The response status and delay in milliseconds for each URL prefix.
     responses: RefCell<BTreeMap<String, (u16, u64)>>,
     arrivals: RefCell<Vec<ReceivedRequest>>,
 }
 
 impl PushReceivers {
-    /// From now on, the URLs that begin with `prefix` answer `status` after `after_ms`.
+    /// Makes URLs that start with `prefix` respond with `status` after a delay of `after_ms`.
     pub fn set_response(&self, prefix: &str, status: u16, after_ms: u64) {
         self.responses
             .borrow_mut()
             .insert(prefix.to_owned(), (status, after_ms));
     }
 
-    /// The requests so far to the URLs that begin with `prefix`.
+    /// Returns the requests received so far at URLs that start with `prefix`.
     pub fn arrivals(&self, prefix: &str) -> Vec<ReceivedRequest> {
         let arrivals = self.arrivals.borrow();
         Vec::from_iter(

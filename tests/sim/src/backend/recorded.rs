@@ -16,7 +16,7 @@ use crate::report::Violation;
 ///
 /// # Errors
 ///
-/// The input cannot be read, or is not a history.
+/// Returns an error if the input cannot be read or is not a valid history.
 pub fn check(json: impl std::io::Read) -> Result<Vec<Violation>, serde_json::Error> {
     let recording: Recording = serde_json::from_reader(json)?;
     Ok(checkers::check(&recording.into()))
@@ -37,7 +37,7 @@ struct Publish {
     attempts: Vec<PublishAttempt>,
 }
 
-// Without `deny_unknown_fields`, a misspelt optional field would switch its checks off.
+// Without `deny_unknown_fields`, a misspelt optional field would silently disable the checks that use it.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct PublishAttempt {
@@ -105,7 +105,8 @@ impl TryFrom<String> for Hex {
 impl From<Recording> for History {
     fn from(recording: Recording) -> Self {
         let mut history = Self::default();
-        // A recording names no client, Worker or time. Only reports use them.
+        // A recording does not include the client, the Worker or the time. Zero is fine, because only reports
+        // use these fields.
         let mut add_attempt = |invoked, returned, request, response| {
             history.attempts.push(Attempt {
                 client: 0,

@@ -1,8 +1,9 @@
-//! An operator who reshards twice while the clients work, and sometimes gives up or runs the command in two
-//! places. In half of the reshards, the command is not run again once the pause has begun, unless the
-//! deployment gives up.
+//! Simulates an operator who reshards twice while the clients are running, and who sometimes aborts the
+//! reshard or runs the command twice concurrently. In half of the reshards, the operator stops rerunning the
+//! command once the pause has started, unless the deployment abandons the reshard.
 //!
-//! The usual checkers notice a lost, repeated or reordered envelope, and [`reshard_checks`] checks the disks.
+//! The regular checkers detect lost, duplicated or reordered envelopes, and [`reshard_checks`] checks the
+//! disks.
 
 use std::{cell::Cell, rc::Rc};
 
@@ -21,14 +22,14 @@ use super::{
 
 /// The shard counts that a seed may start with.
 pub(super) const FIRST_COUNTS: [u32; 4] = [1, 1, 2, 3];
-/// The sizes that a seed's pages may have, in rows. They are small, so that a few hundred rows need many.
+/// The page sizes that a seed may use, in rows. They are small so that a few hundred rows span many pages.
 pub(super) const PAGE_ROWS: [u32; 4] = [5, 10, 20, 50];
 
-/// The most operations of each client that accompanies a reshard.
+/// The maximum number of operations for each client that runs during a reshard.
 const OPERATIONS_MAX: usize = 60;
 
-/// Runs until both reshards are done. The other clients may have finished by then, so two more write during
-/// each.
+/// Performs two reshards. The regular clients may finish earlier, so two extra clients keep writing during
+/// each reshard.
 pub(super) async fn run(client: Client, plan: Rc<Plan>) {
     let world = &client.world;
     let mut count = world.configuration().shard_count;
@@ -59,8 +60,8 @@ pub(super) async fn run(client: Client, plan: Rc<Plan>) {
         .extend(reshard_checks::find_misplaced_rows(world, count));
 }
 
-/// Makes rows vanish, and return under new ids. It has its own topics and history, because the checkers
-/// expect whole logs.
+/// Deletes topics and republishes their envelopes, so that rows disappear and reappear with new ids. Uses
+/// separate topics and a separate history, because the checkers expect complete logs.
 async fn delete_and_publish_again(client: &Client, is_done: &Cell<bool>) {
     let client = Client {
         history: Rc::default(),
@@ -120,7 +121,7 @@ async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
     }
 }
 
-/// The state of shard 0, or null after any failure.
+/// Returns the state of shard 0, or null if the status command fails.
 async fn first_shard_state(world: &World, edges: &[Edge]) -> Value {
     let status = send_command(world, edges, OperatorCommand::Status).await;
     let mut objects = status["objects"].as_array().into_iter().flatten();
@@ -129,15 +130,18 @@ async fn first_shard_state(world: &World, edges: &[Edge]) -> Value {
         .map_or(Value::Null, |first| first["state"].clone())
 }
 
-/// Only watches. The simulation fails if this never returns.
+/// Polls shard 0 until the reshard has finished or been abandoned, without advancing the reshard. The
+/// simulation fails if this never returns.
 async fn wait_for_end(world: &Rc<World>, edges: &[Edge]) {
     loop {
         world.sleep_ms(2_000).await;
         if !world.are_faults_on() {
-            // A simulated alarm misses a forward jump of the clock, and could otherwise be late by all of it.
+            // A simulated alarm does not notice when the clock jumps forward. Without rescheduling, it could
+            // be late by the length of the jump.
             world.object(ObjectName::Shard(0)).reschedule_alarm(world);
         }
-        // After the deployment has given up, a second command may begin again.
+        // "copying" also ends the wait, because a concurrent command may restart a reshard that the
+        // deployment has abandoned.
         if matches!(
             first_shard_state(world, edges).await.as_str(),
             Some("serving" | "copying")
@@ -147,7 +151,7 @@ async fn wait_for_end(world: &Rc<World>, edges: &[Edge]) {
     }
 }
 
-/// Returns the answer, or null after any failure.
+/// Sends an operator command through a random Worker and returns the response, or null if the command fails.
 async fn send_command(world: &World, edges: &[Edge], command: OperatorCommand) -> Value {
     let (cancellation, backend) = world.random.pick(edges).current();
     let Some(response) = cancellation

@@ -1,5 +1,5 @@
-//! Checks that a reshard gives each shard exactly its share of the rows. Many a wrong row is one that no
-//! client can notice, so these checks read the disks.
+//! Checks that a reshard gives each shard exactly its share of the rows. Many misplaced rows are invisible to
+//! clients, so these checks read the disks directly.
 
 use conclave_sql::Row;
 use conclave_topiclog::{platform::ObjectName, routing::ShardRouting};
@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use super::world::World;
 
-/// Each selects the rows of one table, after the key that decides their shard.
+/// One query for each table that is split between shards. The first column is the key that determines a row's
+/// shard.
 const SPLIT: [&str; 5] = [
     "SELECT topic, envelope.* FROM envelope LEFT JOIN topic ON id = topic_id ORDER BY seq",
     "SELECT topic, id FROM topic ORDER BY id",
@@ -16,7 +17,7 @@ const SPLIT: [&str; 5] = [
     "SELECT * FROM push_topic ORDER BY topic",
 ];
 
-/// Each selects rows that every child gets.
+/// One query for each table that is copied in full to every child shard.
 const SHARED: [&str; 4] = [
     "SELECT id, volume, name, bytes, is_used, first_seq, last_seq FROM segment ORDER BY id",
     "SELECT * FROM archive",
@@ -24,10 +25,11 @@ const SHARED: [&str; 4] = [
     "SELECT * FROM latest_time",
 ];
 
-/// Compares every child with its parent, unless shard 0 has switched or given up.
+/// Compares every child shard with its parent. Does nothing if shard 0 has already switched to the new shard
+/// count or abandoned the reshard.
 ///
 /// # Panics
-/// A child lacks a row of its share, or has any other.
+/// Panics if a child is missing a row from its share or has a row outside its share.
 pub(super) fn check_before_switch(world: &World, plan: &Value) {
     let read = |shard, statement| world.object(ObjectName::Shard(shard)).disk.read(statement);
     let job = read(0, "SELECT job FROM maintenance")[0].blob(0).expect("bytes");
@@ -49,7 +51,8 @@ pub(super) fn check_before_switch(world: &World, plan: &Value) {
     }
 }
 
-/// Describes the rows that a shard has although `shard_count` gives them to another.
+/// Returns a description of each shard that stores rows that belong to another shard when there are
+/// `shard_count` shards.
 pub(super) fn find_misplaced_rows(world: &World, shard_count: u32) -> Vec<String> {
     let keys = "SELECT topic FROM topic UNION ALL SELECT key FROM claim UNION ALL SELECT key FROM association \
          UNION ALL SELECT topic FROM push_topic";

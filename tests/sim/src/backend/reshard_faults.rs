@@ -1,6 +1,7 @@
-//! Spreads the faults over a reshard. It needs hundreds of calls in a row, so under steady faults it would
-//! only switch once they have stopped. Instead, a failed command may bring a calm spell, and a freeze usually
-//! ends that.
+//! Schedules faults during a reshard. A reshard needs hundreds of consecutive successful calls, so at a
+//! constant fault rate it would not switch to the new shard count until faults had stopped. To avoid that, a
+//! failed command may start a calm period without faults. The reshard's freeze step usually ends the calm
+//! period.
 
 use std::{
     cell::{Cell, RefCell},
@@ -14,20 +15,22 @@ use super::{
     world::{MILLI_NS, World},
 };
 
-/// The longest calm spell, in virtual milliseconds.
+/// The maximum length of a calm period without faults, in virtual milliseconds.
 const CALM_MS_MAX: u64 = 30_000;
 
 #[derive(Default)]
 pub(super) struct ReshardFaults {
     has_started: Cell<bool>,
-    /// The virtual time until which no fault strikes.
+    /// The virtual time until which no faults are injected.
     calm_until_ns: Cell<u64>,
-    /// For each reshard that has come to its pause, by its id: whether faults could strike in it.
+    /// Maps the id of each reshard that has reached its freeze step to whether faults were enabled during its
+    /// pause.
     pauses: RefCell<BTreeMap<String, bool>>,
 }
 
 impl ReshardFaults {
-    /// Call it before an object receives a step.
+    /// Usually ends the calm period at a reshard's first freeze step, and runs the checks that precede a
+    /// switch. Call this before an object receives a reshard step.
     pub(super) fn before_step(&self, world: &World, request: &[u8]) {
         self.has_started.set(true);
         let request = CommandMessageBody::decode(request.to_vec().into())
@@ -49,7 +52,8 @@ impl ReshardFaults {
         }
     }
 
-    /// Call it when the operator's command has failed.
+    /// Starts a calm period without faults, with a probability of 50%. Call this when the operator's reshard
+    /// command has failed.
     pub(super) fn after_failure(&self, world: &World) {
         if world.random.chance(500) {
             let calm_ns = world.random.between(0, CALM_MS_MAX) * MILLI_NS;
@@ -61,12 +65,13 @@ impl ReshardFaults {
         world.executor.now_ns() < self.calm_until_ns.get()
     }
 
-    /// Whether any object has received a step.
+    /// Returns whether any object has received a reshard step.
     pub(super) fn has_started(&self) -> bool {
         self.has_started.get()
     }
 
-    /// For the report, so that a run shows what it has tried. Empty without a pause.
+    /// Returns the total number of reshard pauses and the number that had faults enabled, so that the report
+    /// shows what the run covered. Zero counts are omitted.
     pub(super) fn counts(&self) -> Vec<(String, u64)> {
         let pauses = self.pauses.borrow();
         let under_faults = pauses.values().filter(|had_faults| **had_faults).count();

@@ -1,12 +1,12 @@
-//! Signs envelopes of the newest edition. It shares no code with the backend's verifier, so that a mistake
-//! cannot hide in both.
+//! Signs envelopes for the newest edition of XMTP's wire format. This module shares no code with the
+//! backend's verifier, so that a shared bug cannot go unnoticed.
 
 use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::{GroupMessage, SealedCommitLogEntry};
 use ed25519_dalek::{Signer as _, SigningKey};
 use sha2::{Digest as _, Sha256};
 
-/// The key of a signed topic.
+/// The signing key of a topic whose envelopes must be signed.
 pub struct Signer(SigningKey);
 
 impl Signer {
@@ -16,13 +16,13 @@ impl Signer {
         Self(SigningKey::from_bytes(&Sha256::digest(name).into()))
     }
 
-    /// The public key, which is the topic's identifier.
+    /// Returns the public key, which is also the topic's identifier.
     #[must_use]
     pub fn id(&self) -> [u8; 32] {
         self.0.verifying_key().to_bytes()
     }
 
-    /// Adds the signature to a message whose MLS group id is [`Signer::id`].
+    /// Signs a message whose MLS group id is [`Signer::id`].
     #[must_use]
     pub fn sign_message(&self, message: GroupMessage) -> GroupMessage {
         let signed = [
@@ -38,7 +38,8 @@ impl Signer {
         }
     }
 
-    /// Builds an entry of the commit log [`Signer::id`]. Different numbers give different bytes.
+    /// Builds a signed entry for the commit log whose id is [`Signer::id`]. Each `number` produces a distinct
+    /// entry.
     #[must_use]
     pub fn sealed_entry(&self, number: u64) -> SealedCommitLogEntry {
         let nonce = [7; 12];
@@ -66,7 +67,7 @@ impl Signer {
     }
 }
 
-/// Writes `bytes` after their MLS length (RFC 9420, section 2.1.2).
+/// Returns `bytes` with an MLS length prefix (RFC 9420, section 2.1.2).
 #[must_use]
 pub fn mls_vector(bytes: &[u8]) -> Vec<u8> {
     let length = bytes.len() as u64;

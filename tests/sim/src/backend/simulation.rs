@@ -33,19 +33,22 @@ use crate::{
     simulation::cli_name,
 };
 
-/// Virtual milliseconds for which faults are injected, at most.
+/// The maximum duration of fault injection, in virtual milliseconds.
 const FAULTS_MS_MAX: u64 = 40_000;
-/// The same with reshards, which should both end within it.
+/// The maximum duration of fault injection in a run with reshards, in virtual milliseconds. Both reshards
+/// should finish within this time.
 const RESHARD_FAULTS_MS_MAX: u64 = 240_000;
-/// Virtual milliseconds after which, without faults, every request must have ended.
+/// The time within which every request must complete once faults have stopped, in virtual milliseconds.
 const SETTLE_MS_MAX: u64 = 300_000;
-/// After this many steps, the simulation is assumed to be in an endless loop.
+/// The number of steps after which the simulation is assumed to be in an infinite loop.
 pub(super) const STEPS_MAX: u64 = 2_000_000;
-/// How many times, one virtual second apart, to check whether the boundary and the streams have caught up.
+/// The maximum number of checks, one virtual second apart, for whether the boundary and the streams have
+/// caught up.
 const POLLS_MAX: usize = 120;
-/// The virtual time to wait before reading the final state. Longer than any message delay.
+/// The virtual time to wait before reading the final state. It is longer than any message delay.
 pub(super) const QUIET_MS: u64 = 90_000;
-/// A low response limit that some seeds use, and a number of envelopes whose publish response exceeds it.
+/// A low response size limit that some seeds use, and an envelope count whose publish response exceeds that
+/// limit.
 const SHORT_RESPONSE_BYTES: u64 = 2_000;
 const TOO_MANY_ENVELOPES: usize = 30;
 
@@ -55,34 +58,34 @@ const KEEPALIVE_INTERVAL_MS: u32 = 300;
 const MAX_PONG_WAIT_MS: u32 = 5_000;
 const SHORT_OUTPUT_BYTES: usize = 4_000;
 
-/// What clients do.
+/// The mix of operations that the simulated clients perform.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum Workload {
-    /// Everything but Subscribe streams and push.
+    /// Clients use everything except Subscribe streams and push.
     #[default]
     Mixed,
-    /// Clients publish, and read over Subscribe streams.
+    /// Clients publish and read from Subscribe streams.
     Streams,
-    /// Clients publish, and subscribe to push notifications.
+    /// Clients publish and subscribe to push notifications.
     Push,
 }
 
-/// What to simulate.
+/// Command-line options of the backend simulation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
 pub struct Options {
-    /// What clients do.
+    /// The mix of operations that the clients perform.
     #[arg(long, value_enum, default_value_t)]
     pub workload: Workload,
-    /// The shard count. By default the seed decides.
+    /// The number of shards. By default it is derived from the seed.
     #[arg(long, value_name = "N")]
     pub shards: Option<u32>,
-    /// Reshard twice while the clients work. Not with the workload for push.
+    /// Reshard twice while the clients are running. Not supported with the push workload.
     #[arg(long, value_name = "BOOL")]
     pub reshard: Option<bool>,
-    /// The faults that may happen: all, none, or names joined by commas.
+    /// The faults to inject: all, none, or a comma-separated list of names.
     #[arg(long, value_name = "NAMES", default_value = "all")]
     pub faults: FaultSet,
-    /// Plant a bug, which the checkers must find.
+    /// Plant a bug that the checkers must detect.
     #[arg(long, value_name = "NAME")]
     pub bug: Option<Bug>,
 }
@@ -149,7 +152,8 @@ fn run(seed: u64, options: &Options) -> Outcome {
         }
     }
     let mut plan = Plan::generate(&random, is_short.then_some(TOO_MANY_ENVELOPES));
-    // No deletion here, because streams from a topic's start are compared with its complete log.
+    // Disable expiry for the streams workload, because streams that read from the start of a topic are
+    // compared with its complete log.
     plan.is_swept &= !has_streams;
     let world = World::new(configuration, rates, random, options.bug);
     let history = Rc::new(RefCell::new(history));
@@ -279,7 +283,8 @@ impl Scenario {
         self.check_liveness(clients + 4);
     }
 
-    /// Runs until `is_done`, for at most this virtual time. Returns whether it became true.
+    /// Runs until `is_done` returns true or `milliseconds` of virtual time have passed. Returns whether
+    /// `is_done` returned true.
     fn run_for(&self, milliseconds: u64, is_done: impl Fn() -> bool) -> bool {
         let executor = &self.world.executor;
         let end_ns = executor.now_ns() + milliseconds * MILLI_NS;
@@ -290,8 +295,8 @@ impl Scenario {
         self.history.borrow_mut().liveness_failures.push(text);
     }
 
-    /// Checks that, without faults, topics accept publishes, the boundary reaches the last id, and streams
-    /// catch up.
+    /// Checks that once faults have stopped, topics accept publishes, the boundary reaches the last sequence
+    /// id, and streams catch up.
     fn check_liveness(&self, index: usize) {
         let moves_bodies = self.moves_bodies;
         let is_over = Rc::new(Cell::new(false));
@@ -299,10 +304,10 @@ impl Scenario {
         let plan = Rc::clone(&self.plan);
         let over = Rc::clone(&is_over);
         self.world.executor.spawn(async move {
-            // Let all messages in flight arrive.
+            // Wait for all in-flight messages to arrive.
             client.world.sleep_ms(QUIET_MS).await;
-            // Only a lost push may need a later publish to repair it. Otherwise, streams must be complete
-            // now.
+            // A stream may need a later publish to recover from a lost push. If that fault is disabled,
+            // streams must already be up to date.
             if !client.world.is_fault_enabled(Fault::Stream) {
                 read_logs(&client, &plan).await;
                 let late = lagging_streams(&client.history.borrow());
@@ -332,7 +337,7 @@ impl Scenario {
     }
 }
 
-/// Stops all faults and corrects every clock.
+/// Stops all faults and resets every clock offset to zero.
 pub(super) fn stop_faults(world: &World, edges: &[Edge]) {
     world.stop_faults();
     for object in world.objects() {
@@ -366,7 +371,8 @@ pub(super) async fn read_each_topic(client: &Client, plan: &Plan) -> Vec<(Bytes,
     logs
 }
 
-/// Waits until the boundary is the last id and no open stream is behind.
+/// Waits until the boundary has reached the last sequence id and every open stream has caught up. Records a
+/// liveness failure on timeout.
 async fn wait_until_caught_up(client: &Client) {
     let mut missing = Vec::new();
     for _ in 0..POLLS_MAX {
@@ -406,7 +412,7 @@ fn lagging_subscriptions(history: &History) -> Vec<String> {
         return Vec::new();
     }
     let facts = HistoryIndexes::from_history(history);
-    // Skip clients that ignore Pings: their streams restart forever.
+    // Skip clients that ignore Pings, because their streams keep restarting.
     let open = history
         .subscriptions
         .iter()

@@ -67,7 +67,7 @@ impl Object {
         }
     }
 
-    /// Accepts a stream.
+    /// Accepts a new stream from a Worker and returns its socket id and pipe.
     pub(super) fn connect(self: &Rc<Self>, world: &Rc<World>) -> (SocketId, Rc<Pipe>) {
         let run = self.current_or_new_run(world);
         let socket = SocketId(world.next_socket());
@@ -79,7 +79,7 @@ impl Object {
         (socket, pipe)
     }
 
-    /// The other end closed a stream.
+    /// Removes a stream that the peer has closed, and notifies the object if it is running.
     pub(super) fn disconnect(&self, socket: SocketId) {
         self.sockets.borrow_mut().remove(&socket);
         let run = self.run.borrow().clone();
@@ -88,7 +88,7 @@ impl Object {
         }
     }
 
-    /// Accepts one message of a stream. The future handles it.
+    /// Accepts a message from a stream and returns a future that handles it.
     pub(super) fn receive(
         self: &Rc<Self>,
         world: &Rc<World>,

@@ -1,12 +1,13 @@
-//! The speeds of the platform in a [load run](super::load). Without them, an object serves any number of
-//! calls at once, and a disk sometimes stalls for a second. That suits a search for bugs, but says nothing
-//! about waiting times.
+//! Models the platform's timing in a [load run](super::load). Without this model, an object serves any number
+//! of calls concurrently and a disk sometimes stalls for a second. That is good for finding bugs, but useless
+//! for measuring latency.
 
 use std::cell::Cell;
 
 use conclave_topiclog::platform::ObjectName;
 
-/// Disks of a steady speed, and a Sequencer that is a FIFO queue with a fixed service time.
+/// A timing model in which disks have a constant flush time and the Sequencer is a FIFO queue with a fixed
+/// service time.
 pub(super) struct Speeds {
     flush_ns: u64,
     service_ns: u64,
@@ -14,13 +15,13 @@ pub(super) struct Speeds {
     totals: Cell<SequencerTotals>,
 }
 
-/// Totals of the calls that have reached the Sequencer.
+/// Cumulative statistics for the calls that have reached the Sequencer.
 #[derive(Clone, Copy, Default)]
 pub(super) struct SequencerTotals {
     pub(super) calls: u64,
-    /// The calls that ask for the ids of a batch.
+    /// The number of calls that allocate sequence ids for a batch.
     pub(super) allocations: u64,
-    /// The time that the allocations spend in the queue and in service.
+    /// The total time that allocation calls spend queued and being served.
     pub(super) allocations_ns: u64,
 }
 
@@ -34,12 +35,13 @@ impl Speeds {
         }
     }
 
-    /// How long a write takes to become durable.
+    /// Returns the time that a write takes to become durable.
     pub(super) fn flush_ns(&self) -> u64 {
         self.flush_ns
     }
 
-    /// Queues a call that arrives now. Returns the nanoseconds until it is served.
+    /// Queues a call that arrives at `now_ns`, and returns the nanoseconds until it has been served. Calls to
+    /// objects other than the Sequencer do not wait.
     pub(super) fn enqueue(&self, to: ObjectName, method: &str, now_ns: u64) -> u64 {
         if to != ObjectName::Sequencer {
             return 0;
@@ -56,7 +58,7 @@ impl Speeds {
         wait_ns
     }
 
-    /// Returns the totals since the last call of this method.
+    /// Returns the accumulated totals and resets them to zero.
     pub(super) fn take_totals(&self) -> SequencerTotals {
         self.totals.take()
     }

@@ -1,8 +1,9 @@
-//! Simulates an object's SQLite storage, where a crash loses the writes that are not durable yet.
+//! Simulates an object's SQLite storage, where a crash loses the writes that are not yet durable.
 //!
-//! The [`Disk`] is a database with a savepoint at the durable state. A run writes through a [`StorageView`],
-//! which records its statements since the savepoint. A crash rolls back to the savepoint. A replaced run
-//! continues on a copy, and can no longer make writes durable.
+//! The [`Disk`] is a database with a savepoint at the durable state. Each run of the object writes through a
+//! [`StorageView`], which records the statements executed since the savepoint. A crash rolls back to the
+//! savepoint. A run that has been replaced continues on a copy of the database, and can no longer make writes
+//! durable.
 
 use std::{
     cell::{Cell, RefCell},
@@ -17,19 +18,20 @@ enum Change {
     Alarm(Option<u64>),
 }
 
-/// The state that survives a crash.
+/// The part of an object's state that survives a crash.
 #[derive(Debug)]
 pub(super) struct Disk {
-    /// Durable up to the savepoint. The owner's pending writes follow it.
+    /// The database, which is durable up to the savepoint. The owning run's pending writes come after the
+    /// savepoint.
     database: Rc<Database>,
     alarm_ms: Cell<Option<u64>>,
-    /// The only run that may write.
+    /// The id of the only run that may write to the disk.
     owner: Cell<u64>,
-    /// How often writes became durable.
+    /// The number of times that writes were made durable.
     pub(super) syncs: Cell<u64>,
-    /// How many statements the object ran.
+    /// The number of SQL statements that the object has run.
     pub(super) statements: Cell<usize>,
-    /// The bytes of all blobs that its statements returned.
+    /// The total size of the blobs that the object's queries have returned.
     pub(super) loaded_bytes: Cell<usize>,
 }
 
@@ -57,12 +59,12 @@ fn execute_sql(database: &Database, statement: &str) {
 }
 
 impl Disk {
-    /// When the durable alarm is due, in milliseconds of the object's clock.
+    /// Returns the time at which the durable alarm is due, in milliseconds on the object's clock.
     pub(super) fn alarm_ms(&self) -> Option<u64> {
         self.alarm_ms.get()
     }
 
-    /// Clears the alarm just before it runs.
+    /// Clears the durable alarm. Called just before the alarm handler runs.
     pub(super) fn clear_alarm(&self) {
         self.alarm_ms.set(None);
     }
@@ -75,7 +77,7 @@ impl Disk {
         self.database.instruction_count()
     }
 
-    /// Runs a query without disturbing the current run.
+    /// Runs a query without affecting the object's current run.
     pub(super) fn read(&self, statement: &str) -> Vec<Row> {
         self.database.query(statement, &[]).expect("the query runs")
     }
@@ -86,7 +88,7 @@ impl Disk {
             .is_empty()
     }
 
-    /// Begins a run and locks out the previous run, which must have ended or been detached.
+    /// Starts a new run of the object and locks out the previous run, which must have ended or been detached.
     pub(super) fn start_run(self: &Rc<Self>, steps: Rc<dyn Fn() -> u64>) -> StorageView {
         self.owner.set(self.owner.get() + 1);
         execute_sql(&self.database, ROLL_BACK);
@@ -101,7 +103,7 @@ impl Disk {
         }
     }
 
-    /// Makes the owner's writes durable.
+    /// Makes the owning run's pending writes durable.
     fn make_durable(&self) {
         self.syncs.set(self.syncs.get() + 1);
         execute_sql(&self.database, RELEASE);
@@ -115,7 +117,7 @@ impl Disk {
     }
 }
 
-/// Runs recorded statements again, on the state that they first ran on.
+/// Replays recorded statements. `database` must be in the state in which they originally ran.
 fn replay<'a>(database: &Database, changes: impl Iterator<Item = &'a Change>) {
     for change in changes {
         if let Change::Statement { text, parameters } = change {
@@ -126,12 +128,12 @@ fn replay<'a>(database: &Database, changes: impl Iterator<Item = &'a Change>) {
     }
 }
 
-/// One run's view of the storage.
+/// The storage as seen by one run of an object, including that run's pending writes.
 pub(super) struct StorageView {
     disk: Rc<Disk>,
     run: u64,
     database: RefCell<Rc<Database>>,
-    /// Not yet durable, each with the turn that wrote it.
+    /// The changes that are not yet durable, each with the executor turn that made it.
     pending: RefCell<Vec<(u64, Change)>>,
     written: Cell<u64>,
     alarm_ms: Cell<Option<u64>>,
@@ -139,17 +141,18 @@ pub(super) struct StorageView {
 }
 
 impl StorageView {
-    /// How many changes this run has made.
+    /// Returns the number of changes that this run has made.
     pub(super) fn written_count(&self) -> u64 {
         self.written.get()
     }
 
-    /// How many of them are durable.
+    /// Returns the number of this run's changes that are durable.
     pub(super) fn durable_count(&self) -> u64 {
         self.written.get() - self.pending.borrow().len() as u64
     }
 
-    /// Makes everything durable. False when a later run owns the disk: the writes are lost.
+    /// Makes all pending writes durable. Returns `false` if a later run owns the disk, in which case the
+    /// writes are lost.
     pub(super) fn flush(&self) -> bool {
         if self.disk.owner.get() != self.run {
             return false;
@@ -161,8 +164,8 @@ impl StorageView {
         true
     }
 
-    /// Simulates a crash during a flush: a random number of turns become durable, without confirmation. With
-    /// `torn`, part of a turn may.
+    /// Simulates a crash during a flush: the writes of a random number of executor turns become durable
+    /// without being confirmed. If `torn` is set, a turn's writes may be only partly persisted.
     pub(super) fn flush_some(&self, draw: impl Fn(usize) -> usize, torn: bool) {
         if self.disk.owner.get() != self.run {
             return;
@@ -184,7 +187,7 @@ impl StorageView {
         kept().for_each(|change| self.disk.persist_alarm(change));
     }
 
-    /// Moves this run to a copy of the database, so that it can continue beside its successor.
+    /// Moves this run to a copy of the database, so that it can continue concurrently with its successor.
     pub(super) fn detach(&self) {
         let shared = &self.disk.database;
         execute_sql(shared, ROLL_BACK);
@@ -196,7 +199,7 @@ impl StorageView {
         self.database.replace(Rc::new(copy));
     }
 
-    /// Sets the alarm, unless an earlier one is set. It becomes durable like any other write.
+    /// Sets the alarm, unless an earlier one is already set. The change becomes durable like any other write.
     pub(super) fn set_alarm(&self, at_ms: u64) {
         if self.alarm_ms.get().is_some_and(|set| set <= at_ms) {
             return;
@@ -205,7 +208,7 @@ impl StorageView {
         self.push(Change::Alarm(Some(at_ms)));
     }
 
-    /// Clears the alarm just before it runs.
+    /// Clears this run's view of the alarm. Called just before the alarm handler runs.
     pub(super) fn on_alarm_fired(&self) {
         self.alarm_ms.set(None);
     }
@@ -263,7 +266,8 @@ impl Sql for StorageView {
 mod tests {
     use super::*;
 
-    /// A disk with one durable row, and a run that has written two more, each in a turn of its own.
+    /// Returns a disk with one durable row, and a run that has written two more rows in separate turns
+    /// without flushing them.
     fn started_run() -> (Rc<Disk>, StorageView) {
         let disk = Rc::new(Disk::default());
         let turn = Rc::new(Cell::new(0));
@@ -294,14 +298,14 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_takes_what_was_not_durable_and_leaves_the_rest() {
+    fn crash_discards_pending_writes_and_keeps_durable_ones() {
         let (disk, view) = started_run();
         assert_eq!(rows(&view), [1, 2, 3]);
         assert_eq!(rows(&start_run(&disk)), [1]);
     }
 
     #[test]
-    fn whole_turns_may_have_become_durable_before_a_crash() {
+    fn crash_during_a_flush_persists_a_prefix_of_the_pending_writes() {
         for kept in 0..=2 {
             let (disk, view) = started_run();
             view.flush_some(|_| kept, false);
@@ -311,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_with_a_successor_sees_its_own_writes_and_makes_none_durable() {
+    fn replaced_run_reads_its_own_writes_but_cannot_persist_them() {
         let (disk, view) = started_run();
         view.detach();
         let successor = start_run(&disk);
@@ -324,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_that_fails_is_forgotten_as_a_whole() {
+    fn failed_transaction_is_rolled_back_and_keeps_earlier_writes() {
         let (disk, view) = started_run();
         let failed: Result<(), SqlError> = view.transaction(|| {
             write(&view, 4);

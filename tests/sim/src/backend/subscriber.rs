@@ -1,5 +1,5 @@
 //! A client that reads a Subscribe stream, adds and removes topics at random, and resumes on a new stream
-//! whenever it ends.
+//! whenever the current one ends.
 
 use std::{cell::RefCell, collections::BTreeMap, pin::pin, rc::Rc};
 
@@ -32,13 +32,14 @@ const PING_EVERY_NS: u64 = 3_000 * MILLI_NS;
 
 struct Subscriber {
     client: Client,
-    /// Every topic it may be interested in, and how far it has read.
+    /// The read position of every topic that the client may subscribe to.
     positions: BTreeMap<Bytes, u64>,
     behaviour: ClientBehaviour,
     pinged_ns: u64,
 }
 
-/// Runs for as long as the simulation does.
+/// Runs a subscriber until the simulation ends, reconnecting whenever its stream closes. An unexpected status
+/// stops it and is recorded as a liveness failure.
 pub(super) async fn run(client: Client, topics: Vec<Bytes>, behaviour: ClientBehaviour) {
     let mut subscriber = Subscriber {
         positions: topics.into_iter().map(|topic| (topic, 0)).collect(),
@@ -73,14 +74,14 @@ pub(super) async fn run(client: Client, topics: Vec<Bytes>, behaviour: ClientBeh
 /// The client's end of one stream.
 struct OpenStream {
     requests: RequestSender<Worker>,
-    /// Its number in the history.
+    /// The stream's index in `History::subscriptions`.
     number: usize,
     last_update: u64,
     is_half_closed: bool,
 }
 
 impl Subscriber {
-    /// Follows one stream to its end.
+    /// Opens a stream, reads it until it ends, and returns its final status.
     async fn follow_stream(&mut self) -> Status {
         let world = Rc::clone(&self.client.world);
         let edge = world.random.below(self.client.edges.len());
@@ -138,7 +139,7 @@ impl Subscriber {
         status
     }
 
-    /// Records a frame, advances the positions, and answers a Ping.
+    /// Records a frame and advances the read positions. Replies to a Ping if this client responds to Pings.
     fn handle_frame(&mut self, stream: &OpenStream, frame: &[u8]) {
         let frame = SubscribeResponse::decode(frame).expect("a frame decodes");
         let event = match frame.response.expect("a response") {
@@ -172,7 +173,7 @@ impl Subscriber {
         }
     }
 
-    /// Takes a random action, or pauses without reading.
+    /// Performs a random action on the stream, such as an update, a Ping or a pause in reading.
     async fn act_randomly(&mut self, stream: &mut OpenStream) {
         let world = Rc::clone(&self.client.world);
         if !world.are_faults_on() || stream.is_half_closed {
@@ -202,8 +203,8 @@ impl Subscriber {
         }
     }
 
-    /// Adds and removes random topics, with the given chances in thousandths. An added topic starts at or
-    /// before the client's position.
+    /// Sends an update that adds and removes random topics. `adds` and `removes` are probabilities in
+    /// thousandths. An added topic starts at or before the client's read position.
     fn update(&mut self, stream: &mut OpenStream, adds: u64, removes: u64) {
         let random = &self.client.world.random;
         stream.last_update += random.between(1, 3);

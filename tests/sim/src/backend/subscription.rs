@@ -1,4 +1,4 @@
-//! Records a Subscribe stream for the history, as its client saw it.
+//! Records the events of a Subscribe stream for the history, from the client's point of view.
 
 use std::fmt;
 
@@ -8,14 +8,13 @@ use conclave_proto::xmtp::backend::v1::EnvelopeMeta;
 
 use super::history::{Moment, format_ids, short_hex};
 
-/// How a client behaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ClientBehaviour {
-    /// Whether the client answers Pings, as the contract requires.
+    /// Whether the client replies to Pings, as the API requires.
     pub(super) responds_to_pings: bool,
 }
 
-/// An update.
+/// An `Update` request that the client sent to add or remove topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct SentUpdate {
     pub(super) id: u64,
@@ -23,34 +22,34 @@ pub(super) struct SentUpdate {
     pub(super) removes: Vec<Bytes>,
 }
 
-/// One thing that happened on a stream.
+/// An event on a Subscribe stream, as observed by the client.
 #[derive(Clone, Debug)]
 pub(super) enum Event {
     Started,
     Sent(SentUpdate),
     Applied(u64, Vec<(Bytes, u64)>),
     Messages(Vec<EnvelopeMeta>),
-    /// A Ping from the server. `SentPong` answers it.
+    /// A Ping from the server. The client's reply is recorded as `SentPong`.
     Pinged(u64),
     SentPong(u64),
-    /// A Ping from the client. `Ponged` answers it.
+    /// A Ping from the client. The server's reply is recorded as `Ponged`.
     SentPing(u64),
     Ponged(u64),
     EndedItsHalf,
 }
 
-/// One stream from its opening to its end.
+/// The recorded history of one Subscribe stream.
 #[derive(Debug)]
 pub(super) struct Subscription {
     pub(super) client: usize,
     pub(super) behaviour: ClientBehaviour,
-    /// With their moments, and the virtual time in nanoseconds.
+    /// The stream's events, each with its logical timestamp and its virtual time in nanoseconds.
     pub(super) events: Vec<(Moment, u64, Event)>,
-    /// The client sent an invalid request.
+    /// Whether the client sent an invalid request.
     pub(super) breaks_rules: bool,
-    /// Open to the end of the simulation.
+    /// Whether the stream was still open when the simulation ended.
     pub(super) is_open: bool,
-    /// The final status, unless the client left first.
+    /// The stream's final status, or `None` if the stream is still open or the client disconnected first.
     pub(super) ended: Option<Code>,
 }
 
@@ -66,7 +65,7 @@ impl Subscription {
         }
     }
 
-    /// Every frame of envelopes, with its moment.
+    /// Returns the envelope metadata of each `Messages` frame, with the frame's logical timestamp.
     pub(super) fn frames(&self) -> impl Iterator<Item = (Moment, &[EnvelopeMeta])> {
         self.events.iter().filter_map(|(moment, _, event)| match event {
             Event::Messages(metas) => Some((*moment, &metas[..])),

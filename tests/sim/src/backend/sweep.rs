@@ -1,4 +1,5 @@
-//! Simulates expiry: skips past the retention period, lets shards delete under faults, then publishes again.
+//! Simulates expiry: advances the clock past the retention period, lets shards delete expired envelopes while
+//! faults are injected, and then publishes again.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -14,14 +15,15 @@ use super::{
     world::MILLI_NS,
 };
 
-/// Days to skip beyond the retention period: longer than a shard keeps expired envelopes.
+/// The number of days to advance the clock beyond the retention period. This is longer than the time for
+/// which a shard keeps expired envelopes.
 const DAYS_BEYOND: u64 = 2;
 const DAY_NS: u64 = 24 * 60 * 60 * 1_000 * MILLI_NS;
-/// How long faults are injected, in virtual milliseconds.
+/// The duration of fault injection, in virtual milliseconds.
 const FAULTS_MS: u64 = 20_000;
 
-/// Lets shards delete, sometimes during publishes. Then records the remaining logs and publishes to every
-/// topic.
+/// Lets shards delete expired envelopes, sometimes concurrently with publishes. Then records the remaining
+/// logs and publishes to every topic.
 pub(super) async fn run(client: &Client, plan: &Rc<Plan>) {
     let world = &client.world;
     let retention = world.configuration().retention;
@@ -41,8 +43,8 @@ pub(super) async fn run(client: &Client, plan: &Rc<Plan>) {
         publish_to_each(client, plan).await;
     }
     world.sleep_ms(FAULTS_MS + QUIET_MS).await;
-    // Keep these reads out of the history: checkers compare pages with the complete logs, and these have
-    // gaps.
+    // Keep these reads out of the history, because the checkers compare pages with the complete logs, and
+    // expiry has left gaps in these pages.
     let unrecorded = Client {
         history: Rc::new(RefCell::new(History::default())),
         ..client.clone()

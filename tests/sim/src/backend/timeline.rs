@@ -1,4 +1,4 @@
-//! Formats the history of the backend for reports.
+//! Formats the backend simulation's history for reports.
 
 use super::history::History;
 use crate::report::Timeline;

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::random::Random;
 
-/// The number of contested inboxes and handles. Both are small, so that clients collide.
+/// The number of inboxes and handles that clients compete for. Both are small, so that conflicts are likely.
 const INBOXES: usize = 3;
 const HANDLES: usize = 2;
 
@@ -29,13 +29,13 @@ pub(super) struct Plan {
     next_number: std::cell::Cell<u64>,
     /// The number of envelopes that makes a publish response too large, if this seed uses a low limit.
     pub(super) too_many: Option<usize>,
-    /// Whether envelopes expire in the end.
+    /// Whether the run ends with a phase in which envelopes expire.
     pub(super) is_swept: bool,
 }
 
 impl Plan {
-    /// Creates a random plan with a few destinations, mostly groups. A third of the groups are of the newest
-    /// edition.
+    /// Creates a random plan with a few destinations, mostly groups. A third of the groups are signed, as in
+    /// the newest edition of XMTP's wire format.
     pub(super) fn generate(random: &Random, too_many: Option<usize>) -> Self {
         let count = random.between(2, 7);
         let destination = |_| {
@@ -70,7 +70,7 @@ impl Plan {
         }
     }
 
-    /// The topics that everybody publishes to.
+    /// Returns the topics that all clients publish to.
     pub(super) fn topics(&self) -> Vec<Bytes> {
         self.destinations
             .iter()
@@ -78,13 +78,13 @@ impl Plan {
             .collect()
     }
 
-    /// All topics, including the inboxes.
+    /// Returns all topics, including those of the inboxes.
     pub(super) fn all_topics(&self) -> Vec<Bytes> {
         let destinations = self.destinations.iter().chain(&self.inboxes);
         destinations.map(|destination| destination.topic()).collect()
     }
 
-    /// A new envelope for a destination.
+    /// Creates a unique envelope for `destination`.
     pub(super) fn envelope(
         &self,
         destination: Destination,
@@ -94,7 +94,7 @@ impl Plan {
         (destination, destination.envelope(number, is_commit))
     }
 
-    /// Prepares a publish of these envelopes.
+    /// Builds a publish request for `envelopes` and records it in the history.
     pub(super) fn prepare(
         &self,
         client: &Client,
@@ -187,7 +187,7 @@ pub(super) async fn watch_boundary(client: Client, plan: Rc<Plan>) {
     }
 }
 
-/// Picks a random destination, preferring the first.
+/// Picks a random destination, with a bias towards the first so that it becomes a hot topic.
 fn pick_destination(client: &Client, plan: &Plan) -> Destination {
     let random = &client.world.random;
     if random.chance(500) {
@@ -222,8 +222,8 @@ async fn publish_batch(client: &Client, plan: &Plan) {
     let _ = client.publish(&prepared).await;
 }
 
-/// Publishes a commit with envelopes for other topics. Sometimes publishes one of them alone at the same
-/// time.
+/// Publishes a commit together with envelopes for other topics. Sometimes also publishes one of these
+/// envelopes in a separate, concurrent request.
 async fn publish_spanning(client: &Client, plan: &Plan) {
     let mut envelopes = vec![plan.envelope(plan.destinations[0], true)];
     for destination in &plan.destinations[1..] {
@@ -251,7 +251,7 @@ async fn publish_twice_at_once(client: &Client, plan: &Plan) {
     let _ = join(client.publish(&prepared), client.publish(&prepared)).await;
 }
 
-/// Repeats any client's earlier publish, which may still be running.
+/// Resends an earlier publish from any client. The original request may still be in flight.
 async fn publish_again(client: &Client, plan: &Plan) {
     let earlier = {
         let all = plan.prepared.borrow();
@@ -267,7 +267,8 @@ async fn publish_again(client: &Client, plan: &Plan) {
     let _ = client.publish(&earlier).await;
 }
 
-/// Excludes misdirected publishes, which store nothing, and oversized ones, which must not be resent.
+/// Returns whether a publish may be resent. This excludes misdirected publishes, which store nothing, and
+/// oversized ones, which must not be resent.
 fn is_repeatable(plan: &Plan, prepared: &PreparedPublish) -> bool {
     prepared.expected_router_instance.is_none()
         && plan
@@ -315,7 +316,7 @@ async fn publish_too_long(client: &Client, plan: &Plan) {
     let _ = client.publish(&prepared).await;
 }
 
-/// Reads one page from random positions, or some topics completely.
+/// Reads a random subset of the topics: either one page from random positions, or everything from the start.
 async fn read(client: &Client, plan: &Plan) {
     let random = &client.world.random;
     let mut positions: Vec<(Bytes, u64)> = plan

@@ -29,7 +29,6 @@ use crate::{executor::Executor, random::Random};
 
 /// 2027-01-01 in nanoseconds since the Unix epoch.
 const START_NS: u64 = 1_798_761_600_000_000_000;
-/// Nanoseconds in a millisecond.
 pub(super) const MILLI_NS: u64 = 1_000_000;
 
 /// The state that all parts of a simulated deployment share.
@@ -37,13 +36,13 @@ pub(super) struct World {
     pub(super) executor: Executor,
     pub(super) random: Random,
     pub(super) configuration: RefCell<Rc<Configuration>>,
-    /// The count that a client last heard when it called a shard directly.
+    /// The shard count from the latest redirect that a client received when calling a shard directly.
     pub(super) shard_count: Cell<u32>,
     pub(super) reshard_faults: ReshardFaults,
     pub(super) bucket: SimulatedBucket,
     pub(super) receivers: PushReceivers,
     pub(super) script: FaultScript,
-    /// Set only in a load run.
+    /// The timing model, which is set only in a load run.
     pub(super) speeds: OnceCell<Speeds>,
     pub(super) bug: Option<Bug>,
     pub(super) bug_state: PlantedBugState,
@@ -51,14 +50,14 @@ pub(super) struct World {
     are_faults_on: Cell<bool>,
     objects: RefCell<BTreeMap<ObjectName, Rc<Object>>>,
     next_socket: Cell<u64>,
-    /// How far time was skipped, in nanoseconds. Wraps around when a test sets the clock back.
+    /// The total time skipped, in nanoseconds. The value wraps around when a test sets the clock back.
     skipped_ns: Cell<u64>,
     /// For each object, the virtual time until which `apply` calls to it are lost.
     blocked_until_ns: RefCell<BTreeMap<ObjectName, u64>>,
     notes: RefCell<Vec<Note>>,
 }
 
-/// Something that happened to the deployment, for the report.
+/// A timestamped event in the deployment, recorded for the report.
 #[derive(Clone, Debug)]
 pub(super) struct Note {
     pub(super) at_ns: u64,
@@ -113,7 +112,7 @@ impl World {
         self.are_faults_on.get()
     }
 
-    /// Whether a fault may happen in this simulation.
+    /// Returns whether `fault` has a nonzero rate in this simulation.
     pub(super) fn is_fault_enabled(&self, fault: Fault) -> bool {
         self.rates.get(fault) > 0
     }
@@ -129,7 +128,7 @@ impl World {
         self.add_note("faults stop");
     }
 
-    /// The true time, in nanoseconds since the Unix epoch.
+    /// Returns the wall-clock time without any clock skew, in nanoseconds since the Unix epoch.
     pub(super) fn wall_ns(&self) -> u64 {
         (START_NS + self.executor.now_ns()).wrapping_add(self.skipped_ns.get())
     }
@@ -187,8 +186,8 @@ impl World {
         self.wait_for_io(latency_ns).await;
     }
 
-    /// Waits for the network or a disk. Under a script the clock stands still, and other tasks get a few
-    /// turns instead.
+    /// Simulates network or disk latency. In a scripted test the clock does not advance, so this yields to
+    /// other tasks a few times instead.
     pub(super) async fn wait_for_io(&self, latency_ns: u64) {
         if !self.script.is_active.get() {
             return self.executor.sleep_ns(latency_ns).await;
@@ -198,7 +197,7 @@ impl World {
         }
     }
 
-    /// Simulates a call. The callee runs to completion even if the caller is dropped.
+    /// Simulates a remote call to an object. The callee runs to completion even if the caller is dropped.
     pub(super) async fn call(
         self: &Rc<Self>,
         to: ObjectName,
@@ -230,7 +229,7 @@ impl World {
         Ok(response)
     }
 
-    /// Delivers one copy of a call and returns its answer.
+    /// Delivers one copy of a call in a new task, and returns a receiver for the response.
     fn deliver_call(
         self: &Rc<Self>,
         to: ObjectName,
@@ -245,7 +244,8 @@ impl World {
             match response {
                 Some(response) => drop(sender.send(response)),
                 None => {
-                    // The caller sees the loss either immediately or only at its deadline.
+                    // The response was lost. The caller finds out either immediately or when its deadline
+                    // passes.
                     if !world.script.is_active.get() && world.random.chance(300) {
                         world.sleep_ms(60_000).await;
                     }
@@ -287,7 +287,8 @@ impl World {
         Some(response)
     }
 
-    /// May crash an object as it sends a decision, and then block all decisions to the target for a while.
+    /// Randomly crashes an object just as it sends a decision, and then temporarily drops all `apply` calls
+    /// to the target.
     pub(super) fn on_decision_sent(self: &Rc<Self>, from: &Rc<Object>, to: ObjectName) {
         if !self.should_inject(Fault::Ambush) {
             return;

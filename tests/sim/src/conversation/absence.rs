@@ -1,4 +1,4 @@
-//! Lets a member be away while the others post, and shows each engine the envelopes that wait for it
+//! Takes a member offline while the others post, and lets each engine look ahead at its unread envelopes
 //! (decision 0032).
 
 use std::collections::BTreeMap;
@@ -15,15 +15,16 @@ use super::{
     world::{MS, SECOND, ScheduledEvent, World},
 };
 
-/// An entry has reached the shell when it is this old. On a steady link it has been handled by then.
+/// How long after being stored a log entry is assumed to have reached the member's shell. On a
+/// constant-latency link, the entry has already been handled by then.
 const ARRIVAL_US: u64 = 1_500 * MS;
 
-/// The entries that wait at a member's shell.
+/// The log entries that have reached a member's shell but have not yet been passed to its engine.
 pub(super) struct PendingEntries<'a> {
     pub(super) router: &'a Router,
     pub(super) readers: &'a BTreeMap<Feed, FeedReader>,
-    /// How many entries of a feed the shell has at most. With a short page, the look-ahead often meets its
-    /// end.
+    /// The maximum number of entries that the shell buffers per feed. With a small page, the look-ahead often
+    /// reaches the end of the buffer.
     pub(super) page: u64,
 }
 
@@ -49,8 +50,8 @@ impl UnreadEnvelopes for PendingEntries<'_> {
 }
 
 impl World {
-    /// Takes an honest member off the network for a while. Meanwhile the others post, sometimes two at the
-    /// same moment.
+    /// Schedules a period in which an honest member is offline while the others post. Sometimes two posts are
+    /// sent at the same moment.
     pub(super) fn plan_absence(&mut self) {
         let mut others: Vec<usize> = (0..self.members.len()).collect();
         others.retain(|member| self.history.honest[*member]);
@@ -83,14 +84,15 @@ impl World {
         self.record_disturbance(&format!("{member} is away"));
     }
 
-    /// Records the record that a step applied early, which is the first that it certifies.
+    /// Adds an `AppliedEarly` event to the history if `step` applied a record early. That record is the first
+    /// one that the step certifies.
     pub(super) fn record_early_apply(&mut self, member: usize, step: &EngineStep) {
         let first = step.transitions.iter().find_map(|transition| match transition {
             Transition::CertifyRecord(certify) => Some(certify.record.record_hash),
             _ => None,
         });
         if let Some(record) = first.filter(|_| step.is_behind) {
-            // The member sends nothing for this post.
+            // The member sends no messages for this post, so the run counts as disturbed.
             self.history.is_disturbed = true;
             self.record_event(member, Event::AppliedEarly(record));
         }

@@ -12,7 +12,7 @@ std::thread_local! {
     static AGENTS: RefCell<Vec<Rc<Agent>>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Agents `0..count`.
+/// Returns the first `count` agents, creating them on first use.
 pub(super) fn agents(count: usize) -> Vec<Rc<Agent>> {
     AGENTS.with_borrow_mut(|known| {
         while known.len() < count {
@@ -22,7 +22,6 @@ pub(super) fn agents(count: usize) -> Vec<Rc<Agent>> {
     })
 }
 
-/// The number of an agent.
 pub(super) fn agent_number(agents: &[Rc<Agent>], id: &AgentId) -> Option<usize> {
     agents.iter().position(|agent| agent.id() == *id)
 }

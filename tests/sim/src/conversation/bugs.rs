@@ -1,14 +1,14 @@
-//! Bugs planted around the engine, which the checkers must find. Bugs inside the engine are patches in
-//! `mutants/`.
+//! Bugs planted in the engine's environment, which the checkers must detect. Bugs inside the engine itself
+//! are patches in `mutants/`.
 
-/// A bug that the simulation makes in the store, the network or the Router.
+/// A bug that the simulation plants in the store, the network or the Router.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Bug {
-    /// A commit counts as durable before it is, and a crash loses it.
+    /// A commit is reported as durable too early, so a crash can lose it.
     DurabilityRelaxed,
-    /// Effects happen although their commit did not.
+    /// A step's effects are executed even though its commit did not complete.
     EffectsBeforeCommit,
-    /// A crash keeps the first transitions of a commit.
+    /// A crash persists only the first few transitions of a commit.
     TornTransactions,
     /// A feed resumes after the last delivered message instead of after the durable cursor.
     CursorBeforeEffects,
@@ -16,7 +16,7 @@ pub enum Bug {
     OrderOfItsOwn,
     /// The Router accepts a message but drops it.
     AcceptedNotOrdered,
-    /// The envelopes of a conversation's latest post expire like any others.
+    /// The envelopes of a conversation's latest post expire instead of being retained.
     LatestPostExpires,
     /// A re-anchor does not release the lock taken under the old anchor.
     LockSurvivesReanchor,
@@ -26,39 +26,39 @@ pub enum Bug {
     SupersedeWithoutCertificate,
     /// Only the author sends its copy of a record.
     OnlyAuthorShares,
-    /// A recovering member ignores catch-up requests.
+    /// A member ignores catch-up requests while it is recovering.
     AnswersWaitForRecovery,
-    /// A feed without a cursor begins at the topic's end instead of its start.
+    /// A feed without a cursor is read from the end of the topic instead of from the start.
     TopicReadFromHead,
-    /// An empty conversation begins again under a new anchor, but its old signatures stay in the store.
+    /// An empty conversation restarts under a new anchor, but its old signatures stay in the store.
     RestartKeepsSignatures,
-    /// A message that came under a false hint counts as seen, so the true one is dropped.
+    /// A message that arrived with a false hint is marked as seen, so the genuine message is dropped.
     FalseHintHidesMessage,
-    /// Only a post that is proposed gets a notice.
+    /// A post notice is delivered only if the post has been proposed, so queued posts are not announced.
     NoticeOnlyForFrontPost,
-    /// The cursor passes a received notice, but its row is not stored.
+    /// The cursor advances past a received post notice, but the notice is not stored.
     CursorWithoutNotice,
-    /// A recovering member ignores notices.
+    /// A member ignores post notices while it is recovering.
     NoticesIgnoredInRecovery,
-    /// A proposal is refused because its content differs from its notice.
+    /// A proposal is rejected if its content differs from the post notice that announced it.
     NoticeDecidesLock,
-    /// Nudges wake nobody.
+    /// Nudges do not wake sleeping members.
     NoNudge,
-    /// A program also nudges with the messages that it sends again.
+    /// A sleeping agent also nudges the other members whenever it resends a message.
     NudgeWithResend,
-    /// A program's daily alarm fires only once.
+    /// A sleeping agent's daily alarm fires only once.
     AlarmNotSetAgain,
-    /// A lazy engine's host takes an open engine for one that reads every topic, and does not pass a webhook
-    /// on.
+    /// A lazy engine's host drops webhooks while the engine is open, wrongly assuming that an open engine
+    /// reads every topic.
     WebhookDroppedWhileOpen,
-    /// That host reports subscriptions that it has not made.
+    /// A lazy engine's host reports push subscriptions that it has not created.
     SubscriptionNotMade,
-    /// That host never sweeps.
+    /// A lazy engine's host never runs its sweep.
     NoSweep,
-    /// That host sets no alarm for the work that is due.
+    /// A lazy engine's host does not set an alarm for pending work.
     NoAlarm,
-    /// That host drops a delivery whose number is lower than that of the last one.
+    /// A lazy engine's host drops a delivery whose sequence number is lower than that of an earlier delivery.
     OlderDeliveryDropped,
-    /// A commit that changes a summary leaves the usage rows as they were.
+    /// A commit that changes a conversation summary does not update the usage rows.
     UsageNotStored,
 }

@@ -1,4 +1,4 @@
-//! Injects random background faults until it is stopped.
+//! Injects random background faults until `stop_faults` is called.
 
 use conclave_conversation::{binding::RetentionEpoch, engine::Feed};
 
@@ -11,7 +11,8 @@ use super::{
 use crate::random::Random;
 
 impl World {
-    /// Runs one round, in which each kind of fault may occur, and schedules the next.
+    /// Runs one round of fault injection, in which each kind of fault may occur, and schedules the next
+    /// round.
     pub(super) fn inject_faults(&mut self) {
         let member = self.random.below(self.members.len());
         if self.should_inject(Fault::Restart) {
@@ -41,9 +42,9 @@ impl World {
         self.schedule(delay, ScheduledEvent::Chaos);
     }
 
-    /// Sometimes restarts the Router when the first member has staged a record, so that no other member has
-    /// it. Recovery has special rules for that member, and a restart at a random time almost never meets
-    /// them.
+    /// Sometimes restarts the Router just after the first member has staged a record, before any other member
+    /// has it. Recovery has special rules for that member, which a restart at a random time would almost
+    /// never exercise.
     pub(super) fn maybe_restart_after_staging(&mut self) {
         if self.rates.get(Fault::Restart) > 0 && self.random.chance(150) {
             self.schedule(0, ScheduledEvent::Restart);
@@ -54,21 +55,21 @@ impl World {
         self.router.restart();
         self.record_loss(RouterLoss::Instance);
         for member in 0..self.members.len() {
-            // Some members reconnect soon. The others notice at their next send or delivery.
+            // Some members reconnect soon. The others detect the restart at their next send or delivery.
             let life = self.members[member].life;
             let delay = self.random.between(MS, 10 * SECOND);
             if self.random.chance(500) {
                 self.schedule(delay, ScheduledEvent::Attach { member, life });
             }
         }
-        // End the old instance's streams.
+        // Close the streams of the old Router instance.
         for member in 0..self.members.len() {
             self.resume_feeds(member);
         }
     }
 
-    /// Expires envelopes. `unexpired` maps a topic's length to the number of its newest envelopes that stay
-    /// in any case.
+    /// Expires envelopes on every topic. Given a topic's length, `unexpired` returns how many of its newest
+    /// envelopes have not expired.
     pub(super) fn expire(&mut self, unexpired: impl Fn(&Random, usize) -> usize) {
         let spares_latest_post = !self.has_bug(Bug::LatestPostExpires);
         self.router
@@ -87,14 +88,14 @@ impl World {
         });
     }
 
-    /// Writes a well-framed envelope with one wrong bit to a conversation's topic.
+    /// Writes a correctly framed envelope with one flipped bit to a conversation's topic.
     fn write_garbage(&mut self) {
         let keys = self.true_keys(self.random.pick(&self.conversations).conversation_id());
         let mut envelope = keys.seal_publication(RetentionEpoch::NONE, &self.random.next().to_be_bytes());
         let index = self.random.below(envelope.data.len());
         envelope.data[index] ^= 1;
-        // A wrong epoch would make the backend delete the latest post, and only dishonest members may cause
-        // that here.
+        // Skip the envelope if the flipped bit changed its retention epoch. A wrong epoch would make the
+        // backend delete the latest post, which only Byzantine members may cause in this simulation.
         if conclave_topiclog::RetentionEpoch::from_frame(&envelope.data)
             == conclave_topiclog::RetentionEpoch::default()
         {
@@ -117,7 +118,6 @@ impl World {
             .add_note(self.now_us, format!("the streams of {member} go back by {back}"));
     }
 
-    /// Records that the Router has lost envelopes.
     pub(super) fn record_loss(&mut self, loss: RouterLoss) {
         self.history.losses.push((self.history.events.len(), loss));
         if self.host.is_some() && loss == RouterLoss::Instance {
@@ -144,7 +144,7 @@ impl World {
             let was_offline = !self.members[member].is_online;
             self.members[member].is_online = true;
             let life = self.members[member].life;
-            // Waking a lazy member would hide an alarm that is missing.
+            // Do not open a lazy member here, because that would hide a failure to set its alarm.
             if self.members[member].engine.is_none() && !self.is_lazy(member) {
                 self.schedule(MS, ScheduledEvent::Open { member });
             } else if was_offline || self.members[member].instance() != Some(self.router.instance()) {

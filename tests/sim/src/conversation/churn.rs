@@ -1,24 +1,26 @@
-//! Lets members come and go at any moment, from the first post onwards, while envelopes expire often. Owners
-//! also block each other and let their quotas run out. Start at `World::run_churn`.
+//! Simulates churn: members go online and offline at any moment, starting with the first post, while
+//! envelopes expire frequently. Owners also block each other and let their quotas run out. The entry point is
+//! `World::run_churn`.
 //!
-//! Unlike a visitor, a member here does not wait for its endpoint to settle, so it often leaves in the middle
-//! of a post.
+//! Unlike in the `visits` scenario, a member does not wait for its endpoint to become idle, so it often goes
+//! offline in the middle of a post.
 
 use conclave_conversation::engine::{ConsentChoice, Input, timing::REINVITE_AFTER_MS};
 
 use super::world::{MS, SECOND, ScheduledEvent, World};
 
-/// One thing that happens to the conversation.
+/// A random event in a churn run.
 #[derive(Clone, Copy, Debug)]
 enum ChurnEvent {
     Arrive,
     Leave,
     Post,
-    /// A member posts, and leaves within the few trips that the post takes.
+    /// A member posts and goes offline during the few round trips that the post takes.
     PostAndLeave,
-    /// All members but one come and post a few times, so that the absent member falls several posts behind.
+    /// All members but one come online and post a few times, so that the absent member falls several posts
+    /// behind.
     MeetWithout,
-    /// Every envelope that the backend does not spare expires, either at once or after a long silence.
+    /// All envelopes that the backend does not retain expire, either immediately or after a long idle period.
     ExpireAll,
     /// The oldest envelopes of some topics expire.
     ExpireOldest,
@@ -26,7 +28,7 @@ enum ChurnEvent {
     Unblock,
 }
 
-/// The turns to pick from. One that is listed several times is that much more likely.
+/// The events to pick from at random. An event is weighted by the number of times it is listed.
 const EVENTS: [ChurnEvent; 16] = {
     use ChurnEvent::{
         Arrive, Block, ExpireAll, ExpireOldest, Leave, MeetWithout, Post, PostAndLeave, Unblock,
@@ -51,24 +53,25 @@ const EVENTS: [ChurnEvent; 16] = {
     ]
 };
 
-/// The most posts in one run, because a post among seven members is slow to simulate.
+/// The maximum number of posts in one run. It is low because a post among seven members is slow to simulate.
 const POSTS_MAX: u64 = 12;
 
-/// About how long a post takes without faults.
+/// The approximate duration of a post when there are no faults.
 const POST_US: u64 = 250 * MS;
 
-/// Long enough for the members that are online to use up all their retries.
+/// An idle period long enough for the online members to exhaust their retries.
 const SILENCE_US: u64 = 700 * SECOND;
 
 impl World {
-    /// Runs random turns in the first conversation, then brings every member back and lifts every block.
-    /// Returns false if the members take too many inputs.
+    /// Runs random churn events in the first conversation, then brings every member back online and lifts
+    /// every block. Returns false if the run exceeds its input limit.
     pub(super) fn run_churn(&mut self) -> bool {
         self.history.is_disturbed = true;
         if self.random.chance(500) {
             self.schedule(2 * SECOND, ScheduledEvent::Chaos);
         }
-        // A first post needs every member, so most runs would never get past it without this meeting.
+        // In half of the runs, start by posting with every member online. The first post needs all members,
+        // so most runs would otherwise never get past it.
         if self.random.chance(500) && !self.gather_and_post(None) {
             return false;
         }
@@ -87,12 +90,13 @@ impl World {
         for (owner, other) in blocks {
             self.unblock(owner, other);
         }
-        // An endpoint repeats expired invitations only after days. Without this wait, the run would need to
-        // restart it.
+        // An endpoint resends expired invitations only after several days. Without this wait, the run would
+        // have to restart the endpoint.
         self.run_until_idle() && self.advance_time(REINVITE_AFTER_MS * MS)
     }
 
-    /// Runs one random turn. `blocks` lists every pair of an owner and a member that it has ever blocked.
+    /// Runs one random churn event. `blocks` accumulates an (owner, blocked member) pair for every block so
+    /// far.
     fn run_churn_event(&mut self, blocks: &mut Vec<(usize, usize)>) -> bool {
         let member = self.random.below(self.members.len());
         match *self.random.pick(&EVENTS) {
@@ -131,7 +135,7 @@ impl World {
         true
     }
 
-    /// Brings all members together, except one that is `absent`, and lets them post.
+    /// Brings every member except `absent` online and has them write up to three posts.
     fn gather_and_post(&mut self, absent: Option<usize>) -> bool {
         let mut present: Vec<usize> = (0..self.members.len()).collect();
         if let Some(absent) = absent {

@@ -7,8 +7,8 @@ use conclave_conversation::store::MemoryStore;
 use super::{history::CopiedStoreRun, member::Member, world::World};
 
 impl World {
-    /// Runs two endpoints with one key, and moves their events to [`CopiedStoreRun`]. Does nothing if the run
-    /// already failed.
+    /// Runs two endpoints with the same key and moves their events into a [`CopiedStoreRun`]. Does nothing if
+    /// the run has already failed.
     pub(super) fn copy_store(&mut self) {
         if self.is_broken() || !self.history.end.is_at_rest || !self.history.end.unfinished.is_empty() {
             return;
@@ -50,7 +50,8 @@ impl World {
         self.history.honest.pop();
     }
 
-    /// Posts while `absent` is offline, and then empties the Router. So only a catch-up can show it the post.
+    /// Posts while `absent` is offline and then clears the Router, so that `absent` can receive the post only
+    /// through catch-up.
     fn post_unseen(&mut self, author: usize, absent: usize) {
         self.members[absent].is_online = false;
         self.post(author, 0);
@@ -58,7 +59,7 @@ impl World {
         self.restart_router();
         self.members[absent].is_online = true;
         self.attach_all();
-        // A program that sleeps recovers a finished conversation only when somebody writes.
+        // A sleeping program recovers a conversation with no pending work only when someone posts to it.
         if self.members[absent].policy.sleeps {
             self.run_until_idle();
             self.post(author, 0);

@@ -1,8 +1,8 @@
-//! Saves the members of a simulation from repeating each other's cryptography and decoding.
+//! Caches the results of cryptographic operations and decoding across all members of a simulation.
 //!
-//! All members run in one thread. So a signature made here needs no verification, the recipient of a sealed
-//! body can reuse the sender's key agreement, and a message is decoded once for everyone. The cache changes
-//! no result, only the time.
+//! All members run in one thread, so a signature created here needs no verification, the recipient of a
+//! sealed body can reuse the sender's key agreement, and each message is decoded only once. The cache affects
+//! speed but not results.
 
 use std::{any::Any, cell::RefCell, collections::HashMap, hash::Hash, rc::Rc};
 
@@ -15,21 +15,23 @@ use curve25519_dalek::{MontgomeryPoint, edwards::EdwardsBasepointTable, traits::
 use xxhash_rust::xxh3::Xxh3Default;
 use zeroize::Zeroizing;
 
-/// Most entries of the cache. A decoded value may take thousands of bytes. A full cache is emptied.
+/// The maximum number of cache entries. A decoded value can take several kilobytes. The cache is cleared when
+/// it is full.
 const RESULTS_MAX: usize = 1 << 16;
-/// Most keys with a table of multiples. A table takes 30 KiB.
+/// The maximum number of public keys with a precomputed multiplication table. Each table takes 30 KiB.
 const TABLES_MAX: usize = 256;
 
 type Key = [u8; 32];
 type Value = Rc<dyn Any>;
 
 thread_local! {
-    /// Results, by the hash of the operation. The simulation never constructs a collision, and SHA-256 would
-    /// take a fifth of a run.
+    /// Cached results, keyed by a non-cryptographic hash of the operation. That is safe because the
+    /// simulation never constructs a collision, and SHA-256 would take a fifth of the run time.
     static RESULTS: RefCell<HashMap<u128, Value>> = RefCell::default();
-    /// The secret of each ephemeral X25519 public key.
+    /// Maps each ephemeral X25519 public key to its secret key.
     static SECRETS: RefCell<HashMap<Key, Key>> = RefCell::default();
-    /// Multiples of the recipients' keys. They outlive a seed, because all seeds use the same agents.
+    /// Precomputed multiplication tables for the recipients' public keys. They are kept between seeds,
+    /// because all seeds use the same agents.
     static TABLES: RefCell<HashMap<Key, Option<Box<EdwardsBasepointTable>>>> = RefCell::default();
 }
 
@@ -94,8 +96,8 @@ fn insert<K: Eq + Hash, V>(map: &mut HashMap<K, V>, entries_max: usize, key: K, 
     map.insert(key, value);
 }
 
-/// The public key of a recipient's secret. It bypasses the hook, which would record the key as an ephemeral
-/// one.
+/// Returns the public key for a recipient's secret key. Bypasses the test hook, which would record the key as
+/// ephemeral.
 fn recipient_key(secret: &Key) -> Key {
     let key = get_or_compute("recipient key", &[secret], || {
         Rc::new(MontgomeryPoint::mul_base_clamped(*secret).to_bytes())
@@ -103,7 +105,8 @@ fn recipient_key(secret: &Key) -> Key {
     *key.downcast_ref().expect("a public key is 32 bytes")
 }
 
-/// A faster key agreement for a public key that is used often. `None` if the key is not on the curve.
+/// Computes a key agreement with a precomputed table, which is faster for a frequently used public key.
+/// Returns `None` if the key is not on the curve.
 fn agree_by_table(secret: &Key, public: &Key) -> Option<Value> {
     let shared = TABLES.with_borrow_mut(|tables| {
         if !tables.contains_key(public) {
@@ -124,7 +127,7 @@ mod tests {
     use crate::conversation::agents::agents;
 
     #[test]
-    fn the_cache_changes_no_result() {
+    fn cached_signature_checks_and_key_agreements_match_uncached_results() {
         let results = || {
             let agents = agents(2);
             let key = &agents[0].key;
@@ -138,7 +141,7 @@ mod tests {
                 x25519::shared_secret(&key.x25519_secret(), &x25519::public_key(&ephemeral)),
                 x25519::shared_secret(&other.x25519_secret(), &x25519::public_key(&ephemeral)),
             ];
-            // Among these are a key of small order and keys that are not on the curve.
+            // These public keys include a small-order point and points that are not on the curve.
             shared.extend((0..8).map(|byte| x25519::shared_secret(&ephemeral, &[byte; 32])));
             (verified, shared)
         };

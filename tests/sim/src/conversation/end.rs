@@ -1,10 +1,11 @@
-//! Finishes a run after faults stop, and reads the final contents of every store.
+//! Finishes a run after the faults stop, and reads the final contents of every store.
 //!
-//! The conversation specification allows a head to stall. A proposal with no resends left waits for the
-//! endpoint to restart. Locks that were split by faults or by a Byzantine author wait for a re-anchor. So
-//! these stages run in order, each only if work remains: run until idle, reconnect the transport, restart
-//! every endpoint, restart the Router as a new instance. After that, every honest post must be certified at
-//! every honest member. If all members are honest, the `liveness` checker demands this before the last stage.
+//! The conversation specification allows a conversation to stall. A proposal with no resends left waits for
+//! the endpoint to restart, and conflicting locks caused by faults or by a Byzantine author wait for a
+//! re-anchor. The following stages therefore run in order, each only if work remains: run until idle,
+//! reconnect the transport, restart every endpoint, and restart the Router as a new instance. Afterwards,
+//! every honest member must have certified every honest post. If all members are honest, the `liveness`
+//! checker requires this before the last stage.
 
 use std::collections::BTreeMap;
 
@@ -24,14 +25,17 @@ use super::{
     world::{MS, SECOND, ScheduledEvent, World},
 };
 
-/// The input limit for becoming idle, per pair of members. In a permitted stall, each member uses up its
-/// retries, all others answer, and every member receives every answer.
+/// The maximum number of inputs, per pair of members, before the simulation must be idle. The limit is
+/// quadratic because in a permitted stall each member exhausts its retries, all the others respond, and every
+/// member receives every response.
 const INPUTS_MAX: u64 = 1_000;
-/// The virtual time limit for becoming idle. Enough for all retries, several times over.
+/// The maximum virtual time before the simulation must be idle. It is several times longer than the full
+/// retry schedule.
 const END_US: u64 = 20_000 * SECOND;
 
 impl World {
-    /// Stops the faults and runs the stages until no work remains.
+    /// Stops the faults and runs the recovery stages described in the module documentation until no work
+    /// remains.
     pub(super) fn finish_run(&mut self) {
         self.stop_faults();
         self.let_liar_post();
@@ -100,15 +104,15 @@ impl World {
         Some(self.open_reference_engine()?.0)
     }
 
-    /// An engine that has all of a member's conversations. Loading them into a lazy one would hide the work
-    /// that it forgot.
+    /// Returns an engine that has all of a member's conversations loaded. For the lazy member this is the
+    /// reference engine, because loading them into the lazy engine would hide work that it forgot.
     fn fully_loaded_engine<'a>(&'a self, member: usize, reference: Option<&'a Engine>) -> Option<&'a Engine> {
         reference
             .filter(|_| self.is_lazy(member))
             .or(self.members[member].engine.as_ref())
     }
 
-    /// Lists the reasons why each unfinished conversation is unfinished.
+    /// Returns the unfinished conversations, each with the reasons why it is unfinished.
     fn unfinished_reasons(&mut self) -> BTreeMap<ConversationId, Vec<String>> {
         let mut all = BTreeMap::new();
         let reference = self.reference_engine();
@@ -149,18 +153,18 @@ impl World {
         all
     }
 
-    /// Whether the conversation specification allows silent Byzantine members to stall this conversation
-    /// forever.
+    /// Returns whether the conversation specification allows silent Byzantine members to stall this
+    /// conversation forever.
     ///
-    /// A GENESIS needs every member's signature. If an honest member staged one, it has them all and must be
-    /// certified, unless another GENESIS was staged too. A later stall is allowed only if all of these are
-    /// true:
+    /// A GENESIS needs every member's signature. A GENESIS that an honest member has staged has all of them
+    /// and must be certified, unless another GENESIS was staged too. A later stall is allowed only if all of
+    /// these are true:
     ///
     /// - All histories have the same length.
     /// - Some honest members staged a successor of the head, but too few to certify it.
     /// - The other members are too few to re-anchor without them.
-    /// - The holders' votes are too few for another member to stage the record during a re-anchor, or too
-    ///   many members may not stage it because they already voted to leave the anchor.
+    /// - The members that staged the successor have too few votes for another member to stage it during a
+    ///   re-anchor, or too many members cannot stage it because they have already voted to leave the anchor.
     fn may_stall(&self, known: &ConversationInfo, lengths: &[u64]) -> bool {
         let honest: Vec<usize> = known
             .members
@@ -268,7 +272,8 @@ impl World {
     }
 }
 
-/// The staged successor of a store's head, and whether its member voted to leave its anchor.
+/// Returns the staged successor of the store's head record, if any, and whether the member has voted to leave
+/// its current anchor.
 fn head_status(
     store: &Snapshot,
     conversation: &ConversationId,

@@ -1,5 +1,5 @@
-//! Lets one member lie in its notices. Its engine is honest in all else, so every promise of the protocol
-//! must still hold.
+//! Makes one member publish false post notices. Its engine is otherwise honest, so all of the protocol's
+//! guarantees must still hold.
 
 use conclave_conversation::{
     binding::MessageKindHint,
@@ -12,17 +12,17 @@ use conclave_crypto::{WIRE_VERSION, randomness::random_array};
 
 use super::world::{MS, SECOND, ScheduledEvent, World};
 
-/// How many lies one run has at most.
+/// The maximum number of false notices in one run.
 const LIES_MAX: usize = 6;
 
-/// The member that lies, and what it has published.
+/// The member that publishes false notices, and the notices it has published so far.
 pub(super) struct Liar {
     member: usize,
     notices: Vec<PostIntent>,
 }
 
 impl World {
-    /// Chooses the liar, and schedules its first lie.
+    /// Picks the member that will publish false notices, and schedules its first one.
     pub(super) fn choose_liar(&mut self) {
         self.liar = Some(Liar {
             member: self.random.below(self.members.len()),
@@ -100,8 +100,9 @@ impl World {
         self.publish(&envelope);
     }
 
-    /// Keeps all notices from the liar's engine. Its own would stop it as if its key were stolen, and the
-    /// others' would make it wait for their posts, which no liar does.
+    /// Filters all notices out of an envelope delivered to the lying member. Its own false notices would stop
+    /// its engine as if its key had been stolen, and the other members' notices would make it wait for their
+    /// posts, which a real attacker would not do.
     pub(super) fn hide_notices_from_liar(&mut self, member: usize, delivered: &mut DeliveredEnvelope) {
         if self.liar.as_ref().is_some_and(|liar| liar.member == member) {
             self.change_delivered(member, delivered, |_, _, messages| {
@@ -110,8 +111,8 @@ impl World {
         }
     }
 
-    /// Lets the liar post once more. A silent member can stop a small conversation anyway, but it must not
-    /// post on while it keeps the others mute.
+    /// Makes the lying member post once more. It could stall a small conversation simply by staying silent,
+    /// but it must not be able to keep posting while preventing the others from posting.
     pub(super) fn let_liar_post(&mut self) {
         if let Some(liar) = &self.liar {
             self.post(liar.member, 0);

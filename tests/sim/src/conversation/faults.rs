@@ -5,9 +5,9 @@ use crate::fault_set::{self, FaultKind};
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Fault {
-    /// A message to the Router is lost, or its answer is.
+    /// A message to the Router, or its response, is lost.
     Lose,
-    /// A message, an answer or a delivery takes seconds, and is overtaken by those of other topics and
+    /// A message, response or delivery is delayed by seconds, and is overtaken by those of other topics and
     /// members.
     Delay,
     /// A message reaches the Router twice, the second time possibly much later.
@@ -18,25 +18,25 @@ pub enum Fault {
     Store,
     /// The Router restarts as a new, empty instance.
     Restart,
-    /// The oldest envelopes of a topic expire, except those of the latest post, and the Router forgets its
-    /// retry identities.
+    /// The oldest envelopes of a topic expire, except those of the latest post, and the Router forgets the
+    /// message ids that it uses to deduplicate retries.
     Forget,
-    /// A member's network is gone for a while.
+    /// A member loses its network connection for a while.
     Offline,
-    /// A feed breaks and begins again some messages earlier.
+    /// A feed disconnects and resumes from an earlier position.
     Stream,
     /// Clocks jump, forwards and backwards.
     Clock,
     /// The operator, who sees every topic, writes garbage to a conversation's topic.
     Garbage,
-    /// Somebody without the key damages a copy of a store between two starts. The run goes on with the
+    /// An attacker without the key damages a copy of a store before a startup. The run continues with the
     /// undamaged store.
     Damage,
 }
 
 impl FaultKind for Fault {
     fn rate(self, strength: u64) -> u64 {
-        // Rates are per occasion: a message, an engine input, or a round of the fault injector.
+        // Each rate is per opportunity: a message, an engine input, or a round of the fault injector.
         match self {
             Self::Lose | Self::Repeat => strength * 3,
             Self::Delay => strength * 2,
@@ -53,7 +53,7 @@ impl FaultKind for Fault {
     }
 }
 
-/// The kinds a simulation may inject.
+/// The set of fault kinds that a simulation may inject.
 pub type FaultSet = fault_set::FaultSet<Fault>;
 
 /// The rate of each kind of fault.

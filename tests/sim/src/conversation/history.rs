@@ -25,7 +25,7 @@ use super::{damage::StartupTrial, router::Topic};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Slot {
     pub(super) conversation: ConversationId,
-    /// None for GENESIS.
+    /// The preceding record, or `None` for a GENESIS.
     pub(super) previous: Option<RecordHash>,
     pub(super) anchor: AnchorHash,
 }
@@ -73,14 +73,13 @@ pub(super) enum MessageSummary {
     Junk,
 }
 
-/// How the Router lost envelopes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RouterLoss {
     Instance,
     Expiry,
 }
 
-/// Why a host opened its endpoint.
+/// The reason why a host opened its endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WakeCause {
     Post,
@@ -89,15 +88,15 @@ pub(super) enum WakeCause {
     Alarm,
 }
 
-/// What a member has of the first conversation when it leaves.
+/// A member's view of the first conversation at the end of a visit.
 #[derive(Clone, Debug)]
 pub(super) struct VisitSnapshot {
-    /// The posts that it shows, certified or not.
+    /// The posts that the member displays, whether certified or not.
     pub(super) shown: Vec<PostId>,
-    /// Its own posts that are not certified.
+    /// The member's own posts that are not certified yet.
     pub(super) unfinished: Vec<PostId>,
     pub(super) is_stored: bool,
-    /// Whether the conversation has a first post and does not recover.
+    /// Whether the conversation has a first post and is not recovering.
     pub(super) can_send: bool,
 }
 
@@ -107,13 +106,13 @@ pub(super) enum Event {
     Opened,
     /// An engine crashed or was closed, and lost its non-durable state.
     Crashed,
-    /// A host opened its endpoint, or keeps it open.
+    /// A host opened its endpoint, or was woken while the endpoint was already open.
     Woken(WakeCause),
-    /// A visit ends.
+    /// A member's visit ended with this view of the conversation.
     Settled(VisitSnapshot),
-    /// Transitions are durable.
+    /// These transitions were durably committed.
     Durable(Vec<Transition>),
-    /// A publish began. Its messages follow as `Left`.
+    /// A publish started. Each of its messages follows as a `Left` event.
     Published,
     /// The Router accepted a message.
     Ordered(MessageId),
@@ -134,23 +133,23 @@ pub(super) enum Event {
         conversation: ConversationId,
         topic: Topic,
     },
-    /// Junk or a forgery caused this many transitions, and this many calls to the Router or the store.
+    /// A junk or forged input caused this many transitions and this many calls to the Router or the store.
     Junk { transitions: usize, calls: usize },
-    /// The engine stopped because its key is used elsewhere.
+    /// The engine stopped because its key is in use elsewhere.
     Retired,
-    /// The store did not open because its key is used elsewhere.
+    /// The store failed to open because its key is in use elsewhere.
     StaysRetired,
-    /// A feed skipped envelopes that had expired. The engine is not told.
+    /// A feed skipped envelopes that had expired. The engine is not notified.
     Gap(Feed),
-    /// The engine applied a record from an envelope that was not yet handed to it.
+    /// The engine applied a record by looking ahead at an envelope that had not been delivered to it yet.
     AppliedEarly(RecordHash),
-    /// A post was bound.
+    /// The engine persisted the intent to send a post and bound it to a post id.
     Bound {
         request: RequestId,
         post: PostId,
         text: String,
     },
-    /// A send ended.
+    /// A send request succeeded or failed.
     Sent {
         request: RequestId,
         result: Result<SentPost, SendError>,
@@ -164,20 +163,20 @@ pub(super) enum Event {
     Delivered(Delivery),
     /// The host acknowledged a delivery.
     Acknowledged(String),
-    /// A lazy engine has loaded a conversation.
+    /// The lazy engine loaded a conversation.
     Loaded(ConversationId),
-    /// A lazy engine has unloaded a conversation. If it `is_done`, it is not due within a day.
+    /// The lazy engine unloaded a conversation. `is_done` means that no work is due within the next day.
     Unloaded {
         conversation: ConversationId,
         is_done: bool,
     },
-    /// A lazy engine and a whole start on its store disagree.
+    /// The lazy engine disagrees with a fully loaded engine opened on the same store.
     Differs {
         what: String,
         lazy: String,
         whole: String,
     },
-    /// A whole start finds work in a conversation, although the lazy engine is idle.
+    /// A fully loaded engine found pending work in a conversation while the lazy engine was idle.
     Overlooked {
         conversation: ConversationId,
         work: &'static str,
@@ -194,26 +193,25 @@ pub(super) struct TimedEvent {
     pub(super) event: Event,
 }
 
-/// The final state of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FinalState {
-    /// The simulation became idle.
+    /// Whether the simulation became idle.
     pub(super) is_at_rest: bool,
-    /// How many stages it took.
+    /// The number of recovery stages that were needed to finish the run.
     pub(super) stages: usize,
     /// The index of the first event after a stage restarted the Router, if that was needed.
     pub(super) router_restarted_at: Option<usize>,
-    /// For each unfinished conversation, the reasons.
+    /// The reasons why each unfinished conversation is unfinished.
     pub(super) unfinished: BTreeMap<ConversationId, Vec<String>>,
-    /// For each conversation and member: the certified records its store holds, verified, in order.
+    /// The verified certified records in each member's store, in order, keyed by conversation and member.
     pub(super) chains: BTreeMap<(ConversationId, usize), Vec<StoredRecord>>,
-    /// For each conversation and member: the topic that is being read.
+    /// The topic that each member is reading, keyed by conversation and member.
     pub(super) topics: BTreeMap<(ConversationId, usize), Topic>,
-    /// Posts still bound, by member.
+    /// Each member's own posts that are persisted but not yet certified.
     pub(super) bound: BTreeMap<usize, Vec<PostId>>,
 }
 
-/// A certified record as a member's store holds it.
+/// A certified record as read from a member's store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct StoredRecord {
     pub(super) record: RecordHash,
@@ -226,73 +224,75 @@ pub(super) struct StoredRecord {
     pub(super) voters: Vec<AgentId>,
 }
 
-/// A conversation of the simulation.
+/// The id and members of a simulated conversation.
 #[derive(Clone, Debug)]
 pub(super) struct ConversationInfo {
     pub(super) id: ConversationId,
-    /// Numbers of its members.
+    /// The indexes of the conversation's members.
     pub(super) members: Vec<usize>,
 }
 
 /// An envelope that an honest member sent to a conversation's topic.
 #[derive(Clone, Debug)]
 pub(super) struct Envelope {
-    /// The transmission, which keeps its id when it is retried.
+    /// The id of the transmission, which stays the same across retries.
     pub(super) id: MessageId,
     pub(super) topic: Topic,
     pub(super) nonce: [u8; 12],
-    /// The digest of the content.
     pub(super) content: [u8; 32],
     /// The digest of the encrypted frame.
     pub(super) frame: [u8; 32],
     pub(super) is_invitation: bool,
 }
 
-/// What happened after a member's store was copied to a second endpoint.
+/// The part of a run after a member's store was copied to a second endpoint.
 #[derive(Clone, Debug)]
 pub(super) struct CopiedStoreRun {
-    /// The endpoints whose twin posted.
+    /// The endpoints whose state is outdated because the other endpoint with the same key has posted.
     pub(super) outdated: Vec<usize>,
-    /// Kept apart from the other events, because two endpoints with one key are not one honest member.
+    /// The events after the copy. They are kept separate from the main history, because two endpoints that
+    /// share a key do not behave like one honest member.
     pub(super) events: Vec<TimedEvent>,
 }
 
-/// Everything that happened.
+/// The complete record of a simulation run, which the checkers inspect.
 #[derive(Debug, Default)]
 pub(super) struct History {
     pub(super) agents: Vec<AgentId>,
-    /// Whether each member is honest, which means that it only runs its engine.
+    /// Whether each member is honest, meaning that it does nothing but run its engine.
     pub(super) honest: Vec<bool>,
     pub(super) conversations: Vec<ConversationInfo>,
     /// The member whose engine loads its conversations on demand.
     pub(super) lazy: Option<usize>,
     /// Whether all members know each other from the start, and have the default quotas.
     pub(super) are_friends: bool,
-    /// The topics of the conversations whose first two members are both honest.
+    /// The real topic of each conversation in which the two members with the lowest ids are both honest.
     pub(super) true_topics: BTreeMap<ConversationId, Topic>,
     /// The topics that strangers computed for the members' conversations.
     pub(super) guessed_topics: BTreeSet<Topic>,
-    /// The conversations that only forged invitations name.
+    /// The conversations that appear only in forged invitations.
     pub(super) forged: BTreeSet<ConversationId>,
     pub(super) envelopes: Vec<Envelope>,
     pub(super) copied: Option<CopiedStoreRun>,
-    /// The starts from copies of the stores, most of them damaged.
+    /// The startup trials on copies of the stores, most of which are damaged.
     pub(super) trials: Vec<StartupTrial>,
-    /// Faults lost, repeated, broke or forgot something.
+    /// Whether a fault lost, duplicated or interrupted anything during the run.
     pub(super) is_disturbed: bool,
     /// Whether there were no faults or delays before the event `exact_until`, so that message counts are
     /// exact.
     pub(super) is_exact: bool,
     pub(super) exact_until: usize,
-    /// Each loss of the Router, with the index of the next event.
+    /// Each occasion on which the Router lost envelopes, with the index of the next event.
     pub(super) losses: Vec<(usize, RouterLoss)>,
-    /// Whether a member lies in its notices, and whether quotas are so small that notices are dropped.
+    /// `has_false_notices` is true if a member publishes false notices. `has_small_quotas` is true if quotas
+    /// are so small that notices are dropped.
     pub(super) has_false_notices: bool,
     pub(super) has_small_quotas: bool,
-    /// The index of the first event after the members have slept, and whether anything was lost until then.
+    /// `sleep_until` is the index of the first event after the phase in which members sleep.
+    /// `is_disturbed_asleep` is true if anything was lost before then.
     pub(super) sleep_until: usize,
     pub(super) is_disturbed_asleep: bool,
-    /// The time to the Router and back, if it is the same for every message.
+    /// The round-trip time to the Router, if it is the same for every message.
     pub(super) trip_us: Option<u64>,
     pub(super) events: Vec<TimedEvent>,
     pub(super) actions: BTreeMap<ActionHash, Action>,
@@ -312,7 +312,7 @@ impl History {
         self.notes.push((at_us, text.into()));
     }
 
-    /// The number of an agent.
+    /// Returns the member index of the agent with this id.
     pub(super) fn agent_number(&self, id: &AgentId) -> Option<usize> {
         self.agents.iter().position(|known| known == id)
     }
@@ -321,12 +321,12 @@ impl History {
         self.agent_number(id).is_some_and(|number| self.honest[number])
     }
 
-    /// How many members are Byzantine.
     pub(super) fn byzantine_count(&self) -> usize {
         self.honest.iter().filter(|is_honest| !**is_honest).count()
     }
 
-    /// Each member with each post that it has certified before the event `until`.
+    /// Returns a (member, post) pair for every post that a member certified before the event at index
+    /// `until`.
     pub(super) fn certified_posts(&self, until: usize) -> BTreeSet<(usize, PostId)> {
         let mut certified = BTreeSet::new();
         for happened in &self.events[..until] {
@@ -342,8 +342,8 @@ impl History {
         certified
     }
 
-    /// Each member with each bound post that it has not certified before the event `until`. For runs with one
-    /// conversation.
+    /// Returns a (member, post) pair for every submitted post that a member had not certified before the
+    /// event at index `until`. Assumes that the run has a single conversation.
     pub(super) fn uncertified_posts(&self, until: usize) -> Vec<(usize, PostId)> {
         let certified = self.certified_posts(until);
         let mut missing = Vec::new();
@@ -356,7 +356,7 @@ impl History {
         missing
     }
 
-    /// Indexes the record in a stored row.
+    /// Decodes the record in a stored row and adds it to the history's indexes.
     pub(super) fn index_row(&mut self, row: &StagedRecordRow) {
         let record = row.record_hash;
         if self.records.contains_key(&record) {
@@ -472,7 +472,7 @@ pub(super) fn decode_statement(body: &[u8]) -> Option<EvidenceStatement> {
     EvidenceStatement::decode(body).ok()
 }
 
-/// The first letters of a long name.
+/// Returns the first ten characters of a long name or hash, for use in reports.
 pub(super) fn abbreviate(name: &impl ToString) -> String {
     name.to_string().chars().take(10).collect()
 }

@@ -15,7 +15,6 @@ use conclave_crypto::{Randomness, RouterInstanceId};
 use super::router::Topic;
 use crate::random::Random;
 
-/// The engine's source of random bytes.
 pub(super) struct RandomBytes(Random);
 
 impl RandomBytes {
@@ -36,13 +35,13 @@ impl Randomness for RandomBytes {
 #[derive(Clone, Debug)]
 pub(super) struct FeedReader {
     pub(super) topic: Topic,
-    /// The engine's number for this reader.
+    /// The id that the engine assigned to this reader.
     pub(super) reading: u64,
     pub(super) instance: RouterInstanceId,
     pub(super) last: u64,
     /// When the member subscribed.
     pub(super) since_us: u64,
-    /// Whether the next delivery is on its way.
+    /// Whether the next delivery is already scheduled.
     pub(super) is_due: bool,
 }
 
@@ -55,21 +54,22 @@ pub(super) struct Member {
     pub(super) batch: StepBatch,
     /// Whether the end of the batch is scheduled.
     pub(super) is_batch_open: bool,
-    /// How often the endpoint has been opened. Events scheduled for an earlier life are dropped.
+    /// The number of times the endpoint has been opened. Events that were scheduled under an earlier value
+    /// are dropped.
     pub(super) life: u32,
     pub(super) randomness: RandomBytes,
     pub(super) is_online: bool,
-    /// The engine had a fatal error. This is allowed for a Byzantine member, because the adversary also uses
-    /// its key.
+    /// Whether the engine had a fatal error. This is allowed for a Byzantine member, because the adversary
+    /// also uses its key.
     pub(super) is_broken: bool,
     /// How far this member's clock is ahead, in milliseconds.
     pub(super) clock_ms: i64,
     pub(super) readers: BTreeMap<Feed, FeedReader>,
-    /// Every topic that it has read. A program's push subscriptions outlast its sleep.
+    /// Every topic that the member has read. A program's push subscriptions remain active while it sleeps.
     pub(super) subscribed: BTreeSet<Topic>,
-    /// When it was last opened or handed an envelope.
+    /// When the endpoint was last opened or last received an envelope.
     pub(super) active_us: u64,
-    /// How many waiting entries of a feed its engine can see.
+    /// The number of unread feed entries that the engine can look ahead at.
     pub(super) page: u64,
     pub(super) timers: BTreeMap<TimerId, (u64, u64)>,
     /// Commits that a planted bug reports as durable too early. `synced` is the store without them.
@@ -79,7 +79,7 @@ pub(super) struct Member {
     pub(super) handed: BTreeMap<Feed, (RouterInstanceId, u64)>,
 }
 
-/// Where every clock begins, in milliseconds: far enough from 0 for any jump back.
+/// The initial value of every clock, in milliseconds. It is large enough that no backward jump reaches 0.
 const CLOCK_START_MS: i64 = 1_000_000_000;
 
 impl Member {
@@ -123,12 +123,12 @@ impl Member {
         u64::try_from(CLOCK_START_MS + now_ms + self.clock_ms).unwrap_or(0)
     }
 
-    /// The virtual microseconds until this member's clock reaches `at_ms`.
+    /// Returns the virtual time, in microseconds, until this member's clock reaches `at_ms`.
     pub(super) fn delay_until_us(&self, at_ms: u64, now_us: u64) -> u64 {
         at_ms.saturating_sub(self.clock_now_ms(now_us)) * 1_000
     }
 
-    /// The Router instance that the engine knows.
+    /// Returns the Router instance that the engine last saw.
     pub(super) fn instance(&self) -> Option<RouterInstanceId> {
         self.engine.as_ref().and_then(Engine::router_instance)
     }

@@ -6,15 +6,15 @@
 //! - `member`, `router`, `agents`: the participants; `crypto_cache`: results that members share, for speed;
 //! - [`faults`], `chaos`: injected faults; [`bugs`], `planted_bugs`: planted bugs; `adversary`: Byzantine
 //!   members;
-//! - `damage`: starts from damaged copies of the stores;
-//! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
-//! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member
-//!   that lies in them;
-//! - `churn`: members that leave in the middle of a post, while envelopes expire;
+//! - `damage`: opens engines on damaged copies of the stores;
+//! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with the same key;
+//! - `visits`: members that are never online together; `sleepers`: programs woken by webhooks;
+//!   `false_notices`: a member that publishes false post notices;
+//! - `churn`: members that go offline in the middle of a post, while envelopes expire;
 //! - `crowd`: a program that loads its conversations on demand;
-//! - `topics`: looks into the encrypted topics, for the checkers and the attackers;
+//! - `topics`: inspects the encrypted topics on behalf of the checkers and the attackers;
 //! - `history`: the recorded events; [`checkers`]: the invariants they must satisfy;
-//! - [`simulation`], `end`: runs one seed; `timeline`: formats its history.
+//! - [`simulation`], `end`: run one seed; `timeline`: formats its history.
 
 mod absence;
 mod adversary;

@@ -19,8 +19,8 @@ use conclave_conversation::{
 use conclave_crypto::{EncodedSignedMessage, WireVersions};
 use std::rc::Rc;
 
-/// The time that the Router takes to store a publish on a steady link. So a subscription overtakes a publish
-/// that left at the same moment, as it does at a real backend.
+/// The time that the Router takes to store a publish on a constant-latency link. It lets a subscription
+/// overtake a publish that was sent at the same moment, as happens with a real backend.
 const WRITE_US: u64 = 100;
 
 impl World {
@@ -49,7 +49,8 @@ impl World {
         }
         let transmit = Rc::new(transmit);
         let Some(transmit) = self.intercept_outgoing(member, Rc::clone(&transmit)) else {
-            // A Byzantine member intercepted the message. Its engine believes that it was sent.
+            // The adversary intercepted this Byzantine member's message, so tell the member's engine that it
+            // was sent.
             return self.fake_acceptance(member, life, &transmit);
         };
         if self.should_inject(Fault::Repeat) {
@@ -137,7 +138,8 @@ impl World {
             self.resend_false_secret();
         }
         if sends_response {
-            // On a steady link only answers can be late: no post may wait for one.
+            // On a constant-latency link, only responses get an extra delay. This verifies that a post never
+            // waits for a response.
             let late_us = self.history.trip_us.filter(|_| self.random.chance(500));
             let delay = self.latency_us() + late_us.unwrap_or(0);
             let id = transmit.attempt;
@@ -153,14 +155,14 @@ impl World {
         }
     }
 
-    /// Stores an attacker's envelope at once, unless the Router already has it.
+    /// Stores an attacker's envelope immediately, unless the Router already has it.
     pub(super) fn publish(&mut self, envelope: &OutgoingEnvelope) {
         if self.router.publish(envelope) {
             self.notify_readers(&envelope.topic);
         }
     }
 
-    /// Stores bytes that no engine may accept.
+    /// Appends junk bytes, which every engine must ignore, to a topic.
     pub(super) fn write_junk(&mut self, topic: &[u8], data: Rc<[u8]>) {
         self.router.append(topic, data, true);
         self.notify_readers(topic);
@@ -180,7 +182,8 @@ impl World {
         }
     }
 
-    /// Summarizes a message of an engine. Opens it with the key of its sender, who is also a recipient.
+    /// Returns the summary of a message sent by an engine, and caches it. The message is decrypted with the
+    /// key of its sender, who is also a recipient.
     pub(super) fn cached_summary(
         &mut self,
         message: &EncodedSignedMessage,
@@ -212,7 +215,8 @@ impl World {
         self.summarize(&outer.plaintext)
     }
 
-    /// Summarizes a plaintext, and adds what it tells to the history.
+    /// Summarizes a plaintext, and indexes the actions, records and re-anchors that it refers to in the
+    /// history.
     pub(super) fn summarize(&mut self, plaintext: &Plaintext) -> MessageSummary {
         let statement = match plaintext {
             Plaintext::Evidence(evidence) => agents::agent_number(
@@ -296,8 +300,8 @@ impl World {
         }
     }
 
-    /// On a steady link an entry arrives half a trip after it was stored, and a subscription takes a whole
-    /// trip.
+    /// Returns the delay until a feed's next delivery. On a constant-latency link, an entry arrives half a
+    /// round trip after it was stored, and subscribing takes a full round trip.
     fn delivery_delay_us(&self, member: usize, feed: Feed) -> Option<u64> {
         let reader = self.members[member].readers.get(&feed)?;
         let Some(trip_us) = self
@@ -319,7 +323,8 @@ impl World {
         }
     }
 
-    /// Delivers a feed's next message. Like the backend, reports nothing if earlier ones have expired.
+    /// Delivers a feed's next message. Like the real backend, it does not report that earlier messages have
+    /// expired.
     pub(super) fn deliver_next(&mut self, member: usize, feed: Feed) {
         let current = self.router.instance();
         let life = self.members[member].life;
@@ -332,7 +337,8 @@ impl World {
             return;
         }
         if reader.instance != current {
-            // The connection ended with the old instance. Reconnecting reports the new instance.
+            // The connection closed when the Router restarted. The member learns of the new instance when it
+            // reconnects.
             let delay = self.random.between(MS, 5 * SECOND);
             return self.schedule(delay, ScheduledEvent::Attach { member, life });
         }
@@ -347,7 +353,7 @@ impl World {
             self.history.push(self.now_us, member, Event::Gap(feed));
         }
         let next = match log.first_after(next.position) {
-            // The planted bug: this member gets a later message in place of the next.
+            // Planted bug: deliver a later message to this member instead of the next one.
             Some(later) if swaps => later.clone(),
             _ => next.clone(),
         };

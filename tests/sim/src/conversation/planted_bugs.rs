@@ -1,4 +1,4 @@
-//! Planted bugs that imitate a mistake of the engine by changing its commits and messages.
+//! Planted bugs that imitate engine defects by altering an engine's commits and messages.
 
 use conclave_conversation::{
     engine::{ConversationStatus, Delivery, Input},
@@ -13,7 +13,7 @@ use super::{
 };
 
 impl World {
-    /// Changes a commit on its way to the store.
+    /// Applies the planted bug, if any, to a commit before it reaches the store.
     pub(super) fn alter_commit(&self, transitions: &mut Vec<Transition>) {
         if self.has_bug(Bug::CursorWithoutNotice) {
             transitions.retain(|transition| {
@@ -33,7 +33,7 @@ impl World {
         }
     }
 
-    /// The rows that the store fails to delete or to change in this commit.
+    /// Returns the rows that a planted bug prevents this commit from deleting or updating.
     pub(super) fn undeleted_rows(
         &self,
         member: usize,
@@ -62,7 +62,8 @@ impl World {
             if self.has_bug(Bug::ReleasedLockKeepsEvidence)
                 && let Transition::SwitchAnchor(leave) = transition
             {
-                // They are the rows that the transition reads only because it releases a lock.
+                // Keep the rows that the transition deletes when it releases a lock. They are the rows that
+                // it would not read if it released no lock.
                 let mut without_lock = leave.clone();
                 without_lock.released = None;
                 let other_reads = Transition::SwitchAnchor(without_lock).reads();
@@ -80,7 +81,8 @@ impl World {
         rows
     }
 
-    /// Whether a host takes a delivery for one that it has had, because it has had a higher number.
+    /// Returns whether a planted bug makes the host drop this delivery as a duplicate because it has already
+    /// seen a higher sequence number.
     pub(super) fn drops_delivery(&self, member: usize, delivery: &Delivery) -> bool {
         let mut events = self
             .history
@@ -93,7 +95,7 @@ impl World {
             })
     }
 
-    /// Whether a member fails to send this message.
+    /// Returns whether a planted bug prevents `member` from sending this message.
     pub(super) fn withholds(&self, member: usize, said: MessageSummary) -> bool {
         let MessageSummary::Copy(record) = said else {
             return false;
@@ -103,7 +105,7 @@ impl World {
             && history.actions[&history.records[&record].0].author != history.agents[member]
     }
 
-    /// Changes an input on its way to a member's engine.
+    /// Applies the planted bug, if any, to an input before it reaches a member's engine.
     pub(super) fn alter_input(&mut self, member: usize, input: &mut Input) {
         let Input::Delivered(delivered) = input else {
             return;

@@ -1,8 +1,9 @@
 //! Simulates the Router, which orders each topic's messages within one instance and expires old ones as the
 //! backend does.
 //!
-//! It has two dialects. The backend's dialect deduplicates by the bytes of retained messages and never
-//! reports a conflict. The conversation specification's dialect uses retry identities, which it may forget.
+//! The Router has two dialects. The backend dialect deduplicates by comparing bytes with the retained
+//! messages and never reports a conflict. The conversation specification's dialect deduplicates by retry
+//! identity (sender and message id), which it may forget.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -17,17 +18,17 @@ use conclave_conversation::{
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId, SignedMessageDigest};
 use conclave_topiclog::{RetentionEpoch, shard::retention::KEPT_HEAD_BYTES};
 
-/// The bytes that name a topic. The Router knows nothing else about it.
+/// A topic name. The Router treats it as opaque bytes.
 pub(super) type Topic = Vec<u8>;
 
-/// An entry of a topic.
+/// An envelope stored in a topic's log.
 #[derive(Clone, Debug)]
 pub(super) struct Entry {
     pub(super) position: u64,
     /// When the entry reached the Router.
     pub(super) at_us: u64,
     pub(super) data: Rc<[u8]>,
-    /// Whether the simulation made it as junk or as a forgery. Engines do not see this.
+    /// Whether the simulation created this entry as junk or as a forgery. Engines cannot see this flag.
     pub(super) is_junk: bool,
 }
 
@@ -36,12 +37,12 @@ pub(super) struct Entry {
 pub(super) struct Log {
     pub(super) entries: VecDeque<Entry>,
     pub(super) last: u64,
-    /// The data of the entries.
+    /// The payloads of the retained entries, used to detect duplicates.
     held: BTreeSet<Rc<[u8]>>,
 }
 
 impl Log {
-    /// The first entry after a position.
+    /// Returns the first retained entry after `position`.
     pub(super) fn first_after(&self, position: u64) -> Option<&Entry> {
         let index = self.entries.partition_point(|entry| entry.position <= position);
         self.entries.get(index)
@@ -69,7 +70,7 @@ impl Log {
 
 pub(super) struct Router {
     pub(super) now_us: u64,
-    /// A publish with more messages is refused.
+    /// The maximum number of messages in one publish. Larger publishes are rejected.
     messages_max: usize,
     number: u8,
     dialect: RouterKind,
@@ -100,7 +101,7 @@ impl Router {
         self.topics.get(topic)
     }
 
-    /// Becomes a new, empty instance.
+    /// Restarts the Router as a new, empty instance.
     pub(super) fn restart(&mut self) {
         if self.number < INSTANCES_MAX {
             self.number += 1;

@@ -1,5 +1,5 @@
-//! Runs each engine: a batch of inputs, one commit, then the effects in order, with a possible crash at each
-//! point. Also simulates the host.
+//! Drives each engine: handles a batch of inputs, commits once, and then runs the effects in order, with a
+//! possible crash at each point. Also simulates the host application.
 
 use super::world::{MS, SECOND, ScheduledEvent, World};
 use super::{absence::PendingEntries, bugs::Bug, crowd::HostEvent, faults::Fault, history::Event};
@@ -52,7 +52,7 @@ impl World {
         }
     }
 
-    /// Makes all other members known, as a host does that names them in its options.
+    /// Marks all other members as known, like a host that lists them in its options.
     fn mark_members_known(&mut self, member: usize) {
         if !self.history.are_friends {
             return;
@@ -63,7 +63,8 @@ impl World {
         }
     }
 
-    /// Lets the owner accept a request or a new quota after a while, unless the conversation is a stranger's.
+    /// Simulates the owner accepting an invitation or granting more quota after a delay. Does nothing for a
+    /// conversation created by a stranger.
     fn ask_owner(&mut self, member: usize, id: &ConversationId) {
         if let Some(known) = self
             .conversations
@@ -74,7 +75,7 @@ impl World {
             let life = self.members[member].life;
             let delay = self.random.between(MS, 5 * SECOND);
             if self.is_lazy(member) {
-                // The owner's answer wakes the agent.
+                // Send the owner's response through the host, so that it wakes the agent.
                 return self.schedule_host_event(delay, HostEvent::Notify(*input));
             }
             self.schedule(delay, ScheduledEvent::Respond { member, life, input });
@@ -90,7 +91,7 @@ impl World {
         self.leave(member);
         self.history.is_disturbed = true;
         if self.members[member].is_broken && self.is_adversary_silent() {
-            // Restarting would fail again, endlessly.
+            // Stay down, because every restart would fail again.
             return;
         }
         let life = self.members[member].life;
@@ -116,7 +117,8 @@ impl World {
         self.handle(member, input, false);
     }
 
-    /// Like [`Self::handle_input`]. Also records what the step costs if its input is junk.
+    /// Like [`Self::handle_input`], but if the input is junk, also records the transitions and calls that it
+    /// causes.
     pub(super) fn handle(&mut self, member: usize, mut input: Input, is_junk: bool) {
         self.alter_input(member, &mut input);
         self.inputs += 1;
@@ -129,8 +131,9 @@ impl World {
             now_ms,
             randomness: &mut this.randomness,
         };
-        // A step for a lie must show what the lie alone costs. A liar's engine gets only what
-        // `intercept_incoming` has seen.
+        // Disable look-ahead for junk and forgeries, so that the step shows the cost of that input alone.
+        // Disable it for Byzantine members too, whose engines may only see what has passed through
+        // `intercept_incoming`.
         let sees_unread = self.history.honest[member] && this.is_online && !is_junk && !is_forgery;
         let unread = PendingEntries {
             router: &self.router,
@@ -143,7 +146,8 @@ impl World {
             self.check_forgery_rejected(member, &step);
         }
         let this = &mut self.members[member];
-        // Junk that waited in the backlog is handled on a timer.
+        // An invalid invitation also counts as junk. If it waited in the backlog, the engine handles it on a
+        // timer input, which is not flagged as junk.
         let is_junk = is_junk || matches!(step.ignored[..], [IgnoreReason::InvalidInvitation(_)]);
         let transitions = step.transitions.len();
         let mut calls = count_calls(&step);
@@ -151,7 +155,8 @@ impl World {
         if !is_junk {
             return self.open_batch(member);
         }
-        // Publishes begin at the end of a batch. They are the junk's fault only if it is alone in the batch.
+        // Publishes start at the end of a batch, so attribute them to the junk only if it is the batch's only
+        // input.
         if !this.is_batch_open {
             let step = self.end_batch(member);
             calls = count_calls(&step);
@@ -160,7 +165,7 @@ impl World {
         self.record_event(member, Event::Junk { transitions, calls });
     }
 
-    /// Schedules the end of a member's batch. The inputs that arrive until then join it.
+    /// Schedules the end of a member's batch. Inputs that arrive before then are added to the batch.
     pub(super) fn open_batch(&mut self, member: usize) {
         if std::mem::replace(&mut self.members[member].is_batch_open, true) {
             return;
@@ -426,7 +431,8 @@ impl World {
         self.post_as(None, member, conversation);
     }
 
-    /// Like [`post`](Self::post). A member that is down posts later, under an id of its own choice.
+    /// Like [`post`](Self::post), but with an optional fixed post id. If the member is down, it posts later
+    /// and ignores `post_id`.
     pub(super) fn post_as(&mut self, post_id: Option<PostId>, member: usize, conversation: usize) {
         if self.is_lazy(member) {
             self.open(member);
@@ -454,7 +460,7 @@ fn count_calls(step: &EngineStep) -> usize {
     step.effects.iter().filter(is_call).count()
 }
 
-/// The text of a send.
+/// Returns the unique post text for a send request.
 pub(super) fn post_text(request: RequestId) -> String {
     format!("post {}", request.0)
 }

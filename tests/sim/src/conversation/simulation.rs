@@ -1,4 +1,5 @@
-//! Builds and runs the conversation simulation for one seed, and checks its history. Start at `run`.
+//! Builds and runs the conversation simulation for one seed, and checks its history. The entry point is
+//! `run`.
 
 use std::collections::BTreeSet;
 
@@ -24,72 +25,76 @@ use super::{
 };
 use crate::{Simulation, random::Random, report::Outcome, simulation::cli_name};
 
-/// What to simulate.
+/// Command-line options for the conversation simulation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
 pub struct Options {
-    /// How many members. By default the seed decides.
+    /// The number of members. By default it is derived from the seed.
     #[arg(long, value_name = "N")]
     pub members: Option<usize>,
-    /// How many of them are Byzantine. By default the seed decides: most often f, never more.
+    /// The number of Byzantine members. By default it is derived from the seed: usually the tolerated maximum
+    /// f, and never more.
     #[arg(long, value_name = "F")]
     pub byzantine: Option<usize>,
-    /// The faults that may happen: all, none, or names joined by commas.
+    /// The faults to allow: all, none, or a comma-separated list of names.
     #[arg(long, value_name = "NAMES", default_value = "all")]
     pub faults: FaultSet,
-    /// Add this to every seed. By default the seed decides.
+    /// A scenario to include in every seed. By default scenarios are derived from the seed.
     #[arg(long, value_name = "NAME")]
     pub scenario: Option<Scenario>,
-    /// Plant a bug, which the checkers must find.
+    /// A bug to plant, which the checkers must detect.
     #[arg(long, value_name = "NAME")]
     pub bug: Option<Bug>,
 }
 
-/// A situation that only some seeds have.
+/// An optional scenario that only some seeds include.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Scenario {
-    /// Several members begin the conversation at the same moment.
+    /// Several members start the conversation at the same moment.
     Together,
     /// All members know each other from the start.
     Friends,
-    /// Owners must accept each request, and a quota holds only a post or two. Not among friends.
+    /// Owners must accept each invitation, and a quota fits only one or two posts. Not combined with
+    /// `friends`.
     Owners,
     /// Strangers flood a member and try to compute the topics.
     Strangers,
-    /// A Byzantine member names another secret to some members, and carries messages between the two topics.
+    /// A Byzantine member gives some members a different conversation secret, and relays messages between the
+    /// two resulting topics.
     Bridge,
-    /// Somebody with the secret, but no key, publishes messages ahead of their senders, under false hints or
-    /// damaged.
+    /// An attacker with the conversation secret but no signing key publishes members' messages before they
+    /// do, either corrupted or with false hints.
     Forger,
-    /// At the end a store is copied, and both endpoints run. Only without Byzantine members.
+    /// At the end of the run, a store is copied and both endpoints run. Requires that no member is Byzantine.
     Copy,
-    /// Every trip takes the same time, and trips are counted exactly. Only without faults and Byzantine
-    /// members.
+    /// Every round trip takes the same time, and round trips are counted exactly. Requires a run without
+    /// faults or Byzantine members.
     Steady,
-    /// One member lies in its notices. Only without Byzantine members.
+    /// One member publishes false post notices. Requires that no member is Byzantine.
     FalseNotices,
-    /// Members come one at a time, and are never online together. Only up to four, and without Byzantine
-    /// members.
+    /// Members come online one at a time and are never online together. Requires at most four members, none
+    /// of them Byzantine.
     Visits,
-    /// Members are programs that webhooks wake, except perhaps one person. Only like `visits`.
+    /// Members are programs woken by webhooks, except possibly for one person. Has the same requirements as
+    /// `visits`.
     Sleepers,
-    /// One member is away while the others post. Only with four or more members.
+    /// One member is offline while the others post. Requires at least four members.
     Away,
-    /// Members leave in the middle of posts, envelopes expire often, and owners block and pause. Two to seven
-    /// members.
+    /// Members go offline in the middle of posts, envelopes expire frequently, and owners block members and
+    /// let quotas run out. Requires two to seven members.
     Churn,
-    /// A program with twelve peers loads its conversations on demand. Only when named, and without Byzantine
-    /// members.
+    /// A program with twelve peers loads its conversations on demand. Runs only when requested, and without
+    /// Byzantine members.
     Crowd,
-    /// Members write three times as many posts, so that MACs cover most records. Only when named.
+    /// Members write three times as many posts, so that MACs cover most records. Runs only when requested.
     Long,
 }
 
-/// When the members of a seed are there.
+/// The pattern in which members are online during a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Presence {
-    /// Always, except for faults.
+    /// All members stay online, except during faults.
     Online,
-    /// The same, but one member is away for a while.
+    /// Like `Online`, but one member is offline for a while.
     Away,
     Visits,
     Sleepers,
@@ -97,7 +102,8 @@ enum Presence {
 }
 
 impl Options {
-    /// Decides when the members are there. A planted bug or another scenario keeps them online.
+    /// Chooses when the members are online. They all stay online if the options request a planted bug or an
+    /// unrelated scenario.
     fn choose_presence(&self, seed: u64, members: usize, byzantine: usize) -> Presence {
         let random = Random::new(!seed);
         let is_free = self.scenario.is_none() && self.bug.is_none();
@@ -133,7 +139,7 @@ impl Options {
             .then(|| StoreTamperer::new(seed))
     }
 
-    /// Decides whether a seed has a scenario.
+    /// Decides whether this seed includes `scenario`, either at random or because it was requested.
     fn includes_scenario(&self, scenario: Scenario, random: &Random) -> bool {
         let thousandths = match scenario {
             Scenario::Steady => 500,
@@ -180,27 +186,28 @@ impl Simulation for Options {
 /// are rarer. In 20,000 seeds, each size occurs at least 1,500 times.
 const SIZES: [(usize, usize); 5] = [(2, 34), (3, 26), (4, 24), (7, 8), (10, 8)];
 
-/// The largest conversation that gets a full-length run. A recovery costs the cube of the member count, so
-/// larger ones get about half the time and half the posts. Every kind of fault and attack still occurs, only
-/// less often.
+/// The largest conversation size that gets a full-length run. The cost of a recovery is cubic in the member
+/// count, so larger conversations get about half the time and half the posts. Every kind of fault and attack
+/// still occurs, only less often.
 const SMALL: usize = 4;
 
-/// The largest conversation whose members come and go.
 const CHURN_MEMBERS_MAX: usize = 7;
 
-/// The members of a crowd.
+/// The default number of members in the crowd scenario.
 const CROWD: usize = 13;
 
-/// The share of seeds with `f` Byzantine members, in thousandths. The others have a random lower number.
+/// The share of seeds with the tolerated maximum of `f` Byzantine members, in thousandths. The other seeds
+/// have a random lower number.
 const FULLY_BYZANTINE: u64 = 850;
 
-/// The input limit per member while faults are on. Beyond it, the run counts as never idle. A normal seed
-/// uses a tenth.
+/// The maximum number of inputs per member while faults are enabled. A run that exceeds it is treated as
+/// never becoming idle. A typical seed uses a tenth of this.
 const INPUTS_MAX: u64 = 4_000;
 
 /// The chance that a seed enables each kind of fault when all are allowed, in thousandths.
 const FAULT_LIKELY: u64 = 350;
-/// Faults that are requested by name are always enabled.
+/// The chance, in thousandths, that a seed enables a fault that was requested by name. Such faults are always
+/// enabled.
 const NAMED_FAULT_LIKELY: u64 = 1_000;
 /// The share of seeds without faults, in thousandths. Their message counts are checked exactly.
 const QUIET: u64 = 80;
@@ -263,7 +270,7 @@ fn run_crowd(seed: u64, options: &Options) -> Outcome {
     build_outcome(world)
 }
 
-/// Counts what happened, and runs the checkers.
+/// Collects the run's statistics and runs the checkers.
 fn build_outcome(world: World) -> Outcome {
     let history = world.history;
     let members = history.agents.len();
@@ -297,7 +304,7 @@ fn build_outcome(world: World) -> Outcome {
     }
 }
 
-/// Runs the time of faults and attacks. Returns false if the members take too many inputs.
+/// Runs the phase with faults and attacks. Returns false if the run exceeds its input limit.
 fn run_online(world: &mut World, byzantine: usize, presence: Presence, options: &Options) -> bool {
     if byzantine > 0 && options.includes_scenario(Scenario::Bridge, &world.random) {
         world.build_bridge();
@@ -359,8 +366,8 @@ fn build_world(
         options.choose_rates(&random)
     };
     if matches!(presence, Presence::Sleepers | Presence::Churn) {
-        // A new Router instance has no push subscriptions, and would release the locks that churn is meant to
-        // split.
+        // Disable Router restarts: a new instance has no push subscriptions, and would release the
+        // conflicting locks that churn is meant to produce.
         rates.remove(Fault::Restart);
     }
     let dialect = if is_steady || !is_online || random.chance(700) {
@@ -379,7 +386,7 @@ fn build_world(
     }
     let mut groups: Vec<Vec<usize>> = vec![(0..members).collect()];
     if members > 2 && is_online && random.chance(250) {
-        // Add a second conversation of honest members, to check that neither blocks the other.
+        // Add a second conversation of honest members, to check that neither conversation blocks the other.
         let able: Vec<usize> = (0..members).filter(|member| honest[*member]).collect();
         let size = usize::try_from(random.between(2, 3)).unwrap_or(2).min(able.len());
         let mut chosen = BTreeSet::new();
@@ -398,7 +405,8 @@ fn build_world(
                 .expect("agents form a membership")
         })
         .collect();
-    // A stranger's conversation gets no look-ahead.
+    // The `Away` scenario often makes the members known to each other, because engines do not look ahead in a
+    // stranger's conversation.
     let are_friends = (options.includes_scenario(Scenario::Friends, &random)
         || (presence == Presence::Away && random.chance(600)))
         && options.scenario != Some(Scenario::Owners);
@@ -435,7 +443,8 @@ fn build_world(
         .into_iter()
         .enumerate()
         .map(|(number, agent)| {
-            // A member that withholds messages takes them from its engine one at a time.
+            // A member that withholds messages needs its engine to emit them one at a time, as the
+            // specification's dialect does.
             let withholds = !history.honest[number] || options.bug == Some(Bug::OnlyAuthorShares);
             let router = if withholds {
                 RouterKind::Specification
@@ -492,13 +501,14 @@ fn schedule_initial_events(world: &mut World, options: &Options) {
         for _ in 1..posts + initiators.len() as u64 {
             let initiator = initiators.pop();
             let member = initiator.unwrap_or_else(|| *world.random.pick(&group));
-            // Random times give both concurrent posts and posts after a long silence.
+            // Random delays produce both concurrent posts and posts that follow a long silence.
             let delay = if initiator.is_some() {
                 SECOND
             } else {
                 world.random.between(SECOND, longest)
             };
-            // Trips are counted only after every member has connected and subscribed.
+            // Delay the posts until every member has connected and subscribed, so that setup is not counted
+            // in their round trips.
             let connecting_us = 2 * world.history.trip_us.unwrap_or(0);
             world.schedule(
                 connecting_us + delay,
@@ -507,7 +517,8 @@ fn schedule_initial_events(world: &mut World, options: &Options) {
         }
     }
     if world.rates.get(Fault::Restart) > 0 && world.random.chance(400) {
-        // The fault injector's rounds are too far apart to hit the few trips of a beginning.
+        // Schedule an early restart, because the fault injector's rounds are too far apart to hit the few
+        // round trips that start a conversation.
         let startup_us = 150 * MS * world.members.len() as u64;
         world.schedule(
             SECOND + world.random.between(0, startup_us),

@@ -1,6 +1,6 @@
 //! Runs members as programs that sleep until a webhook or their daily alarm wakes them. Webhooks can be lost,
-//! late and repeated. One member may be a person, who gets none and comes hours later. Start at
-//! `World::sleep_and_wake`.
+//! delayed or duplicated. One member may be a person, who receives no webhooks and returns hours later. Start
+//! at `World::sleep_and_wake`.
 
 use std::collections::BTreeMap;
 
@@ -21,16 +21,16 @@ use crate::random::Random;
 pub(super) const HOUR: u64 = 3_600 * SECOND;
 pub(super) const DAY: u64 = 24 * HOUR;
 
-/// How long a program stays after the last envelope.
+/// How long a program stays awake after receiving its last envelope.
 pub(super) const QUIET_US: u64 = 2 * AWAKE_MS * MS;
 
-/// Enough days for every post, even if each step needs a daily alarm.
+/// The maximum length of a run: enough days to certify every post, even if each step waits for a daily alarm.
 const DAYS_MAX: u64 = 40;
 
-/// More wakes than this end the run: the programs do not stop.
+/// The maximum number of webhook wake-ups in a run. Exceeding it is treated as a livelock.
 const WAKES_MAX: usize = 400;
 
-/// How webhooks fail in one run, in thousandths.
+/// The probability of each webhook fault in one run, in thousandths.
 pub(super) struct WebhookFaults {
     lost: u64,
     late: u64,
@@ -47,7 +47,7 @@ impl WebhookFaults {
         }
     }
 
-    /// The delay of each call for one envelope. There is none if the webhook is lost.
+    /// Returns the delay of each webhook call for one envelope, or an empty list if the webhook is lost.
     pub(super) fn delays_us(&self, random: &Random) -> Vec<u64> {
         if random.chance(self.lost) {
             return Vec::new();
@@ -68,14 +68,14 @@ impl WebhookFaults {
     }
 }
 
-/// The hosts of all members.
+/// The state of the simulated hosts that wake and close the members.
 struct Hosts {
     person: Option<usize>,
     webhooks: WebhookFaults,
-    /// What will open a member, by time and then by a running number.
+    /// The scheduled wake-ups, keyed by time and then by scheduling order.
     calls: BTreeMap<(u64, usize), (usize, WakeCause)>,
     scheduled: usize,
-    /// The members that are open, and whether each must still nudge.
+    /// The members that are awake, and whether each still needs an `Input::Nudge` before it closes.
     awake: BTreeMap<usize, bool>,
 }
 
@@ -92,8 +92,8 @@ impl Hosts {
 }
 
 impl World {
-    /// Runs the first conversation until a day after its last post has finished. Returns false if the
-    /// programs never stop.
+    /// Runs the first conversation until a day after its last post is certified. Returns false if the
+    /// programs never become idle.
     pub(super) fn sleep_and_wake(&mut self) -> bool {
         let mut hosts = self.generate_hosts();
         let mut end_us = DAYS_MAX * DAY;
@@ -105,7 +105,7 @@ impl World {
                 .first_key_value()
                 .map_or(end_us, |((at_us, _), _)| *at_us);
             let idle_us = next_us.min(end_us).saturating_sub(self.now_us);
-            // A request can still be on its way for a while after its sender has closed.
+            // A request can still be in flight for a while after its sender has closed.
             let is_still = hosts.awake.is_empty() && !self.has_publish_under_way();
             if !self.advance_time(if is_still { idle_us } else { POLL_INTERVAL_US }) || wakes > WAKES_MAX {
                 return false;
@@ -138,7 +138,7 @@ impl World {
             awake: BTreeMap::new(),
         };
         for member in &members {
-            // The first opening subscribes to the topics.
+            // Open each member once at the start, so that it subscribes to its topics.
             hosts.schedule_wake(0, *member, WakeCause::Visit);
         }
         for _ in 0..random.between(1, 4) {
@@ -152,7 +152,7 @@ impl World {
             let is_person = hosts.person == Some(member);
             self.members[member].policy.sleeps = !is_person && !self.has_bug(Bug::NudgeWithResend);
             if is_person {
-                // Often enough to finish every post before the first daily alarm.
+                // The person visits often enough to certify every post before the first daily alarm.
                 (0..30).for_each(|visit| {
                     hosts.schedule_wake(4 * HOUR + visit * HOUR / 2, member, WakeCause::Visit)
                 });
@@ -162,7 +162,7 @@ impl World {
         hosts
     }
 
-    /// Calls the subscribers of each envelope that the Router has stored, as the backend does (PUSH-230).
+    /// Schedules webhooks for the subscribers of each newly stored envelope, as the backend does (PUSH-230).
     fn send_webhooks(&mut self, hosts: &mut Hosts) {
         for envelope in self.pushed.replace(Vec::new()).unwrap_or_default() {
             for member in self.history.conversations[0].members.clone() {

@@ -1,5 +1,6 @@
-//! Simulates strangers: registered agents that know every card and every membership, but no member's key.
-//! They flood one honest member and try to compute the members' topics. Start at `attack_as_strangers`.
+//! Simulates strangers: registered agents that know every agent card and every membership, but no member's
+//! private key. They flood one honest member and try to compute the members' topics. Start at
+//! `attack_as_strangers`.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -28,21 +29,23 @@ use super::{
     world::{MS, SECOND, ScheduledEvent, World},
 };
 
-/// Enough strangers to form more pairs than a member keeps invitations, with no stranger over its own limit.
+/// The number of strangers: enough for their invitations to exceed a member's total limit while each stranger
+/// stays within the per-sender limit.
 const STRANGERS: usize = 2 * INVITATIONS_PER_INITIATOR_MAX + 4;
-/// The attacks of one seed.
+/// The number of attacks per seed.
 const ROUNDS: usize = 12;
-/// The groups in which strangers propose. Each one that is signed must recover at every new Router instance.
+/// The number of groups in which strangers propose a post. Each group in which the target has signed must run
+/// recovery whenever the Router instance changes.
 const PROPOSING_GROUPS: usize = 2;
 
 /// The shared state of a seed's strangers.
 pub(super) struct Strangers {
-    /// Sorted by id.
+    /// The strangers' agents, sorted by id.
     agents: Vec<Rc<Agent>>,
     target: AgentCard,
     randomness: RandomBytes,
     rounds: usize,
-    /// The groups in which they proposed a first post.
+    /// The groups in which the strangers have proposed a first post.
     pub(super) groups: BTreeMap<ConversationId, Membership>,
 }
 
@@ -52,10 +55,11 @@ fn group_membership(cards: [&AgentCard; 3]) -> Membership {
 }
 
 impl Strangers {
-    /// The inputs that strangers may add to each part of a run. After a crash, junk may be read again.
+    /// The extra engine inputs allowed in each phase of a run that has strangers. Their junk may be read
+    /// again after a crash.
     pub(super) const INPUTS_MAX: u64 = 15_000;
 
-    /// Chooses the target, an honest member if there is one.
+    /// Creates the strangers and chooses their target, which is an honest member if there is one.
     pub(super) fn generate(world: &World) -> Self {
         let members = 0..world.members.len();
         let target = members.max_by_key(|member| (world.history.honest[*member], world.random.next()));
@@ -92,7 +96,8 @@ impl Strangers {
             .expect("a member's key is a curve point")
     }
 
-    /// Invites the target to a group with `sender` and another stranger. Each `number` gives another group.
+    /// Invites the target to a group with `sender` and another stranger. Each `number` gives a different
+    /// group.
     fn invite(&mut self, world: &mut World, sender: usize, number: usize) -> Membership {
         let target = self.target.clone();
         let partner = (sender + 1 + number) % STRANGERS;
@@ -103,7 +108,8 @@ impl Strangers {
         group
     }
 
-    /// Sends more valid invitations than one stranger may have, and rarely more than all strangers together.
+    /// Sends enough valid invitations to exceed the per-sender limit, and occasionally the total limit as
+    /// well.
     fn send_invitations(&mut self, world: &mut World) {
         let senders = if world.random.chance(30) {
             INVITATIONS_MAX / INVITATIONS_PER_INITIATOR_MAX + 1
@@ -117,8 +123,8 @@ impl Strangers {
         }
     }
 
-    /// Invites the target and proposes a new first post. A target that forgot its signature would sign a
-    /// second one.
+    /// Invites the target and proposes a new first post. If the target had forgotten signing an earlier
+    /// proposal in the same group, it would sign this conflicting one too.
     fn propose(&mut self, world: &mut World) {
         let group = self.invite(world, 0, world.random.below(PROPOSING_GROUPS));
         let Agent { card, key } = &*self.agents[0];
@@ -166,8 +172,8 @@ impl Strangers {
         self.groups.insert(conversation_id, group);
     }
 
-    /// Sends an invitation that opens but must not verify, for the members' conversation or for an invented
-    /// one.
+    /// Sends an invitation that decrypts but must fail verification, either for the members' conversation or
+    /// for an invented one.
     fn forge(&mut self, world: &mut World) {
         let target = self.target.clone();
         let mut group = world.conversations[0].clone();
@@ -183,22 +189,23 @@ impl Strangers {
         }
         let secret = Some(ConversationSecret::from_bytes(random_array(&mut self.randomness)));
         let invitation = match world.random.below(3) {
-            // In the name of one of the first two.
+            // Impersonate one of the two members with the lowest ids.
             0 => {
                 let mut forged = self.sign(0, &group, secret, &target);
                 forged.sender_key = other.public_key();
                 forged
             }
-            // Signed for another receiver.
+            // Sign the invitation for a different receiver.
             1 => self.sign(1, &group, secret, &other),
-            // Well signed, but by no member.
+            // Use a valid signature from an agent that is not a member.
             _ => self.sign(0, &group, secret, &target),
         };
         let envelope = self.seal(&invitation, &target);
         world.write_junk(&envelope.topic, envelope.data.into());
     }
 
-    /// Sends random bytes. Long ones use up the strangers' share of the time, and overflow the backlog.
+    /// Floods the target's invitation topic with random bytes. Large envelopes exhaust the processing time
+    /// allowed for strangers and overflow the backlog.
     fn send_junk(&self, world: &mut World) {
         let mut data = vec![0; *world.random.pick(&[0, 31, 304, FRAME_BYTES_MAX, FRAME_BYTES_MAX])];
         world.random.fill(&mut data);
@@ -209,8 +216,8 @@ impl Strangers {
         }
     }
 
-    /// Tries public values as secrets. Also begins a group with the members' first two, to be told one of
-    /// their secrets.
+    /// Tries public values as the conversation secret. Also starts a group with the two members that derive
+    /// the secret (those with the lowest ids), so that they reveal that group's secret to a stranger.
     fn probe_secrets(&mut self, world: &mut World) {
         let known = world.conversations[0].clone();
         for material in [
@@ -231,7 +238,7 @@ impl Strangers {
 }
 
 impl World {
-    /// Runs one attack of the strangers and schedules the next.
+    /// Runs one attack by the strangers and schedules the next.
     pub(super) fn attack_as_strangers(&mut self) {
         let Some(mut strangers) = self.strangers.take() else {
             return;
@@ -245,14 +252,16 @@ impl World {
         }
         strangers.rounds += 1;
         if strangers.rounds < ROUNDS {
-            // Half of the attacks come at once, so that some meet the beginning.
+            // Half of the attacks follow the previous one almost immediately, so that some overlap with the
+            // start of the conversation.
             let longest = *self.random.pick(&[10 * MS, 6 * SECOND]);
             self.schedule(self.random.between(0, longest), ScheduledEvent::Flood);
         }
         self.strangers = Some(strangers);
     }
 
-    /// If a member names a secret to a stranger, tries that secret on the members' conversations.
+    /// If `envelope` reveals a secret to a stranger, uses that secret to guess the topics of the members'
+    /// conversations.
     pub(super) fn read_as_stranger(&mut self, envelope: &OutgoingEnvelope) {
         if let Some(strangers) = &self.strangers
             && let Some(owner) = invitation_topic::owner(&envelope.topic)
@@ -264,8 +273,8 @@ impl World {
         }
     }
 
-    /// Records each conversation's topic for the cases that `material` is its secret, or its first two's key
-    /// agreement.
+    /// Records two guesses for each conversation's topic: one that treats `material` as the conversation
+    /// secret, and one that treats it as the key agreement from which the secret is derived.
     fn guess_topics(&mut self, material: &[u8; 32]) {
         for id in self.conversations.iter().map(Membership::conversation_id) {
             let info: [&[u8]; 2] = [b"conclave/v1/conversation-secret\0", id.as_bytes()];

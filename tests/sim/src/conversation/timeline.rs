@@ -16,7 +16,7 @@ impl Timeline for History {
     }
 }
 
-/// One line for an event. `None` for routine events.
+/// Formats an event as one line, or returns `None` for a routine event.
 fn describe(event: &Event) -> Option<String> {
     let line = match event {
         Event::Opened => "opens".to_owned(),

@@ -13,7 +13,8 @@ impl World {
             Some((found, at_ms)) if *found == set => {
                 let delay = self.members[member].delay_until_us(*at_ms, self.now_us);
                 if delay > 0 {
-                    // The clock went back meanwhile.
+                    // The member's clock has jumped backwards since the timer was set, so reschedule the
+                    // timer.
                     return self.schedule(
                         delay,
                         ScheduledEvent::Timer {

@@ -1,5 +1,5 @@
-//! Looks into the encrypted topics. The simulation has every member's key, so it can record what the Router
-//! cannot see.
+//! Inspects and modifies the contents of encrypted topics. The simulation has every member's key, so it can
+//! record what the Router cannot see.
 
 use conclave_conversation::{
     binding::{HintedMessage, Invitation, TopicKeys},
@@ -18,7 +18,8 @@ use super::{
 };
 
 impl World {
-    /// The membership of one of the members' conversations, or of a group that strangers began.
+    /// Returns the membership of a conversation, whether it was started by the simulated members or by
+    /// strangers.
     pub(super) fn membership(&self, id: &ConversationId) -> Option<&Membership> {
         let known = self
             .conversations
@@ -27,7 +28,7 @@ impl World {
         known.or_else(|| self.strangers.as_ref()?.groups.get(id))
     }
 
-    /// The keys that the first two members of a conversation compute.
+    /// Returns a conversation's correct topic keys, as derived by the two members with the lowest ids.
     pub(super) fn true_keys(&self, id: &ConversationId) -> TopicKeys {
         let membership = self.membership(id).expect("a conversation of the simulation");
         let mut members = self.members.iter();
@@ -36,7 +37,8 @@ impl World {
             .expect("the first two are members")
     }
 
-    /// Records the topics about which nobody can lie, because the first two members are honest.
+    /// Records the correct topic of each conversation whose two lowest-id members are honest. Those two
+    /// derive the secret, so no other member can substitute a false topic.
     pub(super) fn record_true_topics(&mut self) {
         for membership in &self.conversations {
             if membership.agent_ids()[..2]
@@ -50,7 +52,7 @@ impl World {
         }
     }
 
-    /// Records that a member reads a topic, and keeps the topic's keys.
+    /// Records that a member is reading a topic, and saves the topic's keys.
     pub(super) fn record_topic(&mut self, member: usize, feed: Feed, topic: &[u8]) {
         let Feed::Conversation(conversation) = feed else {
             return;
@@ -63,12 +65,12 @@ impl World {
         self.record_event(member, Event::Reads { conversation, topic });
     }
 
-    /// Records the envelopes that an honest member sends to conversations' topics.
+    /// Records the envelopes that an honest member sends to conversation topics.
     pub(super) fn record_envelopes(&mut self, member: usize, transmit: &PublishAttempt) {
         if !self.history.honest[member] {
             return;
         }
-        // An announcement has no message and is never retried, so any new id will do.
+        // An announcement has no message id and is never retried, so any unused id will do.
         let new_id = MessageId::from_bytes((self.history.envelopes.len() as u128).to_le_bytes());
         let id = transmit
             .messages
@@ -93,8 +95,8 @@ impl World {
         }
     }
 
-    /// Shows `keeps` each message that a member can open in an envelope on its way to it, and removes the
-    /// unwanted ones.
+    /// Filters an envelope that is being delivered to `member`, removing the messages for which `keeps`
+    /// returns false. Messages that the member cannot decrypt are kept.
     pub(super) fn filter_delivered(
         &mut self,
         member: usize,
@@ -112,7 +114,7 @@ impl World {
         });
     }
 
-    /// Lets `change` edit the messages of an envelope on its way to a member.
+    /// Calls `change` to edit the messages of an envelope that is being delivered to `member`.
     pub(super) fn change_delivered(
         &mut self,
         member: usize,

@@ -1,5 +1,5 @@
-//! Lets members come one at a time: each opens its endpoint, reads, may write, and leaves when it has
-//! settled. Start at `World::run_visits`.
+//! Runs a workload in which members are online one at a time. Each opens its endpoint, reads, may post, and
+//! closes once it has settled. Start at `World::run_visits`.
 
 use conclave_conversation::{engine::ConversationStatus, values::PostId};
 
@@ -10,16 +10,17 @@ use super::{
     world::{MS, SECOND, World},
 };
 
-/// How often a host looks whether its endpoint has settled.
+/// How often a host checks whether its endpoint has settled.
 pub(super) const POLL_INTERVAL_US: u64 = 500 * MS;
 
-/// The most inputs between two looks. More means that the members never stop.
+/// The maximum number of engine inputs between two polls. Exceeding it is treated as a livelock.
 const INPUTS_MAX: u64 = 20_000;
 
-/// The most looks in one wait: enough for every retry of a recovery.
+/// The maximum number of polls while waiting for a member to settle, which is enough for every recovery
+/// retry.
 const POLLS_MAX: usize = 4_000;
 
-/// The looks of one wait after which the faults pause: five minutes.
+/// The number of polls (five minutes) after which fault injection pauses so that the member can settle.
 const FAULTY_POLLS_MAX: usize = 600;
 
 impl World {
@@ -45,7 +46,7 @@ impl World {
             }
             self.record_visit_snapshot(member);
             self.leave(member);
-            // Requests that are still on their way arrive before the next member does.
+            // Let in-flight requests reach the Router before the next member comes online.
             self.advance_time(120 * SECOND);
             if self.random.chance(self.rates.get(Fault::Restart)) {
                 self.restart_router();
@@ -56,7 +57,8 @@ impl World {
         true
     }
 
-    /// Lets time pass. Returns false if the members take too many inputs.
+    /// Advances virtual time by `duration_us`. Returns false if the members exceed the input limit or an
+    /// honest member has a fatal error.
     pub(super) fn advance_time(&mut self, duration_us: u64) -> bool {
         let until_us = self.now_us + duration_us;
         let has_ended = self.run(until_us, INPUTS_MAX) && !self.is_broken();
@@ -64,12 +66,12 @@ impl World {
         has_ended
     }
 
-    /// Lets time pass until a member has settled. Returns false if it never does.
+    /// Advances virtual time until `member` has settled. Returns false if it never does.
     ///
-    /// An engine owes progress only once the faults stop. A conversation that recovers stores no cursor, so
-    /// each start reads its topic again, and adds requests and answers to it. Every envelope is another
-    /// chance to crash. So under endless faults each attempt is less likely to reach the topic's end than the
-    /// one before.
+    /// Faults pause during a long wait, because an engine is required to make progress only once faults stop.
+    /// A recovering conversation does not store its cursor, so each restart reads the topic again and appends
+    /// more recovery requests and responses to it. Every envelope is another chance to crash, so under
+    /// continuous faults each attempt is less likely to reach the end of the topic than the previous one.
     pub(super) fn settle(&mut self, member: usize, quiet_us: u64) -> bool {
         let rates = self.rates.clone();
         let is_settled = (0..POLLS_MAX)
@@ -86,8 +88,8 @@ impl World {
         is_settled
     }
 
-    /// What `Endpoint.settled` waits for: every topic is read, nothing waits to be sent, and no envelope came
-    /// for a time.
+    /// Returns whether `member` meets the condition that `Endpoint.settled` waits for: every topic has been
+    /// read, nothing is waiting to be sent, and no envelope has arrived for `quiet_us`.
     pub(super) fn is_settled(&self, member: usize, quiet_us: u64) -> bool {
         let this = &self.members[member];
         let Some(engine) = &this.engine else { return false };
@@ -102,7 +104,7 @@ impl World {
             && !this.readers.values().any(has_more)
     }
 
-    /// Records what a member that is about to leave shows of the first conversation.
+    /// Records a member's view of the first conversation just before the member closes.
     fn record_visit_snapshot(&mut self, member: usize) {
         let id = *self.conversations[0].conversation_id();
         let engine = self.members[member].engine.as_ref().expect("a settled member");

@@ -27,12 +27,12 @@ use std::{collections::BTreeMap, rc::Rc};
 pub(super) const MS: u64 = 1_000;
 pub(super) const SECOND: u64 = 1_000 * MS;
 
-/// A scheduled event.
 pub(super) enum ScheduledEvent {
     Open {
         member: usize,
     },
-    /// A member restarts after the crash that ended this life, unless it was opened since.
+    /// Restarts a member after a crash, unless it has been reopened in the meantime. `life` identifies the
+    /// run that crashed.
     Reopen {
         member: usize,
         life: u32,
@@ -41,7 +41,7 @@ pub(super) enum ScheduledEvent {
         member: usize,
         life: u32,
     },
-    /// A transmission reaches the Router. `sends_response` is false for a duplicate, or if the answer will be
+    /// A publish reaches the Router. `sends_response` is false for a duplicate, or if the response will be
     /// lost.
     Arrive {
         member: usize,
@@ -55,7 +55,7 @@ pub(super) enum ScheduledEvent {
         id: AttemptId,
         outcome: SendOutcome,
     },
-    /// A member has taken the inputs of a batch.
+    /// A member finishes its current batch of inputs.
     EndBatch {
         member: usize,
         life: u32,
@@ -71,7 +71,7 @@ pub(super) enum ScheduledEvent {
         id: TimerId,
         set: u64,
     },
-    /// The store or the host answers the engine.
+    /// The store or the host responds to a request from the engine.
     Respond {
         member: usize,
         life: u32,
@@ -86,15 +86,15 @@ pub(super) enum ScheduledEvent {
         life: u32,
         token: DeliveryToken,
     },
-    /// Something happens to the lazy member's host.
+    /// An event for the host of the member that loads its conversations lazily.
     Host(Box<HostEvent>),
-    /// A round of the fault injector.
+    /// The fault injector runs one round.
     Chaos,
-    /// The Router becomes a new instance.
+    /// The Router restarts with a new instance id.
     Restart,
-    /// The liar publishes a false notice.
+    /// A dishonest member publishes a false post notice.
     FalseNotice,
-    /// The strangers attack.
+    /// The strangers run their next attack.
     Flood,
     Offline {
         member: usize,
@@ -129,17 +129,18 @@ pub(super) struct World {
     pub(super) strangers: Option<Strangers>,
     pub(super) liar: Option<Liar>,
     pub(super) tamperer: Option<StoreTamperer>,
-    /// The host of the lazy member, if there is one.
+    /// The host of the member that loads its conversations lazily, if there is such a member.
     pub(super) host: Option<Host>,
-    /// The stored envelopes for which no webhooks were sent yet. `None` unless members sleep.
+    /// The stored envelopes whose webhooks have not been sent yet. `None` unless members sleep between
+    /// webhooks.
     pub(super) pushed: Option<Vec<OutgoingEnvelope>>,
     /// The keys of every topic that an engine has read.
     pub(super) keys: BTreeMap<Topic, TopicKeys>,
-    /// The newest certified record and anchor of each conversation, at whichever honest member has them.
+    /// The hashes of each conversation's newest certified record and anchor, across all honest members.
     pub(super) tips: BTreeMap<ConversationId, (RecordHash, AnchorHash)>,
     pub(super) history: History,
     pub(super) inputs: u64,
-    /// An honest member had a fatal error. The seed has failed, so the run can stop.
+    /// Whether an honest member has had a fatal error. If so, the seed has failed and the run can stop.
     pub(super) is_broken: bool,
     pub(super) summaries: BTreeMap<MessageId, MessageSummary>,
     pub(super) requests: u64,
@@ -217,7 +218,7 @@ impl World {
         });
     }
 
-    /// Whether a publish is on its way to the Router.
+    /// Returns whether a publish is in flight to the Router.
     pub(super) fn has_publish_under_way(&self) -> bool {
         self.queue
             .values()
@@ -232,7 +233,7 @@ impl World {
         self.random.chance(self.rates.get(fault))
     }
 
-    /// Returns the latency of one way, in microseconds.
+    /// Returns a one-way network latency, in microseconds.
     pub(super) fn latency_us(&self) -> u64 {
         if let Some(trip_us) = self.history.trip_us {
             return trip_us / 2;

@@ -1,5 +1,5 @@
-//! Tests that old bodies leave their shard, that reads do not notice, and that the archive keeps nothing
-//! else.
+//! Tests that old envelope bodies move from their shard to the archive, that reads are unaffected, and that
+//! the archive retains no other data.
 
 use bytes::Bytes;
 use conclave_grpc_web::Code;
@@ -41,7 +41,7 @@ fn sized_message(topic: u32, kind: u8, number: u32, bytes: usize) -> ClientEnvel
     typed_message(&group(topic), kind, &number.to_be_bytes().repeat(bytes / 4))
 }
 
-/// Publishes 30 KB for each number, in turn to the groups 0, 1 and 2.
+/// Publishes a 30 KB message for each of `numbers`, round-robin to groups 0, 1 and 2.
 pub(crate) fn fill(world: &World, numbers: std::ops::Range<u32>) {
     let envelopes = numbers.map(|number| sized_message(number % 3, APPLICATION, number, 30_000));
     world.publish(envelopes.collect()).expect("published");
@@ -61,7 +61,8 @@ pub(crate) fn delete_topic(world: &World, n: usize) {
         .expect("deleted");
 }
 
-/// Lets `days` pass. Every body must then have moved, and the archive must have no other byte.
+/// Advances time by `days`, then asserts that every eligible body has been archived and that the archive
+/// contains nothing else.
 #[track_caller]
 pub(crate) fn assert_archived_after(world: &World, days: u64) {
     world.advance_ms(days * DAY_MS);
@@ -76,7 +77,7 @@ fn shard_bytes(world: &World) -> u64 {
     report(world)["bytes"].as_u64().expect("a size")
 }
 
-/// Publishes 3 MB as a caller with limits.
+/// Publishes 3 MB as a caller that is subject to limits.
 fn publish_large(world: &World, number: u32) -> Result<(), Code> {
     let envelopes = (0..3)
         .map(|topic| sized_message(topic, APPLICATION, number, 1_000_000))
@@ -91,7 +92,7 @@ fn publish_large(world: &World, number: u32) -> Result<(), Code> {
 
 // API-222, API-240, API-254
 #[test]
-fn reads_and_duplicates_are_the_same_after_the_bodies_have_moved() {
+fn reads_and_duplicate_publishes_return_the_same_results_after_archiving() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..45);
@@ -126,7 +127,7 @@ fn reads_and_duplicates_are_the_same_after_the_bodies_have_moved() {
 
 // API-283
 #[test]
-fn a_response_that_would_be_too_long_loads_nothing_and_neighbours_load_together() {
+fn oversized_reads_skip_the_archive_and_adjacent_bodies_load_in_one_request() {
     let world = world_with(true, |configuration| {
         configuration.limits.max_response_bytes = 80_000
     });
@@ -146,7 +147,7 @@ fn a_response_that_would_be_too_long_loads_nothing_and_neighbours_load_together(
 }
 
 #[test]
-fn full_volumes_are_followed_by_new_ones_and_a_bucket_can_be_bound_later() {
+fn archive_rolls_over_to_a_new_volume_when_full_and_can_switch_to_a_bucket() {
     let world = world_with(false, |configuration| {
         configuration.archive.volume_bytes = 500_000
     });
@@ -170,7 +171,7 @@ fn full_volumes_are_followed_by_new_ones_and_a_bucket_can_be_bound_later() {
 
 // OPS-001, OPS-002
 #[test]
-fn expired_bodies_leave_the_archive_although_their_neighbours_stay() {
+fn expired_bodies_are_deleted_from_the_archive_while_unexpired_ones_are_kept() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..9);
@@ -193,7 +194,7 @@ fn expired_bodies_leave_the_archive_although_their_neighbours_stay() {
 }
 
 #[test]
-fn a_topic_that_is_deleted_during_a_move_or_a_rewrite_leaves_the_archive() {
+fn topic_deleted_during_archiving_or_a_segment_rewrite_is_removed_from_the_archive() {
     let world = world_with(false, |_| {});
     fill(&world, 0..9);
     let [_, _, kept] = logs(&world);
@@ -212,7 +213,7 @@ fn a_topic_that_is_deleted_during_a_move_or_a_rewrite_leaves_the_archive() {
 }
 
 #[test]
-fn a_crash_at_any_step_of_a_move_loses_nothing_and_leaves_nothing_behind() {
+fn crash_at_any_step_of_archiving_loses_no_bodies_and_leaves_no_orphans() {
     for steps in 0..80 {
         let world = world_with(steps % 2 == 0, |_| {});
         fill(&world, 0..3);
@@ -226,7 +227,7 @@ fn a_crash_at_any_step_of_a_move_loses_nothing_and_leaves_nothing_behind() {
 }
 
 #[test]
-fn a_changed_or_missing_segment_fails_the_read() {
+fn read_fails_if_an_archive_segment_is_corrupt_or_missing() {
     let world = world_with(true, |_| {});
     fill(&world, 0..3);
     assert_archived_after(&world, 2);
@@ -240,7 +241,7 @@ fn a_changed_or_missing_segment_fails_the_read() {
 }
 
 #[test]
-fn a_caller_that_loads_too_many_ranges_is_rejected_and_its_stream_waits() {
+fn archive_read_rate_limit_rejects_queries_and_pauses_streams() {
     let world = world_with(true, |configuration| {
         configuration.archive.segment_bytes = 1;
         configuration.archive.reads = Rates::from_slice(&[Rate::new(4, 10)]);
@@ -280,7 +281,7 @@ fn a_caller_that_loads_too_many_ranges_is_rejected_and_its_stream_waits() {
 }
 
 #[test]
-fn reads_that_wait_for_a_slow_archive_use_only_their_callers_quota_of_the_shards_memory() {
+fn reads_blocked_on_a_slow_archive_are_limited_by_a_per_caller_memory_quota() {
     let world = world_with(false, |_| {});
     fill(&world, 0..60);
     assert_archived_after(&world, 2);
@@ -289,7 +290,7 @@ fn reads_that_wait_for_a_slow_archive_use_only_their_callers_quota_of_the_shards
         queries: topics().map(|topic| topic_query(&topic, 0)).into(),
         limit: 100,
     };
-    // Each read comes from another isolate, so only the shard can count them.
+    // Each read comes from a different isolate, so only the shard can track the reads' total memory use.
     let read = |name| world.try_run(call::<Query>(&world.client(), &request, api_key_context(name)));
     let rejection = (0..6)
         .find_map(|_| read("stranger"))
@@ -304,7 +305,7 @@ fn reads_that_wait_for_a_slow_archive_use_only_their_callers_quota_of_the_shards
 }
 
 #[test]
-fn a_filling_archive_lowers_the_budgets() {
+fn storage_budgets_shrink_as_the_archive_fills() {
     for (capacity_mib, second) in [(100, Ok(())), (2, Err(Code::ResourceExhausted))] {
         let world = world_with(true, |configuration| {
             (configuration.budgets.all.mib, configuration.archive.capacity_mib) = (64, capacity_mib);
@@ -319,7 +320,7 @@ fn a_filling_archive_lowers_the_budgets() {
 }
 
 #[test]
-fn a_shard_that_is_short_of_room_moves_sooner_until_its_archive_is_full() {
+fn shard_low_on_space_archives_early_until_the_archive_is_full() {
     let world = world_with(false, |configuration| {
         (
             configuration.budgets.shard_mib,
@@ -344,7 +345,7 @@ fn a_shard_that_is_short_of_room_moves_sooner_until_its_archive_is_full() {
 }
 
 #[test]
-fn the_operator_sees_why_bodies_do_not_move() {
+fn status_reports_the_error_when_archiving_fails() {
     let world = world_with(false, |_| {});
     fill(&world, 0..3);
     world.on_method("put", CallFate::LoseResponse);
@@ -364,17 +365,17 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn fifty_thousand_posts_a_day_move_in_time_and_fit_one_shard_for_ninety_days() {
+    fn fifty_thousand_posts_a_day_archive_without_lag_and_fit_one_shard_for_90_days() {
         const POSTS_A_DAY: u64 = 50_000;
         const POSTS: u32 = 1_000;
-        /// The 14 envelopes of a post, 75 KiB in all.
+        /// The sizes of the 14 envelopes that make up one post, 75 KiB in total.
         const BYTES: [usize; 14] = [
             6_000, 1_500, 1_500, 1_500, 1_500, 12_000, 12_000, 12_000, 12_000, 1_500, 1_500, 1_500, 1_500,
             10_800,
         ];
         let world = world_with(true, |configuration| configuration.archive.after_seconds = 240);
         world.publish_text(&group(0), "first");
-        // Numbers take as many bytes as in a full shard.
+        // Start from large ids, so that they take up as many bytes as they would in a full shard.
         for statement in [
             "UPDATE sequencer SET mark = 60000000",
             "INSERT INTO topic VALUES (10000, x'')",

@@ -1,4 +1,4 @@
-//! Tests the archive with backups, and with a database that returns to an earlier state.
+//! Tests the archive with backups and with point-in-time recovery of a shard's database.
 
 use bytes::Bytes;
 use conclave_topiclog::{Configuration, platform::ObjectName};
@@ -10,12 +10,13 @@ use super::{
 };
 
 #[test]
-fn a_backup_has_the_archived_bodies_of_its_moment_and_restores_to_either_location() {
+fn backup_includes_archived_bodies_and_restores_them_to_a_bucket_or_a_volume() {
     for from_bucket in [false, true] {
         let world = world_with(from_bucket, |_| {});
         fill(&world, 0..45);
         assert_archived_after(&world, 2);
-        // The snapshot has used and unused segments, and bodies that move while it is copied.
+        // Set up a snapshot with both live and obsolete segments, and with bodies that are archived while it
+        // is being copied.
         delete_topic(&world, 0);
         fill(&world, 45..51);
         world.advance_ms(DAY_MS);
@@ -41,7 +42,7 @@ fn a_backup_has_the_archived_bodies_of_its_moment_and_restores_to_either_locatio
 }
 
 #[test]
-fn a_shard_that_returns_to_yesterday_finds_its_bodies_and_deletes_the_later_segments() {
+fn rolled_back_shard_still_reads_its_bodies_and_deletes_newer_segments() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |_| {});
         let for_each_table = |statement: &str| {
@@ -68,14 +69,15 @@ fn a_shard_that_returns_to_yesterday_finds_its_bodies_and_deletes_the_later_segm
     }
 }
 
-/// Puts `count` segments that no catalog lists into the bucket, with names that start with `prefix`.
+/// Adds `count` orphaned segments (which no catalog lists) to the bucket, with names that start with
+/// `prefix`.
 fn add_orphans(world: &World, owner: ObjectName, prefix: &str, count: u32) {
     let orphans = (0..count).map(|number| (format!("{prefix}{number}"), Bytes::new()));
     let mut folders = world.bucket().folders.borrow_mut();
     folders.entry(owner).or_default().extend(orphans);
 }
 
-/// Announces a point-in-time recovery, which makes `owner` search for orphaned segments.
+/// Signals a point-in-time recovery, which makes `owner` search for orphaned segments.
 fn start_search(world: &World, owner: ObjectName, label: &str) {
     world.redeploy(Configuration {
         restored: label.to_owned(),
@@ -87,14 +89,15 @@ fn start_search(world: &World, owner: ObjectName, label: &str) {
     assert!(world.is_awake(owner));
 }
 
-/// Gives `owner` time for one step of its search, and restarts it. Returns how many segments it has found.
+/// Runs one step of `owner`'s search for orphaned segments, then restarts `owner`. Returns the number of
+/// segments found so far.
 fn step_and_restart(world: &World, owner: ObjectName) -> usize {
     world.advance_ms(world.alarm_in_ms(owner).expect("an alarm") + 50);
     world.run_sql(owner, "SELECT 1 FROM segment").len()
 }
 
 #[test]
-fn a_search_for_orphaned_segments_ends_although_its_object_keeps_restarting() {
+fn orphaned_segment_search_completes_despite_repeated_restarts() {
     for owner in [SHARD, ObjectName::Files] {
         let world = world_with_files(true, |_| {});
         add_orphans(&world, owner, "a", 1_100);
@@ -107,7 +110,7 @@ fn a_search_for_orphaned_segments_ends_although_its_object_keeps_restarting() {
 }
 
 #[test]
-fn a_recovery_or_a_restore_starts_an_unfinished_search_again() {
+fn point_in_time_recovery_or_restore_restarts_an_unfinished_search_for_orphaned_segments() {
     let world = world_with(true, |_| {});
     add_orphans(&world, SHARD, "c", 1_100);
     start_search(&world, SHARD, "today");

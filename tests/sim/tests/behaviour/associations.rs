@@ -1,4 +1,5 @@
-//! Tests that the identifier index is written together with its envelopes. Calls the shards directly.
+//! Tests that the identifier index is updated atomically with its envelopes. The tests call the shards
+//! directly.
 
 use bytes::Bytes;
 use conclave_proto::conclave::internal::v1::{Association, ResolveRequest, ResolveResponse, StoreRequest};
@@ -43,7 +44,7 @@ fn look_up_inbox(world: &World, key: &Bytes) -> String {
     String::from_utf8(response.inboxes[0].to_vec()).expect("text")
 }
 
-/// Builds a request with one inbox update, alone or after an envelope of another topic.
+/// Builds a request that contains an envelope for an unrelated topic, followed by one inbox update.
 fn request(
     world: &World,
     topic: &Bytes,
@@ -62,7 +63,7 @@ fn request(
 
 // API-270
 #[test]
-fn the_latest_live_association_is_found_and_a_revocation_brings_an_older_one_back() {
+fn lookup_returns_the_latest_live_association_and_falls_back_after_a_revocation() {
     for shards in [1, 4] {
         let world = World::new(shards);
         for shard in 0..shards {
@@ -86,12 +87,12 @@ fn the_latest_live_association_is_found_and_a_revocation_brings_an_older_one_bac
             store(&two, "two", "added again", true);
             store(&one, "one", "revoked too", false);
             assert_eq!(look_up_inbox(&world, &key), "two");
-            // A late copy of an earlier update changes nothing.
+            // A late duplicate of an earlier update has no effect.
             store(&two, "two", "revoked", false);
             assert_eq!(look_up_inbox(&world, &key), "two");
             store(&one, "one", "added", true);
             assert_eq!(look_up_inbox(&world, &key), "two");
-            // A late copy also changes nothing when it is published with a new envelope.
+            // A late duplicate also has no effect when it is published together with a new envelope.
             let mut late = request(&world, &two, &key, "two", &format!("{shard} revoked"), false);
             late.envelopes[0] = envelope(&topic_on_shard(&world, 0, 71), &format!("{shard} new"));
             super::conditions::store(&world, &late).expect("stored");
@@ -102,7 +103,7 @@ fn the_latest_live_association_is_found_and_a_revocation_brings_an_older_one_bac
 
 // API-270
 #[test]
-fn updates_of_two_inboxes_in_one_publish_have_the_order_of_their_ids() {
+fn higher_sequence_id_wins_when_one_publish_links_an_identifier_to_two_inboxes() {
     for shards in [1, 4] {
         let world = World::new(shards);
         for (n, shard) in (0..shards).enumerate() {
@@ -132,7 +133,7 @@ fn updates_of_two_inboxes_in_one_publish_have_the_order_of_their_ids() {
 
 // API-220, API-270
 #[test]
-fn an_association_and_its_update_on_another_shard_survive_a_crash_at_any_step_together() {
+fn association_and_its_update_commit_atomically_despite_a_crash_at_any_step() {
     let mut steps = 0;
     loop {
         let world = World::new(4);
@@ -151,7 +152,7 @@ fn an_association_and_its_update_on_another_shard_survive_a_crash_at_any_step_to
             associations: vec![association(&key, "one", true, 0)],
             ..Default::default()
         };
-        // A lost answer is no failure of this test.
+        // The crash may lose the response, which must not fail the test.
         let worker = world.worker();
         let bytes = update.encode_to_vec();
         let running = world.start(async move {

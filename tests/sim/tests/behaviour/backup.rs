@@ -1,5 +1,5 @@
-//! Tests that a backup shows one moment despite publishes and crashes, and that it never stops the
-//! deployment.
+//! Tests that a backup is a consistent snapshot despite concurrent publishes and crashes, and that it never
+//! leaves the deployment paused.
 
 use std::{cell::Cell, rc::Rc};
 
@@ -18,10 +18,11 @@ use super::{
 };
 
 const SHARD: ObjectName = ObjectName::Shard(0);
-/// The shards of each publish of one writer. The writer waits for each answer before it sends the next.
+/// The shards that each of a writer's publishes goes to. The writer waits for each response before sending
+/// the next publish.
 const PUBLISHES: [&[u32]; 6] = [&[0, 1, 2], &[2], &[0], &[1, 2], &[1], &[0, 2]];
 
-/// Starts a writer, and returns how many of its publishes were acknowledged so far.
+/// Starts a writer, and returns a counter of its acknowledged publishes.
 fn start_writer(world: &World, writer: u32) -> Rc<Cell<usize>> {
     let groups = [0, 1, 2].map(|shard| group_on_shard(world, shard, writer));
     let client = world.client();
@@ -39,7 +40,8 @@ fn start_writer(world: &World, writer: u32) -> Rc<Cell<usize>> {
     acknowledged
 }
 
-/// How many of the writer's first publishes are stored. `None` if there is a gap or only part of a publish.
+/// Returns how many of the writer's publishes are stored, or `None` if there is a gap or a partially stored
+/// publish.
 fn stored_prefix(world: &World, writer: u32) -> Option<usize> {
     let stored = [0, 1, 2].map(|shard| {
         world
@@ -57,7 +59,7 @@ fn stored_prefix(world: &World, writer: u32) -> Option<usize> {
     (0..=PUBLISHES.len()).find(|count| after(*count) == stored)
 }
 
-/// Sends one step of a backup straight to an object, so that a test decides when it arrives.
+/// Sends one step of a backup directly to an object, so that the test controls when it arrives.
 fn start_step(world: &World, object: ObjectName, step: &'static str) {
     let worker = world.worker();
     let request = CommandMessageBody::from(json!({ "backup": "by hand", "shards": 3 })).encode();
@@ -74,7 +76,7 @@ fn three_shards(seed: u64) -> World {
     )
 }
 
-/// Restores the snapshot into an empty deployment, and returns each writer's stored prefix.
+/// Restores the snapshot into an empty deployment, and returns `stored_prefix` for each writer.
 fn restored_prefixes(world: &World, manifest: Value) -> [Option<usize>; 2] {
     let restored = World::new(3);
     restored
@@ -91,7 +93,7 @@ fn restored_prefixes(world: &World, manifest: Value) -> [Option<usize>; 2] {
 }
 
 #[test]
-fn a_restart_during_the_pause_fails_the_backup() {
+fn backup_fails_if_a_shard_restarts_while_paused() {
     let world = World::new(1);
     world.on_call(|_, method| {
         if method.ends_with("pause") {
@@ -111,7 +113,7 @@ fn a_restart_during_the_pause_fails_the_backup() {
 }
 
 #[test]
-fn an_abandoned_backup_ends_its_pause_and_later_drops_its_snapshot() {
+fn abandoned_backup_resumes_publishes_and_drops_its_snapshot_after_timeouts() {
     let world = World::new(1);
     let schema = || world.run_sql(SHARD, "SELECT name FROM sqlite_master ORDER BY name");
     world.publish_text(&group(1), "before");
@@ -132,7 +134,7 @@ fn an_abandoned_backup_ends_its_pause_and_later_drops_its_snapshot() {
 }
 
 #[test]
-fn a_backup_has_the_old_rows_of_any_table_whatever_changes_between_its_pages() {
+fn backup_preserves_the_original_rows_when_tables_are_modified_between_pages() {
     let world = World::new(1);
     let run = |statements: &[&str]| {
         statements
@@ -178,7 +180,7 @@ fn a_backup_has_the_old_rows_of_any_table_whatever_changes_between_its_pages() {
 }
 
 #[test]
-fn a_later_backup_or_a_change_of_the_tables_aborts_a_backup() {
+fn backup_is_aborted_by_a_newer_backup_or_a_schema_change() {
     let world = World::new(1);
     let failure = |manifest| {
         world
@@ -200,7 +202,7 @@ mod thorough {
 
     // API-220, API-203
     #[test]
-    fn snapshots_that_are_taken_far_apart_still_show_one_moment() {
+    fn backup_is_consistent_when_objects_take_their_snapshots_at_different_times() {
         for seed in 0..24 {
             let world = three_shards(seed);
             let mut manifest = world.start_backup();
@@ -237,7 +239,7 @@ mod thorough {
 
     // API-220
     #[test]
-    fn a_crash_during_a_backup_fails_it_or_leaves_it_consistent() {
+    fn crash_during_a_backup_either_fails_it_or_leaves_it_consistent() {
         let mut failed = 0;
         let mut completed = 0;
         for seed in 0..36 {

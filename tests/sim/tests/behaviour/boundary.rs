@@ -10,7 +10,7 @@ use super::{
 
 // API-203
 #[test]
-fn a_quiet_deployment_has_its_boundary_at_the_last_allocated_id() {
+fn boundary_equals_the_last_allocated_id_when_the_deployment_is_idle() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let mut last = 0;
@@ -29,7 +29,7 @@ fn a_quiet_deployment_has_its_boundary_at_the_last_allocated_id() {
 
 // API-203
 #[test]
-fn the_boundary_stays_below_ids_that_may_still_be_stored() {
+fn boundary_stays_below_the_ids_of_pending_publishes() {
     let world = World::new(4);
     let slow = group_on_shard(&world, 0, 1);
     let quick = group_on_shard(&world, 3, 2);
@@ -39,7 +39,8 @@ fn the_boundary_stays_below_ids_that_may_still_be_stored() {
     let pending = world.start(publish(&world.client(), vec![message(&slow, "slow")]));
     world.settle();
     let after = world.publish_text(&quick, "meanwhile");
-    // The slow shard's own report waits for its disk as well; the others have answered.
+    // The slow shard's status report is blocked on its disk, like its publish, so the status must rely on the
+    // other shards' reports.
     let looked = world.start(status(&world));
     world.advance_ms(6_000);
     let looked = looked.take().expect("answered").expect("a status");
@@ -54,7 +55,7 @@ fn the_boundary_stays_below_ids_that_may_still_be_stored() {
 
 // API-203, API-291
 #[test]
-fn a_restarted_sequencer_computes_no_boundary_before_every_shard_has_spoken() {
+fn restarted_sequencer_has_no_boundary_until_every_shard_has_reported() {
     let world = World::new(4);
     for shard in 0..4 {
         world.publish_text(&group_on_shard(&world, shard, 1), "x");
@@ -74,7 +75,7 @@ fn a_restarted_sequencer_computes_no_boundary_before_every_shard_has_spoken() {
 
 // API-203
 #[test]
-fn ids_whose_answer_was_lost_do_not_hold_the_boundary() {
+fn lost_allocation_response_does_not_block_the_boundary() {
     let world = World::new(4);
     world.on_method("allocate", CallFate::LoseResponse);
     assert!(world.publish(vec![message(&group(1), "x")]).is_err());
@@ -88,7 +89,7 @@ fn ids_whose_answer_was_lost_do_not_hold_the_boundary() {
 
 // API-203
 #[test]
-fn ids_that_arrive_after_the_sequencer_restarted_are_not_used_under_its_new_boundary() {
+fn allocation_delayed_past_a_sequencer_restart_is_not_stored_below_the_boundary() {
     let world = World::new(4);
     let group = group_on_shard(&world, 0, 1);
     world.publish_text(&group, "warm");
@@ -139,7 +140,7 @@ proptest! {
 
     // API-203, API-291, API-287, API-289
     #[test]
-    fn nothing_is_ever_stored_at_or_below_a_boundary_and_it_never_falls(
+    fn nothing_is_ever_stored_at_or_below_the_boundary_and_it_never_decreases(
         seed in any::<u64>(),
         shards in prop_oneof![Just(1u32), Just(4u32)],
         script in proptest::collection::vec(events(), 1..60),
@@ -198,7 +199,7 @@ proptest! {
         world.clear_faults();
         world.settle();
         world.advance_ms(30_000);
-        // Every answered id is stored, once, and ids rise on every topic.
+        // Every acknowledged id is stored exactly once, and ids increase within each topic.
         let all = stored_up_to(&world, &groups, u64::MAX);
         let mut distinct = all.clone();
         distinct.dedup();
@@ -226,7 +227,7 @@ fn status(
     )
 }
 
-/// Every stored id at or below a boundary, ascending.
+/// Returns every stored sequence id at or below `boundary`, in ascending order.
 fn stored_up_to(world: &World, groups: &[GroupId], boundary: u64) -> Vec<u64> {
     let mut stored: Vec<u64> = groups
         .iter()

@@ -1,4 +1,5 @@
-//! Tests the storage budgets: who is refused, that a refusal stores nothing, and what counting costs.
+//! Tests the storage budgets: which callers are rejected, that a rejected publish stores nothing, and the
+//! overhead of tracking usage.
 
 use conclave_conversation::binding::INVITATION_BYTES_MAX;
 use conclave_crypto::{AgentId, invitation_topic};
@@ -13,7 +14,7 @@ use conclave_topiclog::{
 
 use super::{client::*, world::World};
 
-/// A call by the holder of the API key `name`.
+/// Returns the context of a call that is authenticated with the API key `name`.
 pub(crate) fn api_key_context(name: &str) -> CallContext {
     CallContext::for_caller(Caller::with_account(CallerId::api_key(name), None))
 }
@@ -31,7 +32,8 @@ fn store(world: &World, name: &str, envelopes: Vec<ClientEnvelope>) -> Result<Pu
     store_as(world, api_key_context(name), envelopes)
 }
 
-/// Publishes `make(0)`, `make(1)` and so on. Returns how many were stored, and the first refusal.
+/// Publishes `make(0)`, `make(1)` and so on until one is rejected. Returns the number stored and the
+/// rejection.
 fn fill(world: &World, name: &str, make: impl Fn(u32) -> Vec<ClientEnvelope>) -> (u32, Status) {
     (0..2_000)
         .find_map(|n| Some((n, store(world, name, make(n)).err()?)))
@@ -48,7 +50,7 @@ pub(crate) fn category(status: &Status) -> String {
 
 // API-222
 #[test]
-fn a_caller_over_its_budget_can_repeat_a_publish_and_is_served_after_the_delay() {
+fn caller_over_budget_can_resend_duplicates_and_publish_after_the_retry_delay() {
     let world = world_with(1, |budgets| budgets.all.mib = 1);
     let make = |n| vec![sized_message(&group(n % 4), APPLICATION, n, 100_000)];
     let first = store(&world, "eve", make(0));
@@ -64,7 +66,7 @@ fn a_caller_over_its_budget_can_repeat_a_publish_and_is_served_after_the_delay()
 }
 
 #[test]
-fn a_stranger_cannot_use_up_the_budget_of_another_callers_topic() {
+fn topic_budget_is_tracked_separately_for_each_caller_and_topic() {
     let world = world_with(1, |budgets| budgets.all.envelopes = 32);
     let (stored, rejection) = fill(&world, "eve", |n| vec![welcome([1; 32], &n.to_string())]);
     assert_eq!((stored, category(&rejection).as_str()), (17, "topic_storage"));
@@ -72,7 +74,8 @@ fn a_stranger_cannot_use_up_the_budget_of_another_callers_topic() {
     assert!(store(&world, "eve", vec![welcome([2; 32], "hello")]).is_ok());
 }
 
-/// A call with the API key `app` from 192.0.2.`host`, by the agent numbered `agent`.
+/// Returns the context of a call that the agent numbered `agent` makes from 192.0.2.`host` with the API key
+/// `app`.
 fn user_context(host: u8, agent: u32) -> CallContext {
     let address = CallerId::address([192, 0, 2, host].into());
     let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
@@ -93,7 +96,7 @@ fn store_as(
 }
 
 #[test]
-fn a_user_of_a_shared_key_spends_only_its_own_budget_and_new_agents_add_nothing_to_it() {
+fn budget_under_a_shared_api_key_is_per_ip_address_and_not_per_agent() {
     for exempt in [Vec::new(), vec![CallerId::api_key("app")]] {
         let world = world_with(1, |budgets| {
             (budgets.permanent.envelopes, budgets.exempt) = (16, exempt)
@@ -112,7 +115,7 @@ fn a_user_of_a_shared_key_spends_only_its_own_budget_and_new_agents_add_nothing_
 }
 
 #[test]
-fn an_invitation_topic_takes_the_largest_invitation_and_no_more() {
+fn invitation_topic_rejects_envelopes_over_the_maximum_invitation_size() {
     let world = World::new(1);
     let topic = invitation_topic::for_agent(AgentId::from_bytes([7; 16]));
     let invitation = |bytes| welcome(topic[1..].try_into().expect("a key"), &"x".repeat(bytes));
@@ -155,7 +158,7 @@ fn commits_commit_log_entries_and_new_topics_have_a_stricter_budget() {
 }
 
 #[test]
-fn a_budget_is_reached_although_the_shard_restarts_after_every_small_publish() {
+fn budget_is_enforced_even_if_the_shard_restarts_after_every_small_publish() {
     let world = world_with(1, |budgets| budgets.all.envelopes = 1_600);
     let (stored, _) = fill(&world, "eve", |n| {
         world.hibernate(ObjectName::Shard(0));
@@ -166,7 +169,7 @@ fn a_budget_is_reached_although_the_shard_restarts_after_every_small_publish() {
 
 // API-220
 #[test]
-fn a_publish_that_one_shard_rejects_is_stored_and_charged_on_none() {
+fn publish_rejected_by_one_shard_is_not_stored_or_charged_on_any_shard() {
     for (busy, other) in [(0, 2), (2, 0)] {
         let world = world_with(4, |budgets| budgets.all.envelopes = 16);
         let busy = group_on_shard(&world, busy, 0);
@@ -217,7 +220,7 @@ fn budgets_shrink_as_a_shard_fills_and_a_full_shard_still_serves_reads_and_dupli
 }
 
 #[test]
-fn counting_adds_no_call_and_less_than_three_percent_of_rows_and_statements() {
+fn usage_counting_adds_no_calls_and_under_three_percent_more_rows_and_statements() {
     let [off, on] = [false, true].map(|is_enabled| {
         let mut configuration = Configuration {
             shard_count: 1,
@@ -246,12 +249,12 @@ fn counting_adds_no_call_and_less_than_three_percent_of_rows_and_statements() {
     );
 }
 
-/// The default budgets, with the sizes that released XMTP clients were seen to send.
+/// Tests of the default budgets, using envelope sizes observed from released XMTP clients.
 mod thorough {
     use super::{super::archive::DAY_MS, *};
 
     #[test]
-    fn a_group_of_250_can_change_its_members_a_thousand_times_a_day() {
+    fn default_budget_allows_1000_membership_changes_a_day_in_a_group_of_250() {
         let world = World::new(1);
         for n in 0..1_000 {
             let change = vec![
@@ -263,7 +266,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_bot_can_open_eight_thousand_direct_conversations_a_day() {
+    fn default_budget_allows_a_bot_to_start_8000_direct_conversations_a_day() {
         let world = World::new(1);
         let conversation = |n: u32| {
             let mut installation = [0; 32];
@@ -280,9 +283,10 @@ mod thorough {
         }
     }
 
-    /// The shard and the budget are scaled down alike. Without an archive, every commit stays in the shard.
+    /// The shard size and the budget are scaled down by the same factor. The archive is disabled, so every
+    /// commit stays in the shard.
     #[test]
-    fn a_stranger_who_stores_commits_for_a_year_does_not_fill_a_shard() {
+    fn one_caller_cannot_fill_a_shard_by_publishing_commits_for_a_year() {
         let mut configuration = Configuration::default();
         configuration.budgets.shard_mib /= configuration.budgets.permanent.mib;
         (

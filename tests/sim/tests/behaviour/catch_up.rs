@@ -14,7 +14,8 @@ use super::{
     world::{MessageFate, World},
 };
 
-/// Publishes the numbered messages on each topic. Returns their sequence ids by topic.
+/// Publishes one message per number in `messages` to each of `topics` topics. Returns their sequence ids by
+/// topic.
 fn fill(world: &World, topics: u32, messages: Range<u32>) -> BTreeMap<Vec<u8>, Vec<u64>> {
     let of_topic = |n| {
         messages
@@ -38,7 +39,7 @@ fn queries_from_start(topics: u32) -> Vec<TopicQuery> {
         .collect()
 }
 
-/// Records how many heads or envelopes each answer of a shard carries.
+/// Records the number of topic heads or envelopes in each response from a shard.
 fn record_response_sizes(world: &World) -> Rc<RefCell<Vec<usize>>> {
     let responses = Rc::new(RefCell::new(Vec::new()));
     let recorded = Rc::clone(&responses);
@@ -55,8 +56,9 @@ fn record_response_sizes(world: &World) -> Rc<RefCell<Vec<usize>>> {
 
 // API-254
 #[test]
-fn a_catch_up_costs_a_few_messages_and_statements_for_each_thousand_rows() {
-    // `each` is envelopes per topic. `responses_max` counts answers to both registrations and reads.
+fn catch_up_needs_only_a_few_shard_responses_and_statements_per_thousand_rows() {
+    // `each` is the number of envelopes per topic. `responses_max` covers responses to both registrations and
+    // reads.
     for (shards, topics, each, responses_max) in [
         (4, 1_000, 1, 8),
         (16, 1_000, 1, 32),
@@ -103,7 +105,7 @@ fn a_catch_up_pauses_after_a_limited_number_of_rows() {
 
 // API-252, API-254
 #[test]
-fn a_shard_that_restarts_between_the_parts_of_a_registration_loses_no_topic() {
+fn stream_loses_no_topics_if_a_shard_restarts_between_registration_batches() {
     let world = World::new(1);
     let mut stream = world.open_duplex();
     stream.frames(&world);
@@ -114,7 +116,8 @@ fn a_shard_that_restarts_between_the_parts_of_a_registration_loses_no_topic() {
     world.advance_ms(10);
     assert_eq!(stream.frames(&world).0.len(), 1);
 
-    // The first publish starts another registration. Its last part is not sent yet when its topics change.
+    // The first publish makes the stream register its topics again, in batches. The test then changes topics
+    // in the last batch before that batch is sent.
     world.hibernate(ObjectName::Shard(0));
     let say = |n| (group_topic(&group(n)), vec![world.publish_text(&group(n), "new")]);
     let stored = BTreeMap::from([say(0), say(4_999)]);
@@ -126,7 +129,7 @@ fn a_shard_that_restarts_between_the_parts_of_a_registration_loses_no_topic() {
 
 // API-254
 #[test]
-fn no_frame_has_more_than_128_envelopes_of_history_or_of_new_messages() {
+fn frames_contain_at_most_128_envelopes_during_catch_up_and_live_delivery() {
     let counts = |frames: Vec<SubscribeResponse>| -> Vec<usize> {
         let count = |frame: SubscribeResponse| match frame.response {
             Some(Response::Messages(messages)) => Some(messages.envelopes.len()),

@@ -27,11 +27,12 @@ use super::{
     world::{Worker, World},
 };
 
-/// The content type of an application message, and of a commit (RFC 9420, section 6).
+/// The MLS content types for an application message and a commit (RFC 9420, section 6).
 pub(crate) const APPLICATION: u8 = 1;
 pub(crate) const COMMIT: u8 = 3;
 
-/// Names a group. In the contract's edition this is its id; see [`Edition`].
+/// The name of a test group. In the contract's edition of the wire format, this is also the group's id; see
+/// [`Edition`].
 pub(crate) type GroupId = [u8; 16];
 
 /// Returns a group id whose topic is on `shard`. Each `n` gives a different group.
@@ -48,7 +49,7 @@ pub(crate) fn group_on_shard(world: &World, shard: u32, n: u32) -> GroupId {
         .expect("some group lies there")
 }
 
-/// A group on any shard.
+/// Returns the id of test group `n`, whose topic may be on any shard.
 pub(crate) fn group(n: u32) -> GroupId {
     let mut group = [0xaa; 16];
     group[..4].copy_from_slice(&n.to_be_bytes());
@@ -59,7 +60,7 @@ pub(crate) fn group_topic(group: &GroupId) -> Vec<u8> {
     Edition::current().group_topic(group)
 }
 
-/// A group message: an MLS PrivateMessage around a ciphertext.
+/// Builds a group message by wrapping `ciphertext` in an MLS PrivateMessage.
 pub(crate) fn typed_message(group: &GroupId, content_type: u8, ciphertext: &[u8]) -> ClientEnvelope {
     Edition::current().message(group, content_type, ciphertext)
 }
@@ -189,7 +190,7 @@ impl World {
         self.run(query(&self.client(), queries, limit))
     }
 
-    /// Every envelope of a topic, in order.
+    /// Returns a topic's envelopes in order, up to 1,000 of them.
     pub(crate) fn read_all(&self, topic: &[u8]) -> Vec<ServerEnvelope> {
         self.query(vec![topic_query(topic, 0)], 1_000)
             .expect("a page")
@@ -231,7 +232,7 @@ impl World {
         })
     }
 
-    /// Every frame that is ready, and the status if the stream ended.
+    /// Returns all frames that are ready, and the error status if the stream has failed.
     pub(crate) fn frames(
         &self,
         stream: &mut StreamSession<Worker>,
@@ -242,7 +243,7 @@ impl World {
         }
     }
 
-    /// Every frame that is ready, and how the stream ended if it did.
+    /// Returns all frames that are ready, and the stream's final result if it has ended.
     pub(crate) fn take_frames<F: Message + Default>(
         &self,
         stream: &mut StreamSession<Worker>,
@@ -259,7 +260,6 @@ impl World {
         }
     }
 
-    /// Opens a Subscribe stream.
     pub(crate) fn open_duplex(&self) -> Duplex {
         let backend = self.client();
         let opened = self.run(async move {
@@ -297,7 +297,7 @@ impl Duplex {
         }));
     }
 
-    /// Every frame that is ready, and how the stream ended if it did.
+    /// Returns all frames that are ready, and the stream's final result if it has ended.
     pub(crate) fn frames(&mut self, world: &World) -> (Vec<SubscribeResponse>, Option<Result<(), Status>>) {
         world.take_frames(&mut self.stream)
     }

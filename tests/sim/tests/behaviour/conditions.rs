@@ -24,7 +24,7 @@ use super::{
     world::World,
 };
 
-/// Different `n` give different topics.
+/// Returns a topic that is stored on `shard`. Each `n` gives a different topic.
 pub(crate) fn topic_on_shard(world: &World, shard: u32, n: u32) -> Bytes {
     group_topic(&group_on_shard(world, shard, n)).into()
 }
@@ -101,9 +101,9 @@ const INVALID_IDENTITY_UPDATE: i32 = 3;
 
 // API-232
 #[test]
-fn a_topic_that_has_grown_aborts_the_whole_publish_and_a_duplicate_does_not_look() {
+fn stale_expected_head_aborts_the_whole_publish_unless_it_is_a_duplicate() {
     let world = World::new(4);
-    // On one shard, and with a second envelope elsewhere.
+    // Test both a single-shard publish and one that also has envelopes on other shards.
     for others in [
         vec![],
         vec![topic_on_shard(&world, 3, 9), topic_on_shard(&world, 0, 9)],
@@ -130,7 +130,7 @@ fn a_topic_that_has_grown_aborts_the_whole_publish_and_a_duplicate_does_not_look
 
 // API-232
 #[test]
-fn of_publishes_that_expect_the_same_head_one_is_stored_and_the_others_abort() {
+fn only_one_of_several_concurrent_publishes_expecting_the_same_head_is_stored() {
     let world = World::new(4);
     let topic = topic_on_shard(&world, 2, 1);
     let other = topic_on_shard(&world, 0, 1);
@@ -161,7 +161,7 @@ fn of_publishes_that_expect_the_same_head_one_is_stored_and_the_others_abort() {
 
 // API-234
 #[test]
-fn a_full_topic_rejects_new_envelopes_and_answers_duplicates() {
+fn full_topic_rejects_new_envelopes_but_accepts_duplicates() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let topic = topic_on_shard(&world, shards - 1, 1);
@@ -189,7 +189,7 @@ fn a_full_topic_rejects_new_envelopes_and_answers_duplicates() {
 
 // API-296
 #[test]
-fn a_claim_has_one_owner_even_among_publishes_in_progress() {
+fn only_one_of_several_concurrent_claims_to_the_same_key_succeeds() {
     for shards in [1, 4] {
         for seed in 0..20 {
             let configuration = conclave_topiclog::Configuration {
@@ -234,7 +234,7 @@ fn a_claim_has_one_owner_even_among_publishes_in_progress() {
 
 // API-296
 #[test]
-fn a_claim_made_twice_in_one_publish_fails_at_the_second_owner() {
+fn publish_with_two_conflicting_claims_is_rejected_at_the_second_claim() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let key = key_on_shard(&world, 0);
@@ -253,7 +253,7 @@ fn a_claim_made_twice_in_one_publish_fails_at_the_second_owner() {
 
 // API-223
 #[test]
-fn the_lowest_failing_index_over_all_shards_is_reported() {
+fn rejection_reports_the_lowest_failing_index_across_all_shards() {
     let world = World::new(4);
     let topics: Vec<Bytes> = (0..4).map(|shard| topic_on_shard(&world, shard, 1)).collect();
     let full = |shard: usize, index| Precondition {
@@ -263,7 +263,7 @@ fn the_lowest_failing_index_over_all_shards_is_reported() {
         ..Default::default()
     };
     for failing in [vec![3, 1], vec![0, 2], vec![2, 3, 1, 0], vec![1]] {
-        // The first shard in `failing` gets the highest index.
+        // Indexes count down from 3, so the last shard in `failing` gets the lowest one.
         let lowest = 3 - (failing.len() as u32 - 1);
         let request = StoreRequest {
             envelopes: topics.iter().map(|topic| envelope(topic, "x")).collect(),
@@ -282,7 +282,7 @@ fn the_lowest_failing_index_over_all_shards_is_reported() {
         );
     }
     assert!(topics.iter().all(|topic| world.read_all(topic).is_empty()));
-    // No lock remains.
+    // The rejected publishes must not have left any topic locked.
     let request = StoreRequest {
         envelopes: topics.iter().map(|topic| envelope(topic, "x")).collect(),
         ..Default::default()
@@ -292,7 +292,7 @@ fn the_lowest_failing_index_over_all_shards_is_reported() {
 
 // API-220, API-296
 #[test]
-fn a_claim_and_its_envelope_on_another_shard_survive_a_crash_at_any_step_together() {
+fn claim_and_its_envelope_commit_atomically_despite_a_crash_at_any_step() {
     let mut steps = 0;
     loop {
         let world = World::new(4);
@@ -317,7 +317,7 @@ fn a_claim_and_its_envelope_on_another_shard_survive_a_crash_at_any_step_togethe
             claims: vec![claim(&key, "one", 0)],
             ..Default::default()
         };
-        // The answer may be lost. The retry below finds the outcome.
+        // The response may be lost, so the outcome is determined below by reading the topic.
         let worker = world.worker();
         let bytes = request.encode_to_vec();
         let running = world.start(async move {
@@ -348,7 +348,7 @@ fn a_claim_and_its_envelope_on_another_shard_survive_a_crash_at_any_step_togethe
 
 // API-220
 #[test]
-fn a_precondition_on_a_topic_without_envelopes_does_not_fail_the_publish_on_any_shard() {
+fn publish_succeeds_with_a_precondition_on_an_unrelated_empty_topic_on_any_shard() {
     let world = World::new(4);
     for shard in 0..4 {
         let topic = topic_on_shard(&world, 2, shard);

@@ -1,4 +1,4 @@
-//! Tests the deployment record, which decides the shard count and refuses another identifier.
+//! Tests the deployment record, which fixes the shard count and rejects a changed deployment identifier.
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::{CallContext, Configuration, platform::ObjectName};
@@ -9,7 +9,7 @@ use super::{
 };
 
 #[test]
-fn the_router_instance_is_minted_once_and_outlives_every_restart() {
+fn router_instance_id_persists_across_shard_and_sequencer_restarts() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let instance = world.status().router_instance_id;
@@ -51,7 +51,7 @@ fn different_deployments_have_different_router_instances() {
 }
 
 #[test]
-fn a_new_deployment_has_one_shard_and_a_publish_to_many_topics_is_one_call() {
+fn default_deployment_has_one_shard_and_publishes_to_many_topics_in_one_call() {
     let world = World::with_configuration(Configuration::default());
     world
         .publish((0..9).map(|n| message(&group(n), "x")).collect())
@@ -62,7 +62,7 @@ fn a_new_deployment_has_one_shard_and_a_publish_to_many_topics_is_one_call() {
 
 // API-202
 #[test]
-fn a_deployment_keeps_its_shards_whatever_the_variable_says_later() {
+fn deployment_keeps_its_shard_count_when_the_configured_count_changes() {
     for (before, after) in [(1, 4), (16, 1), (4, 8), (16, 4)] {
         let world = World::new(before);
         for n in 0..8 {
@@ -70,7 +70,7 @@ fn a_deployment_keeps_its_shards_whatever_the_variable_says_later() {
         }
         let instance = world.status().router_instance_id;
         world.redeploy(with_shards(after));
-        // Each call below comes from a new Worker, which guesses wrong.
+        // Each call below comes from a new Worker, which initially assumes the wrong shard count.
         let topics = Vec::from_iter((0..8).map(|n| group_topic(&group(n))));
         let queries = Vec::from_iter(topics.iter().map(|topic| topic_query(topic, 0)));
         let mut stream = world.subscribe(queries.clone()).expect("a stream");
@@ -102,7 +102,7 @@ fn a_deployment_keeps_its_shards_whatever_the_variable_says_later() {
 }
 
 #[test]
-fn a_worker_guesses_wrong_once_and_the_objects_that_it_woke_keep_no_record() {
+fn wrong_shard_count_misroutes_only_one_call_and_creates_no_extra_deployment_record() {
     let world = World::new(1);
     world.status();
     world.redeploy(with_shards(4));
@@ -128,7 +128,7 @@ fn a_worker_guesses_wrong_once_and_the_objects_that_it_woke_keep_no_record() {
 }
 
 #[test]
-fn another_identifier_is_rejected_with_both_values() {
+fn changed_deployment_identifier_is_rejected_with_an_error_naming_both_values() {
     for shards in [1, 4] {
         let world = World::new(shards);
         world.publish_text(&group(1), "x");
@@ -146,7 +146,7 @@ fn another_identifier_is_rejected_with_both_values() {
 }
 
 #[test]
-fn a_first_start_interrupted_anywhere_ends_with_one_router_instance() {
+fn shards_agree_on_the_router_instance_after_an_interrupted_first_start() {
     for interrupted in 0..12 {
         let world = World::new(4);
         let mut left = interrupted;

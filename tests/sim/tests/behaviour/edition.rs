@@ -1,5 +1,5 @@
-//! Builds a group's envelopes in either edition of the wire, and runs the behaviour tests a second time in
-//! the newest.
+//! Builds a group's envelopes in either edition of the wire format, and runs the behaviour tests a second
+//! time in the newest edition.
 
 use std::env;
 
@@ -12,14 +12,14 @@ use prost::Message as _;
 
 use super::client::GroupId;
 
-/// If this variable is set, the helpers in `client` build envelopes of the newest edition.
+/// The environment variable that makes the helpers in `client` build envelopes in the newest edition.
 const NEWEST_VARIABLE: &str = "CONCLAVE_TEST_SIGNED_GROUPS";
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Edition {
-    /// A group's name is its id.
+    /// The edition in the Backend API contract. A test group's name is used directly as its id.
     Contract,
-    /// A group's name gives the key that is its id.
+    /// The edition with signed envelopes. A test group's id is a public key derived from its name.
     Newest,
 }
 
@@ -94,35 +94,36 @@ mod thorough {
 
     use super::*;
 
-    /// The tests that do not run again, by a part of their names.
+    /// Name substrings of the tests that are skipped in the run with the newest edition.
     const LEFT_OUT: &[&str] = &[
         "thorough::",
-        // These name their editions, or are about identities, which are the same in both.
+        // These tests either choose their edition explicitly or cover identities, which are the same in both
+        // editions.
         "editions::",
         "associations::",
         "handles::",
         "inboxes::",
         "updates_at_once::",
-        // One publish of these has more envelopes than may be signed.
-        "deletion_is_bounded_per_turn",
-        "a_publish_has_a_limited_number_of_envelopes",
-        "two_thousand_five_hundred_envelopes",
-        // These only repeat, with many faults or many rows, what other tests do once. Neither depends on the
-        // edition.
+        // These tests exceed the limit on signed envelopes per publish.
+        "retention_pass_deletes_in_bounded_batches_and_finishes_despite_restarts",
+        "publish_rejects_more_than_the_maximum_number_of_envelopes",
+        "one_publish_can_store_2500_envelopes_across_1000_topics",
+        // These tests are variants of other tests with many faults or many rows, and the handling of those
+        // does not depend on the edition.
         "_at_any_",
         "push_load::",
-        "a_caller_at_its_limits_of_recipients",
+        "recipient_and_subscriber_limits_apply_per_caller",
         "a_catch_up_pauses",
-        "a_pass_skips_unexpired_rows",
-        "counting_adds_no_call",
-        "every_call_may_be_lost",
-        "every_step_of_a_backup",
+        "retention_pass_skips_unexpired_rows_in_one_step_and_deletes_them_once_they_expire",
+        "usage_counting_adds_no_calls_and_under_three_percent_more_rows_and_statements",
+        "cross_shard_publish_recovers_from_any_lost_or_duplicated_call",
+        "backup_and_restore_succeed_when_every_call_is_duplicated",
         "nothing_is_ever_stored_at_or_below",
-        "whatever_happens_a_stream_shows",
+        "stream_delivers_a_gapless_prefix_of_each_topic_under_faults_and_eventually_catches_up",
     ];
 
     #[test]
-    fn the_behaviour_tests_pass_in_the_newest_edition_too() {
+    fn behaviour_tests_also_pass_with_the_newest_wire_format_edition() {
         let output = Command::new(env::current_exe().expect("this program"))
             .args(["behaviour::", "--test-threads", "1", "--quiet"])
             .args(LEFT_OUT.iter().flat_map(|name| ["--skip", name]))

@@ -1,4 +1,5 @@
-//! Tests the two editions side by side: who may write to a signed topic, and that the topics never mix.
+//! Tests the two editions of the wire format together: who may write to a signed topic, and that topics of
+//! different editions stay separate.
 
 use conclave_envelope::{WireFormatEditions, request::publish::SIGNED_ENVELOPES_MAX};
 use conclave_grpc_web::Code;
@@ -47,7 +48,7 @@ fn bodies(stored: Vec<ServerEnvelope>) -> Vec<ClientEnvelope> {
 
 // API-220, API-223
 #[test]
-fn a_stranger_cannot_write_to_a_signed_topic_and_nothing_of_its_publish_is_stored() {
+fn forged_or_unsigned_envelope_on_a_signed_topic_fails_the_whole_publish() {
     let unsigned = with_changed_message(signed_message("x"), |message| GroupMessage {
         signature: Vec::new().into(),
         ..message
@@ -82,7 +83,7 @@ fn a_stranger_cannot_write_to_a_signed_topic_and_nothing_of_its_publish_is_store
 
 // API-222
 #[test]
-fn a_duplicate_is_not_rejected_for_its_signature() {
+fn duplicate_envelope_is_accepted_even_if_its_signature_is_invalid() {
     let world = World::new(1);
     let stored = world.publish(vec![signed_message("x")]).expect("published");
     let hash = hex::encode(Sha256::digest(forged_message("x").encode_to_vec()));
@@ -94,7 +95,7 @@ fn a_duplicate_is_not_rejected_for_its_signature() {
 }
 
 #[test]
-fn a_publish_has_at_most_a_thousand_signed_envelopes() {
+fn publish_rejects_more_than_a_thousand_signed_envelopes() {
     let world = World::new(1);
     let mut envelopes = vec![signed_message("x"); SIGNED_ENVELOPES_MAX as usize];
     envelopes.push(Contract.message(&group(1), APPLICATION, b"not counted"));
@@ -107,7 +108,7 @@ fn a_publish_has_at_most_a_thousand_signed_envelopes() {
 }
 
 #[test]
-fn a_short_topic_and_a_signed_one_that_begins_with_it_stay_apart_everywhere() {
+fn short_topic_stays_separate_from_a_signed_topic_with_the_same_prefix() {
     let long = Newest.group_topic(&group(1));
     let prefix: GroupId = long[1..17].try_into().expect("16 bytes");
     let topics = [Contract.group_topic(&prefix), long];
@@ -152,7 +153,7 @@ fn a_short_topic_and_a_signed_one_that_begins_with_it_stay_apart_everywhere() {
 
 // API-230, API-281
 #[test]
-fn a_deployment_of_the_contracts_edition_rejects_signed_envelopes_and_topics() {
+fn deployment_limited_to_the_contract_edition_rejects_signed_envelopes_and_topics() {
     let world = world_with(false, |configuration| {
         configuration.limits.editions = WireFormatEditions::Contract
     });

@@ -1,4 +1,4 @@
-//! Tests what the erasure of a user removes outside the Registry.
+//! Tests that erasing a user also removes their data outside the Registry.
 
 use conclave_limits::{Caller, CallerId, LoginStatus};
 use conclave_proto::xmtp::backend::v1::{PublishRequest, publish_service::Publish};
@@ -12,11 +12,11 @@ use super::{
 };
 
 #[test]
-fn a_repeated_erasure_removes_the_budgets_tickets_and_recipients_of_one_user() {
+fn retried_erasure_removes_only_that_users_usage_upload_tickets_and_push_recipients() {
     let mut configuration = with_webhooks(2);
     configuration.files.is_enabled = true;
     configuration.files.base_url = "https://talk.example/files".parse().ok();
-    // So that every publish writes a row.
+    // Use a small budget so that every publish writes a usage row.
     configuration.budgets.all.envelopes = 100;
     let world = World::with_configuration(configuration);
     let recipients = [(1, "dana"), (2, "erin")].map(|(number, user)| {

@@ -1,4 +1,4 @@
-//! Tests files: what `CreateUpload` answers, what an upload must be, who pays, and when a file is gone.
+//! Tests file storage: `CreateUpload` responses, upload validation, budgets, and expiry and deletion.
 
 use std::rc::Rc;
 
@@ -36,7 +36,7 @@ pub(crate) fn world_with_files(has_bucket: bool, change: impl FnOnce(&mut FileSe
     })
 }
 
-/// A file whose pieces all differ.
+/// A test file in which every stored piece has different contents.
 #[derive(Clone)]
 pub(crate) struct File {
     pub(crate) bytes: Bytes,
@@ -45,7 +45,7 @@ pub(crate) struct File {
 
 impl File {
     pub(crate) fn new(seed: u8, length: usize) -> Self {
-        // The period is a prime, so no piece begins like another.
+        // The pattern's length is prime, so that each piece starts at a different offset within it.
         let period = Vec::from_iter((0..251).map(|byte: u8| byte ^ seed));
         let bytes = Bytes::from(period.repeat(length / 251 + 1)).slice(..length);
         let digest = Digest(Sha256::digest(&bytes).into());
@@ -61,7 +61,7 @@ impl File {
     }
 }
 
-/// Sends `body`. If it `hangs`, the client then falls silent instead of ending the request.
+/// Uploads `body`. If `hangs` is true, the client then stalls instead of ending the request.
 pub(crate) async fn send(
     backend: Rc<Backend<Worker>>,
     head: UploadRequestHead,
@@ -135,7 +135,7 @@ impl World {
         })
     }
 
-    /// Whether the file is served. Fails the test if it is served with other bytes, or only in part.
+    /// Returns whether `file` can be downloaded. Panics if the download is corrupt or incomplete.
     #[track_caller]
     pub(crate) fn is_served(&self, file: &File) -> bool {
         match self.download_in(&Rc::default(), "reader", file) {
@@ -146,7 +146,7 @@ impl World {
         true
     }
 
-    /// The bytes of pieces in the bucket and in the first volume.
+    /// Returns the total size in bytes of the file pieces in the bucket and in the first volume.
     pub(crate) fn piece_bytes(&self) -> usize {
         let select = |statement| self.run_sql(ObjectName::FileVolume(0), statement);
         let in_volume = match select("SELECT 1 FROM sqlite_master WHERE name = 'chunk'").len() {
@@ -167,7 +167,7 @@ fn rejection_category<T: std::fmt::Debug>(rejected: Result<T, Status>) -> String
 
 // ATCH-001, ATCH-021, ATCH-028
 #[test]
-fn create_upload_checks_its_request_and_names_the_address_of_the_file() {
+fn create_upload_validates_its_request_and_returns_the_file_url() {
     let world = world_with_files(false, |_| {});
     let file = File::new(1, 10);
     let offer = world.configuration().to_wire().attachments.expect("an offer");
@@ -190,7 +190,7 @@ fn create_upload_checks_its_request_and_names_the_address_of_the_file() {
 
 // ATCH-001, ATCH-021
 #[test]
-fn a_deployment_that_turns_files_off_serves_none_and_still_deletes_them() {
+fn disabling_files_rejects_transfers_but_still_deletes_expired_files() {
     let world = world_with_files(true, |_| {});
     let file = File::new(1, 10);
     world.upload("a", &file).expect("stored");
@@ -212,7 +212,7 @@ fn a_deployment_that_turns_files_off_serves_none_and_still_deletes_them() {
 
 // ATCH-002
 #[test]
-fn the_base_url_is_one_that_clients_accept() {
+fn base_url_parsing_rejects_urls_that_clients_would_not_accept() {
     for (url, expected) in [
         ("https://talk.example/a/files", Ok(())),
         ("http://localhost:8787", Ok(())),
@@ -238,7 +238,7 @@ fn the_base_url_is_one_that_clients_accept() {
 
 // ATCH-007, ATCH-023, ATCH-025
 #[test]
-fn only_the_announced_bytes_become_the_file() {
+fn upload_requires_a_valid_ticket_and_a_body_matching_its_digest_and_length() {
     for has_bucket in [false, true] {
         let world = world_with_files(has_bucket, |_| {});
         let file = File::new(1, 2 * MIB + 5);
@@ -274,9 +274,9 @@ fn only_the_announced_bytes_become_the_file() {
 }
 
 #[test]
-fn a_caller_that_has_used_its_budget_waits_and_others_do_not() {
+fn file_budget_rejects_only_the_caller_that_exhausted_it_until_the_retry_delay() {
     let world = world_with_files(true, |files| files.budget_mib = 1);
-    // Each of these short files counts as 64 KiB.
+    // Each of these one-byte files is charged as 64 KiB.
     let created = (0..40).take_while(|_| world.create_upload("a", &[0; 32], 1).is_ok());
     assert_eq!(created.count(), 16);
     world.crash(FILES);
@@ -294,7 +294,7 @@ fn a_caller_that_has_used_its_budget_waits_and_others_do_not() {
 }
 
 #[test]
-fn each_replay_of_a_ticket_is_charged_to_the_caller_that_created_it() {
+fn each_reuse_of_an_upload_ticket_is_charged_to_the_caller_that_created_it() {
     let world = world_with_files(true, |files| files.budget_mib = 3);
     let file = File::new(1, MIB);
     let junk = File::new(2, MIB);
@@ -306,7 +306,7 @@ fn each_replay_of_a_ticket_is_charged_to_the_caller_that_created_it() {
 }
 
 #[test]
-fn budgets_shrink_as_the_storage_fills_and_tickets_reserve_nothing() {
+fn file_budgets_shrink_as_storage_fills_and_tickets_reserve_no_space() {
     let world = world_with_files(true, |files| (files.budget_mib, files.capacity_mib) = (1, 2));
     let late = File::new(3, 10);
     let ticket = world.ticket("late", &late).expect("a ticket");
@@ -329,7 +329,7 @@ fn budgets_shrink_as_the_storage_fills_and_tickets_reserve_nothing() {
 }
 
 #[test]
-fn the_downloader_pays_for_a_whole_file_before_its_first_byte() {
+fn download_rate_limit_charges_for_the_whole_file_up_front() {
     let world = world_with_files(true, |_| {});
     let file = File::new(1, MIB);
     let mut configuration = Configuration::clone(&world.configuration());
@@ -349,7 +349,7 @@ fn the_downloader_pays_for_a_whole_file_before_its_first_byte() {
 }
 
 #[test]
-fn a_download_that_is_given_up_costs_only_the_bytes_that_were_read() {
+fn abandoned_download_is_not_charged_for_unread_bytes() {
     let world = world_with_files(true, |_| {});
     let file = File::new(1, MIB);
     let mut configuration = Configuration::clone(&world.configuration());
@@ -367,7 +367,7 @@ fn a_download_that_is_given_up_costs_only_the_bytes_that_were_read() {
 }
 
 #[test]
-fn strangers_whose_transfers_never_end_stop_nobody() {
+fn stalled_transfers_do_not_block_other_callers() {
     let world = world_with_files(true, |files| files.budget_mib = 10_000);
     let earlier = File::new(2, 2 * MIB);
     let file = File::new(1, MIB + 1);
@@ -419,7 +419,7 @@ fn strangers_whose_transfers_never_end_stop_nobody() {
 
 // ATCH-004
 #[test]
-fn a_file_lasts_from_its_latest_upload_and_then_the_object_sleeps() {
+fn file_expires_after_the_retention_period_counted_from_its_latest_upload() {
     for has_bucket in [false, true] {
         let world = world_with_files(has_bucket, |_| {});
         let file = File::new(1, MIB + 1);
@@ -443,7 +443,7 @@ fn a_file_lasts_from_its_latest_upload_and_then_the_object_sleeps() {
 
 // ATCH-005
 #[test]
-fn a_file_without_retention_stays_until_the_operator_deletes_it() {
+fn file_is_kept_until_the_operator_deletes_it_when_expiry_is_disabled() {
     let world = world_with_files(false, |files| files.retention_seconds = 0);
     let file = File::new(1, 100);
     world.upload("a", &file).expect("stored");

@@ -1,5 +1,5 @@
-//! Tests files under crashes, lost calls and restores: a file is served whole or not at all, and no byte is
-//! left behind.
+//! Tests file storage under crashes, lost calls and restores. A file must be served completely or not at all,
+//! and no orphaned data may remain.
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::{Configuration, platform::ObjectName};
@@ -15,7 +15,8 @@ use super::{
 
 const HOUR_MS: u64 = DAY_MS / 24;
 
-/// Starts an upload whose client sends the first piece, and the rest when the returned sender is dropped.
+/// Starts an upload whose client sends the first piece immediately, and the rest when the returned sender is
+/// dropped.
 fn start_slow_upload(
     world: &World,
     file: &File,
@@ -39,7 +40,7 @@ fn start_slow_upload(
 }
 
 #[test]
-fn a_lost_or_repeated_call_neither_fails_an_upload_nor_stores_a_byte_twice() {
+fn upload_succeeds_without_duplicate_data_when_a_call_is_lost_or_repeated() {
     let file = File::new(1, MIB + 1);
     for method in ["put", "finish"] {
         for fate in [CallFate::LoseRequest, CallFate::LoseResponse, CallFate::Repeat] {
@@ -63,13 +64,13 @@ fn a_lost_or_repeated_call_neither_fails_an_upload_nor_stores_a_byte_twice() {
 }
 
 #[test]
-fn the_pieces_of_an_upload_that_stalls_are_deleted_and_never_become_a_file() {
+fn stalled_upload_is_aborted_and_its_pieces_are_deleted() {
     for is_deletion_failing in [false, true] {
         let world = world_with_files(false, |_| {});
         let file = File::new(1, MIB + 1);
         let (go_on, result) = start_slow_upload(&world, &file);
         assert_eq!(world.piece_bytes(), MIB);
-        // The piece is gone, but the object does not learn that and keeps it listed.
+        // If the response to the deletion is lost, the piece is deleted but the Files object still lists it.
         world.on_call(move |_, method| match is_deletion_failing && method == "delete" {
             true => CallFate::LoseResponse,
             false => CallFate::Respond,
@@ -87,7 +88,7 @@ fn the_pieces_of_an_upload_that_stalls_are_deleted_and_never_become_a_file() {
 }
 
 #[test]
-fn two_uploads_of_one_file_both_succeed_and_leave_one_copy() {
+fn concurrent_uploads_of_the_same_file_both_succeed_and_store_one_copy() {
     let world = world_with_files(true, |_| {});
     let file = File::new(1, MIB + 1);
     let (go_on, result) = start_slow_upload(&world, &file);
@@ -100,7 +101,7 @@ fn two_uploads_of_one_file_both_succeed_and_leave_one_copy() {
 }
 
 #[test]
-fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
+fn backup_captures_files_at_snapshot_time_and_restores_to_a_bucket_or_a_volume() {
     let [kept, deleted, later, unfinished] = [1, 2, 3, 4].map(|seed| File::new(seed, MIB + 1));
     for from_bucket in [false, true] {
         let world = world_with_files(from_bucket, |_| {});
@@ -122,7 +123,8 @@ fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
                 .any(|page| String::from_utf8_lossy(&page.data).contains("uploader-7"))
         );
 
-        // With the same seed, it could draw a name that a piece in the backup already has.
+        // Use a different seed, or the new deployment could generate a piece name that is already in the
+        // backup.
         let elsewhere = World::with_seed((*world.configuration()).clone(), 2);
         elsewhere.bucket().is_bound.set(!from_bucket);
         for target in [&elsewhere, &world] {
@@ -142,7 +144,7 @@ fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
 }
 
 #[test]
-fn the_backup_and_not_the_settings_decides_whether_a_restore_replaces_the_files() {
+fn restore_replaces_files_only_if_the_backup_includes_them_regardless_of_settings() {
     let with = world_with_files(true, |_| {});
     let without = world_with(true, |_| {});
     let file = File::new(1, 100);
@@ -158,7 +160,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_crash_at_any_step_of_an_upload_leaves_the_whole_file_or_nothing() {
+    fn crash_at_any_step_of_an_upload_stores_the_whole_file_or_nothing() {
         let file = File::new(1, MIB + 1);
         for (has_bucket, victim) in [
             (true, ObjectName::Files),

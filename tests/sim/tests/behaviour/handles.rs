@@ -17,7 +17,8 @@ use super::{
 
 const WEEK_NS: u64 = 604_800_000_000_000;
 
-/// A publish's time can be a few nanoseconds ahead of the clock, so this adds a millisecond.
+/// Advances the clock by a week. Adds an extra millisecond because a publish's timestamp can be a few
+/// nanoseconds ahead of the clock.
 fn pass_a_week(world: &World) {
     world.set_clock_ns(world.now_ns() + WEEK_NS + 1_000_000);
 }
@@ -31,7 +32,7 @@ fn claim(
     inbox.update(seconds, &[ActionSpec::Claim(handle, signer)])
 }
 
-/// Opens an inbox, and signs a claim for it without publishing the claim.
+/// Creates an inbox, and signs a handle claim for it without publishing the claim.
 fn inbox_and_claim(
     world: &World,
     owner: &EthereumAccountSigner,
@@ -44,7 +45,7 @@ fn inbox_and_claim(
 
 // API-296, API-299
 #[test]
-fn a_handle_is_found_in_any_ascii_case_and_has_one_inbox() {
+fn handle_lookup_ignores_ascii_case_and_a_second_inbox_cannot_claim_the_handle() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -77,7 +78,7 @@ fn a_handle_is_found_in_any_ascii_case_and_has_one_inbox() {
 
 // API-296, API-223
 #[test]
-fn a_handle_claimed_at_a_lower_index_is_taken() {
+fn publish_rejects_a_handle_already_claimed_earlier_in_the_same_request() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let (one, first) = inbox_and_claim(&world, &EthereumAccountSigner::new(1), "alice");
@@ -102,7 +103,7 @@ fn a_handle_claimed_at_a_lower_index_is_taken() {
 
 // API-296
 #[test]
-fn of_many_inboxes_that_claim_a_handle_at_once_one_has_it() {
+fn exactly_one_of_several_concurrent_claims_to_a_handle_succeeds() {
     for shards in [1, 4] {
         for seed in 0..12 {
             let configuration = Configuration {
@@ -145,7 +146,7 @@ fn of_many_inboxes_that_claim_a_handle_at_once_one_has_it() {
 
 // API-297, API-299
 #[test]
-fn a_reserved_or_short_name_is_rejected_even_to_its_inbox_and_is_still_found() {
+fn reserved_or_short_handles_cannot_be_claimed_but_existing_ones_still_resolve() {
     let world = World::new(4);
     let owner = EthereumAccountSigner::new(1);
     let inbox = world.open_inbox(&owner, 0);
@@ -186,7 +187,7 @@ fn a_reserved_or_short_name_is_rejected_even_to_its_inbox_and_is_still_found() {
 
 // API-298, API-299
 #[test]
-fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
+fn handle_claim_is_rejected_until_seven_days_after_the_previous_one_was_stored() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -230,7 +231,7 @@ fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
 
 // API-230, API-296
 #[test]
-fn rejections_come_in_the_order_state_not_allowed_too_soon_taken() {
+fn claim_errors_take_precedence_in_the_order_invalid_not_allowed_too_soon_taken() {
     let world = World::new(4);
     let owner = EthereumAccountSigner::new(1);
     let other = EthereumAccountSigner::new(2);
@@ -265,7 +266,7 @@ fn rejections_come_in_the_order_state_not_allowed_too_soon_taken() {
 
 // API-299
 #[test]
-fn what_is_no_handle_fails_the_whole_lookup() {
+fn malformed_handle_fails_the_whole_lookup_with_invalid_argument() {
     let world = World::new(4);
     for text in ["", "a b", "alice#", "alice#0", "@alice", "álice"] {
         let failed = world.try_look_up(&[("alice", HANDLE), (text, HANDLE), ("nobody", 1)]);

@@ -91,7 +91,7 @@ pub(crate) const PASSKEY: i32 = 2;
 pub(crate) const HANDLE: i32 = 3;
 
 impl World {
-    /// A backend with these chains.
+    /// Returns a backend that uses `chains` as its blockchain verifier.
     pub(crate) fn client_with(&self, chains: Rc<dyn ChainVerifier>) -> Rc<Backend<Worker>> {
         let isolate = Rc::new(IsolateState::new(chains));
         Rc::new(Backend::with_isolate_state(
@@ -101,7 +101,7 @@ impl World {
         ))
     }
 
-    /// Opens an inbox with its owner as the only member.
+    /// Creates an inbox with its owner as the only member.
     pub(crate) fn open_inbox(&self, owner: &dyn Signer, nonce: u64) -> Inbox {
         let inbox = Inbox::from_owner(owner, nonce);
         self.publish(vec![inbox.update(1, &[ActionSpec::Create(owner, nonce)])])

@@ -1,4 +1,4 @@
-//! GetInboxIds by identifier.
+//! Tests looking up inboxes by identifier with `GetInboxIds`.
 
 use conclave_envelope::Limits;
 use conclave_grpc_web::Code;
@@ -12,7 +12,7 @@ use super::{
 
 // API-270
 #[test]
-fn an_answer_has_the_order_of_the_request_and_echoes_it() {
+fn get_inbox_ids_returns_results_in_request_order_and_echoes_each_identifier() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -58,7 +58,7 @@ fn an_answer_has_the_order_of_the_request_and_echoes_it() {
 
 // API-270
 #[test]
-fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before() {
+fn get_inbox_ids_returns_the_latest_association_that_is_not_revoked() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -80,7 +80,8 @@ fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before()
             Some(inboxes[1].id.clone()),
             "an older one changes nothing"
         );
-        // The owner is still the recovery identifier, and adds itself again by way of another account.
+        // The owner is still the recovery identifier, so it can add another account, which then adds the
+        // owner back.
         let again = [
             ActionSpec::Add(&recovery, &owner),
             ActionSpec::Add(&owner, &recovery),
@@ -89,7 +90,7 @@ fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before()
             .publish(vec![inboxes[2].update(4, &again)])
             .expect("added again");
         assert_eq!(found(), Some(inboxes[2].id.clone()));
-        // A late copy of an earlier update changes nothing.
+        // A late duplicate of an earlier update has no effect.
         world.publish(vec![first_revocation]).expect("a duplicate");
         assert_eq!(found(), Some(inboxes[2].id.clone()));
         revoke(&inboxes[2], 5);
@@ -104,7 +105,7 @@ fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before()
 
 // API-270
 #[test]
-fn the_recovery_identifier_alone_resolves_to_nothing() {
+fn recovery_identifier_that_is_not_a_member_resolves_to_no_inbox() {
     let world = World::new(4);
     let owner = EthereumAccountSigner::new(1);
     let recovery = EthereumAccountSigner::new(2);
@@ -123,7 +124,7 @@ fn the_recovery_identifier_alone_resolves_to_nothing() {
 
 // API-220, API-270
 #[test]
-fn a_rejected_update_leaves_no_trace_in_lookups() {
+fn rejected_identity_update_does_not_affect_lookups() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -147,7 +148,7 @@ fn a_rejected_update_leaves_no_trace_in_lookups() {
 
 // API-281
 #[test]
-fn more_entries_than_the_limit_are_an_invalid_argument() {
+fn get_inbox_ids_rejects_more_identifiers_than_the_limit() {
     let limits = Limits {
         max_lookup_identifiers: 3,
         ..Limits::default()

@@ -1,4 +1,4 @@
-//! Tests the admission of key packages, the reasons for rejection, and that duplicates are exempt.
+//! Tests the validation of key packages, the reasons for rejection, and that duplicates skip validation.
 
 use conclave_envelope::key_package::builder::{TestKeyPackage, encode_credential, encode_lifetime};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, EnvelopeMeta, publish_error::Reason};
@@ -15,7 +15,7 @@ fn meta_topic(meta: &EnvelopeMeta) -> Vec<u8> {
 
 // API-230, API-212, API-244
 #[test]
-fn a_sound_key_package_is_the_newest_of_its_installation_until_it_expires() {
+fn valid_key_package_is_stored_with_an_expiry_and_becomes_its_installations_newest() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let first = package(&world, 1);
@@ -40,7 +40,7 @@ fn a_sound_key_package_is_the_newest_of_its_installation_until_it_expires() {
 
 // API-230, API-223, API-220
 #[test]
-fn each_failure_has_its_reason_and_stores_nothing() {
+fn invalid_key_package_fails_the_whole_publish_with_the_matching_reason() {
     let world = World::new(4);
     let now = world.now_ns() / 1_000_000_000;
     let sound = package(&world, 1);
@@ -92,7 +92,7 @@ fn each_failure_has_its_reason_and_stores_nothing() {
         (Some(1), Reason::MalformedPayload)
     );
     assert!(world.read_all(&group_topic(&group(7))).is_empty());
-    // A lifetime includes its first and last second.
+    // A lifetime that starts in the current second is accepted, as is the longest possible lifetime.
     for source in [encode_lifetime(now, now + 1), encode_lifetime(0, u64::MAX)] {
         let publish = vec![key_package(&TestKeyPackage {
             source,
@@ -104,7 +104,7 @@ fn each_failure_has_its_reason_and_stores_nothing() {
 
 // API-235
 #[test]
-fn the_shapes_that_installations_publish_are_accepted() {
+fn key_packages_with_unusual_credentials_suites_extensions_or_lifetimes_are_accepted() {
     let world = World::new(4);
     let now = world.now_ns() / 1_000_000_000;
     let sound = package(&world, 1);
@@ -143,7 +143,7 @@ fn the_shapes_that_installations_publish_are_accepted() {
 
 // API-222
 #[test]
-fn a_key_package_published_again_after_its_lifetime_is_the_stored_one() {
+fn republishing_a_stored_key_package_after_its_lifetime_succeeds_as_a_duplicate() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let stored = key_package(&package(&world, 1));
@@ -173,7 +173,7 @@ fn a_key_package_published_again_after_its_lifetime_is_the_stored_one() {
 
 // API-223
 #[test]
-fn the_lowest_failing_index_is_named_whatever_it_takes_to_know() {
+fn publish_reports_the_lowest_failing_index_regardless_of_which_check_fails() {
     let world = World::new(4);
     let stored = key_package(&package(&world, 1));
     world.publish(vec![stored.clone()]).expect("stored");

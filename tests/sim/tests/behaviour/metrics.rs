@@ -1,4 +1,4 @@
-//! Tests the counts of publishes and streams.
+//! Tests the metrics that count published envelopes and streams.
 
 use std::rc::Rc;
 
@@ -23,7 +23,7 @@ fn counts(backend: &Backend<Worker>, family: MetricFamily) -> Vec<(&'static str,
 
 // OPS-016
 #[test]
-fn every_envelope_counts_as_stored_duplicate_or_rejected() {
+fn metrics_count_each_published_envelope_as_stored_duplicate_or_rejected() {
     let world = World::new(4);
     let backend = world.client();
     let on = |shard| message(&group_on_shard(&world, shard, 0), "x");
@@ -47,7 +47,7 @@ fn every_envelope_counts_as_stored_duplicate_or_rejected() {
 
 // OPS-016
 #[test]
-fn a_stream_counts_as_open_until_it_ends_for_one_reason() {
+fn metrics_count_a_stream_as_open_until_it_ends_and_then_record_the_reason() {
     for reason in ["client", "invalid", "rate_limited", "tailer", "keepalive"] {
         let world = World::new(1);
         let backend = world.client();

@@ -1,4 +1,5 @@
-//! Sends the operator's commands as the command line does, and tests those that measure and delete topics.
+//! Provides helpers that send operator commands as the CLI does, and tests the commands that measure and
+//! delete topics.
 
 use conclave_grpc_web::{Code, Status};
 use conclave_topiclog::{
@@ -12,10 +13,10 @@ use super::{
     world::{CallFate, World},
 };
 
-/// A backup in memory.
+/// An in-memory backup of a deployment.
 pub(crate) struct Backup {
     pub(crate) manifest: Value,
-    /// Each page names its object and its checksum.
+    /// The backup's pages. Each includes a checksum and the name of the object that it came from.
     pub(crate) pages: Vec<CommandMessageBody>,
 }
 
@@ -43,7 +44,8 @@ impl World {
             .expect("a snapshot")
     }
 
-    /// Reads all pages and ends the backup. Runs `meanwhile` before each page.
+    /// Reads every page of a started backup and then ends the backup. Calls `meanwhile` before reading each
+    /// page.
     pub(crate) fn finish_backup(
         &self,
         manifest: Value,
@@ -96,7 +98,7 @@ fn topic_fields(group: &GroupId) -> Value {
 }
 
 #[test]
-fn a_topic_that_takes_several_calls_to_measure_is_reported_whole() {
+fn largest_topics_reports_the_full_size_of_a_topic_measured_over_several_calls() {
     let world = World::new(1);
     for (n, hundreds) in [(1, 1), (2, 21), (3, 2)] {
         fill(&world, &group(n), hundreds);
@@ -129,7 +131,7 @@ fn deleting_a_topic_keeps_other_topics_and_later_envelopes() {
 }
 
 #[test]
-fn a_deleted_topic_reads_as_empty_and_takes_the_publish_that_was_under_way() {
+fn deleted_topic_reads_as_empty_and_accepts_an_in_flight_publish() {
     let world = World::new(4);
     let topic = group_topic(&group(1));
     world.publish_text(&group(1), "old");
@@ -158,7 +160,7 @@ fn a_deleted_topic_reads_as_empty_and_takes_the_publish_that_was_under_way() {
 }
 
 #[test]
-fn a_bad_command_reaches_no_object() {
+fn invalid_operator_command_is_rejected_without_being_forwarded() {
     let world = World::new(4);
     for (command, fields, code) in [
         (
@@ -192,7 +194,7 @@ fn a_bad_command_reaches_no_object() {
 }
 
 #[test]
-fn the_status_reports_the_other_shards_while_one_is_unreachable() {
+fn status_reports_the_other_shards_while_one_is_unreachable() {
     let world = World::new(4);
     world.publish_text(&group_on_shard(&world, 1, 0), &"x".repeat(100_000));
     world.on_call(|to, _| {

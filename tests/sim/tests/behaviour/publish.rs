@@ -1,4 +1,4 @@
-//! Publish (contract section 3).
+//! Tests the Publish RPC (section 3 of the backend API contract).
 
 use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::{PublishError, publish_error::Reason};
@@ -15,7 +15,7 @@ const SHARD_COUNTS: [u32; 2] = [1, 4];
 
 // API-221, API-222
 #[test]
-fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
+fn publish_returns_metadata_for_each_envelope_in_order_including_duplicates() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let a = group_on_shard(&world, 0, 1);
@@ -38,7 +38,7 @@ fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
             [group_topic(&a), group_topic(&b), group_topic(&a), group_topic(&a)]
         );
         assert_eq!(world.read_all(&group_topic(&a)).len(), 2);
-        // A retry of the same bytes, and one mixed with something new.
+        // Retry the identical request, then send one that mixes a duplicate with a new envelope.
         assert_eq!(world.publish(envelopes).expect("published again"), metas);
         let mixed = world
             .publish(vec![message(&b, "two"), message(&b, "four")])
@@ -48,20 +48,20 @@ fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
     }
 }
 
-/// The contract does not promise this order, but a conversation's bundles need it: a vote must follow its
-/// copy.
+/// The API contract does not guarantee this order, but conversations rely on it: within a bundle, a vote must
+/// follow the copy of the message that it votes for.
 #[test]
-fn the_ids_of_one_topic_follow_the_order_of_the_request() {
+fn ids_within_a_topic_are_assigned_in_request_order() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = [
             group_on_shard(&world, 0, 1),
             group_on_shard(&world, shards - 1, 2),
         ];
-        // With two topics and four shards, the publish crosses shards.
+        // With two topics and four shards, this is a cross-shard publish.
         for topics in [1, 2] {
             let envelope = |index: usize| message(&groups[index % topics], &format!("{index} of {topics}"));
-            // The first is a duplicate, as when a bundle is cut anew after a crash.
+            // Make the first envelope a duplicate, as happens when a client rebuilds a bundle after a crash.
             world.publish(vec![envelope(0)]).expect("published");
             let metas = world.publish((0..16).map(envelope).collect()).expect("published");
             for (earlier, later) in metas.iter().zip(&metas[topics..]) {
@@ -118,7 +118,7 @@ fn stored_envelopes_carry_the_metadata_the_backend_assigns() {
 
 // API-212
 #[test]
-fn each_kind_expires_by_its_own_retention() {
+fn envelope_expiry_follows_the_retention_period_of_its_kind() {
     let mut configuration = super::world::with_shards(16);
     configuration.retention.welcome = 60;
     let world = World::with_configuration(configuration);
@@ -130,7 +130,7 @@ fn each_kind_expires_by_its_own_retention() {
 
 // API-222
 #[test]
-fn a_duplicate_keeps_the_time_and_expiry_of_the_stored_copy() {
+fn duplicate_publish_returns_the_original_timestamp_and_expiry() {
     let world = World::new(1);
     let first = world.publish(vec![message(&group(1), "x")]).expect("published");
     world.set_clock_ns(world.now_ns() + 5_000_000_000);
@@ -147,7 +147,7 @@ fn a_duplicate_keeps_the_time_and_expiry_of_the_stored_copy() {
 
 // API-222
 #[test]
-fn the_same_bytes_in_progress_at_the_same_time_are_stored_once() {
+fn concurrent_publishes_of_the_same_envelope_store_it_once() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, shards - 1, 1);
@@ -172,7 +172,7 @@ fn the_same_bytes_in_progress_at_the_same_time_are_stored_once() {
 
 // API-286, API-287, API-289
 #[test]
-fn ids_are_positive_unique_across_topics_and_rise_with_every_later_publish() {
+fn ids_are_positive_and_strictly_increasing_across_topics_and_crashes() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let mut last = 0;
@@ -190,7 +190,7 @@ fn ids_are_positive_unique_across_topics_and_rise_with_every_later_publish() {
 
 // API-286
 #[test]
-fn a_restart_leaves_a_gap_no_wider_than_the_mark() {
+fn sequencer_restart_skips_at_most_one_block_of_reserved_ids() {
     let world = World::new(4);
     let first = world.publish_text(&group_on_shard(&world, 1, 1), "before");
     world.crash(ObjectName::Sequencer);
@@ -204,7 +204,7 @@ fn a_restart_leaves_a_gap_no_wider_than_the_mark() {
 
 // API-288, API-201, API-202
 #[test]
-fn ids_do_not_change_and_reads_follow_every_answered_publish() {
+fn queries_return_every_acknowledged_publish_with_stable_ids_across_restarts() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, shards - 1, 3);
@@ -223,7 +223,7 @@ fn ids_do_not_change_and_reads_follow_every_answered_publish() {
 
 // API-220, API-223
 #[test]
-fn a_rejected_envelope_is_named_and_nothing_of_its_request_is_stored() {
+fn publish_reports_the_index_of_a_malformed_envelope_and_stores_nothing() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -245,12 +245,9 @@ fn a_rejected_envelope_is_named_and_nothing_of_its_request_is_stored() {
     }
 }
 
-// API-220, API-224
-// API-224, API-222
-// API-222
-// API-224, API-290, API-283
+// API-224, API-283, API-290
 #[test]
-fn a_publish_whose_response_is_too_long_has_committed_and_is_found_by_a_query() {
+fn publish_is_committed_even_if_its_response_exceeds_the_size_limit() {
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 200;
     configuration.limits.max_response_bytes = 500;
@@ -269,7 +266,7 @@ fn a_publish_whose_response_is_too_long_has_committed_and_is_found_by_a_query() 
 
 // API-220
 #[test]
-fn an_expiry_beyond_the_clock_fails_the_publish_and_stores_nothing() {
+fn publish_fails_and_stores_nothing_if_an_expiry_time_overflows() {
     let world = World::new(1);
     let before = world.now_ns();
     world.set_clock_ns(i64::MAX as u64 - 1);
@@ -283,7 +280,7 @@ fn an_expiry_beyond_the_clock_fails_the_publish_and_stores_nothing() {
 }
 
 #[test]
-fn a_publish_that_expects_another_router_instance_stores_nothing_even_as_a_duplicate() {
+fn publish_rejects_a_router_instance_mismatch_even_for_a_duplicate() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -305,7 +302,7 @@ fn a_publish_that_expects_another_router_instance_stores_nothing_even_as_a_dupli
 
 // API-222
 #[test]
-fn one_shard_publishes_without_calling_another_object() {
+fn publish_makes_a_single_object_call_in_a_one_shard_deployment() {
     let world = World::new(1);
     world.publish_text(&group(1), "warm");
     let before = world.total_call_count();
@@ -317,10 +314,9 @@ fn one_shard_publishes_without_calling_another_object() {
     );
 }
 
-// API-281
 // API-281, API-282
 #[test]
-fn a_request_longer_on_the_wire_than_allowed_is_out_of_range() {
+fn publish_request_over_the_size_limit_fails_with_out_of_range() {
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 500;
     configuration.limits.max_request_bytes = 1_000;
@@ -333,7 +329,7 @@ fn a_request_longer_on_the_wire_than_allowed_is_out_of_range() {
 }
 
 #[test]
-fn an_envelope_of_one_shard_costs_its_row_and_two_index_rows() {
+fn single_shard_publish_writes_one_row_and_two_index_entries_per_envelope() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -342,7 +338,7 @@ fn an_envelope_of_one_shard_costs_its_row_and_two_index_rows() {
         let envelopes: Vec<_> = (0..200).map(|n| message(&group, &n.to_string())).collect();
         world.publish(envelopes).expect("published");
         world.publish_text(&group, "alone");
-        // This counts table rows. Each envelope row also has two index entries.
+        // `rows_written` counts table rows only. Each envelope row also has two index entries.
         assert_eq!(world.rows_written(ObjectName::Shard(0)) - before, 201);
         let indexes = world.run_sql(
             ObjectName::Shard(0),

@@ -1,4 +1,5 @@
-//! Tests Publish with lost answers, calls and writes, and with concurrent publishes (contract section 3).
+//! Tests Publish with lost requests, responses and disk writes, and with concurrent publishes (section 3 of
+//! the backend API contract).
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::platform::ObjectName;
@@ -11,7 +12,7 @@ use super::{
 const SHARD_COUNTS: [u32; 2] = [1, 4];
 
 #[test]
-fn a_batch_that_was_lost_before_it_was_durable_is_as_if_it_never_was() {
+fn publishes_lost_in_a_failed_disk_sync_can_be_retried_without_duplicates() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -41,7 +42,7 @@ fn a_batch_that_was_lost_before_it_was_durable_is_as_if_it_never_was() {
 }
 
 #[test]
-fn a_publish_whose_answer_was_lost_is_found_by_a_retry() {
+fn retrying_a_publish_after_a_lost_response_returns_the_stored_id() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -59,7 +60,7 @@ fn a_publish_whose_answer_was_lost_is_found_by_a_retry() {
 }
 
 #[test]
-fn a_store_call_that_runs_twice_stores_once() {
+fn duplicated_store_call_stores_its_envelopes_once() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         world.on_call(|_, _| CallFate::Repeat);
@@ -72,7 +73,7 @@ fn a_store_call_that_runs_twice_stores_once() {
 }
 
 #[test]
-fn a_rejected_publish_does_not_take_a_shared_envelope_down_with_it() {
+fn rejected_publish_does_not_fail_a_concurrent_publish_of_the_same_envelope() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -113,7 +114,7 @@ fn a_rejected_publish_does_not_take_a_shared_envelope_down_with_it() {
 }
 
 #[test]
-fn what_arrives_while_a_commit_is_in_flight_shares_the_next_one() {
+fn publishes_that_arrive_during_a_commit_are_batched_together() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -142,7 +143,7 @@ fn what_arrives_while_a_commit_is_in_flight_shares_the_next_one() {
 }
 
 #[test]
-fn a_lost_allocation_is_asked_for_again() {
+fn shard_retries_an_id_allocation_whose_request_or_response_was_lost() {
     let world = World::new(4);
     let group = group_on_shard(&world, 2, 1);
     let mut losses = 2;
@@ -171,7 +172,7 @@ fn a_lost_allocation_is_asked_for_again() {
 }
 
 #[test]
-fn a_shard_whose_storage_was_restored_takes_a_later_incarnation() {
+fn shard_accepts_publishes_after_its_incarnation_number_is_rolled_back() {
     let world = World::new(4);
     let group = group_on_shard(&world, 0, 1);
     for n in 0..3 {

@@ -1,4 +1,5 @@
-//! Tests publishes that travel on a stream's connection to a shard.
+//! Tests publishes that are sent over a stream's existing connection to a shard instead of in a separate
+//! call.
 
 use std::rc::Rc;
 
@@ -20,7 +21,7 @@ fn client_over_stream(world: &World, stream: &Duplex) -> Rc<Backend<Worker>> {
 
 // API-222, API-254
 #[test]
-fn a_publish_needs_no_call_and_is_stored_once_even_if_the_shard_slept() {
+fn publish_over_a_stream_is_idempotent_and_needs_no_store_call_even_after_hibernation() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -44,7 +45,7 @@ fn a_publish_needs_no_call_and_is_stored_once_even_if_the_shard_slept() {
 
 // API-220
 #[test]
-fn a_publish_to_several_shards_uses_the_connection_to_its_lowest_shard_or_else_a_call() {
+fn cross_shard_publish_uses_the_stream_only_if_it_is_connected_to_the_lowest_shard() {
     let world = World::new(4);
     let groups = [0, 1, 2].map(|shard| group_on_shard(&world, shard, shard));
     let stream = subscribed_stream(&world, &groups[1..2]);
@@ -63,7 +64,7 @@ fn a_publish_to_several_shards_uses_the_connection_to_its_lowest_shard_or_else_a
 
 // API-224
 #[test]
-fn the_answer_waits_for_the_disk_and_a_crash_before_it_is_unavailable() {
+fn publish_over_a_stream_fails_with_unavailable_if_the_shard_crashes_before_syncing() {
     let world = World::new(1);
     let stream = subscribed_stream(&world, &[group(1)]);
     let backend = client_over_stream(&world, &stream);
@@ -85,7 +86,7 @@ fn the_answer_waits_for_the_disk_and_a_crash_before_it_is_unavailable() {
 }
 
 #[test]
-fn a_publish_ends_when_its_client_leaves() {
+fn pending_publish_fails_with_unavailable_when_its_stream_is_dropped() {
     let world = World::new(1);
     let stream = subscribed_stream(&world, &[group(1)]);
     world.hold_syncs(FIRST, true);
@@ -102,7 +103,7 @@ fn a_publish_ends_when_its_client_leaves() {
 
 // API-224
 #[test]
-fn a_late_answer_is_deadline_exceeded_and_is_not_given_to_the_next_publish() {
+fn late_response_to_a_timed_out_publish_is_not_returned_to_the_next_publish() {
     let world = World::new(1);
     let mut stream = subscribed_stream(&world, &[group(1)]);
     let backend = client_over_stream(&world, &stream);
@@ -128,7 +129,7 @@ fn a_late_answer_is_deadline_exceeded_and_is_not_given_to_the_next_publish() {
 }
 
 #[test]
-fn a_rejection_is_that_of_a_call_and_leaves_the_stream_open() {
+fn rejected_publish_returns_the_same_error_as_a_unary_call_and_keeps_the_stream_open() {
     let world = World::new(1);
     let mut stream = subscribed_stream(&world, &[group(1)]);
     let request = PublishRequest {

@@ -1,4 +1,5 @@
-//! Tests which envelopes cause a push, what each answer does, and what push costs those who do not use it.
+//! Tests which envelopes trigger a push, how each HTTP response is handled, and the overhead of push for
+//! topics that do not use it.
 
 use conclave_crypto::{AgentId, UserId, invitation_topic};
 use conclave_limits::{Caller, CallerId, LoginStatus};
@@ -24,7 +25,7 @@ const SHARD: ObjectName = ObjectName::Shard(0);
 const DISPATCHER: ObjectName = ObjectName::Dispatcher;
 const KEY: [u8; 42] = [9; 42];
 const GROUP: GroupId = [1; 16];
-/// A group whose messages need no signature, so that a test can change their flags.
+/// The topic of a group whose messages need no signature, so that a test can change their flags.
 pub(super) const PLAIN_TOPIC: [u8; 17] = [0, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1];
 
 fn plain_message(content_type: u8, text: &str, change: impl FnOnce(&mut GroupMessage)) -> ClientEnvelope {
@@ -35,7 +36,7 @@ fn plain_message(content_type: u8, text: &str, change: impl FnOnce(&mut GroupMes
     envelope
 }
 
-/// A message whose sender has the key `KEY`.
+/// Builds a group message whose sender HMAC is computed with `KEY`.
 pub(super) fn notice(text: &str) -> ClientEnvelope {
     plain_message(APPLICATION, text, |message| {
         let hmac = Hmac::<sha2::Sha256>::new_from_slice(&KEY).expect("a key");
@@ -62,7 +63,7 @@ fn count(world: &World, name: &str) -> u64 {
 
 // PUSH-216, PUSH-219, PUSH-230
 #[test]
-fn each_subscriber_gets_the_eligible_envelopes_after_its_start_except_its_own() {
+fn subscriber_receives_new_eligible_envelopes_except_those_it_sent() {
     for shards in [1, 4] {
         let world = World::with_configuration(with_webhooks(shards));
         world.publish(vec![notice("before")]).expect("published");
@@ -102,7 +103,7 @@ fn each_subscriber_gets_the_eligible_envelopes_after_its_start_except_its_own() 
 
 // PUSH-234, PUSH-235, PUSH-259
 #[test]
-fn a_webhooks_answer_decides_the_attempts_and_whether_it_stays() {
+fn webhook_response_determines_retries_and_whether_the_webhook_is_removed() {
     for (status, after_ms, attempts, outcome) in [
         (204, 0, 1, "delivered"),
         (302, 0, 1, "rejected"),
@@ -140,7 +141,7 @@ fn a_webhooks_answer_decides_the_attempts_and_whether_it_stays() {
 
 // PUSH-259
 #[test]
-fn a_webhook_stays_unless_every_attempt_finds_it_gone() {
+fn webhook_is_kept_if_only_some_attempts_return_410() {
     let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &group_topic(&GROUP));
     webhook.set_response(500, 0);
@@ -152,7 +153,7 @@ fn a_webhook_stays_unless_every_attempt_finds_it_gone() {
 
 // PUSH-234
 #[test]
-fn a_late_410_leaves_a_new_registration_alone_which_gets_the_push() {
+fn late_410_from_an_old_url_does_not_remove_the_new_registration_or_drop_the_push() {
     let world = World::with_configuration(with_webhooks(1));
     let old = world.browser(1, &PLAIN_TOPIC);
     old.set_response(410, 5_000);
@@ -168,7 +169,7 @@ fn a_late_410_leaves_a_new_registration_alone_which_gets_the_push() {
 
 // PUSH-256
 #[test]
-fn a_domain_that_is_no_longer_allowed_gets_nothing() {
+fn webhook_receives_no_pushes_after_its_domain_is_removed_from_the_allowlist() {
     let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &group_topic(&GROUP));
     world.redeploy(super::world::with_shards(1));
@@ -180,7 +181,7 @@ fn a_domain_that_is_no_longer_allowed_gets_nothing() {
 }
 
 #[test]
-fn a_browser_gets_one_push_in_ten_seconds_and_always_the_last_and_none_for_programs() {
+fn browser_pushes_are_throttled_and_coalesced_without_dropping_the_last_one() {
     let world = World::with_configuration(with_webhooks(1));
     let browser = world.browser(1, &PLAIN_TOPIC);
     browser
@@ -204,14 +205,16 @@ fn a_browser_gets_one_push_in_ten_seconds_and_always_the_last_and_none_for_progr
 }
 
 #[test]
-fn only_a_listed_users_invitation_wakes_a_browser_and_it_never_waits_behind_a_strangers() {
-    // With several shards, a publish that also has a post on each of them is prepared first.
+fn invitation_pushes_follow_the_allowlist_and_are_not_delayed_by_strangers() {
+    // With several shards, each publish below also has a post on every shard, so it goes through the prepare
+    // phase of a cross-shard publish.
     for shards in [1, 4] {
         let world = World::with_configuration(with_webhooks(shards));
         let dana = AgentId::from_bytes([7; 16]);
         let topic = invitation_topic::for_agent(dana);
         let user = |id: &str| id.parse::<UserId>().expect("a user id");
-        // Returns the number of pushes so far.
+        // Sends an invitation from the user `id`, and returns the number of pushes that `browser` has
+        // received so far.
         let invite = |browser: &Recipient<'_>, id: &str| {
             let text = world.now_ns().to_string();
             let mut envelopes = vec![welcome(topic[1..].try_into().expect("a key"), &text)];
@@ -244,7 +247,7 @@ fn only_a_listed_users_invitation_wakes_a_browser_and_it_never_waits_behind_a_st
 }
 
 #[test]
-fn a_push_services_answer_decides_the_attempts_and_whether_the_browser_stays() {
+fn push_service_response_determines_retries_and_whether_the_browser_is_removed() {
     for (status, times, outcome) in [
         (410, &[0][..], "dead"),
         (403, &[0], "mismatch"),
@@ -264,7 +267,7 @@ fn a_push_services_answer_decides_the_attempts_and_whether_the_browser_stays() {
 
 // PUSH-257
 #[test]
-fn a_push_survives_a_lost_hand_over_and_crashes_of_both_objects() {
+fn push_is_delivered_despite_a_lost_hand_over_and_shard_and_dispatcher_crashes() {
     for fate in [CallFate::LoseRequest, CallFate::LoseResponse] {
         let world = World::with_configuration(with_webhooks(1));
         let webhook = world.webhook(1, &group_topic(&GROUP));
@@ -282,7 +285,7 @@ fn a_push_survives_a_lost_hand_over_and_crashes_of_both_objects() {
 }
 
 #[test]
-fn only_the_alarm_calls_a_webhook_so_that_each_call_begins_a_new_chain_of_invocations() {
+fn dispatcher_calls_webhooks_only_from_its_alarm_handler() {
     let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &group_topic(&GROUP));
     let first = world.publish_text(&GROUP, "one");
@@ -293,10 +296,10 @@ fn only_the_alarm_calls_a_webhook_so_that_each_call_begins_a_new_chain_of_invoca
 }
 
 #[test]
-fn a_stranger_whose_many_recipients_hang_holds_up_nobody() {
+fn many_hanging_webhooks_of_one_caller_do_not_delay_other_callers() {
     let world = World::with_configuration(with_webhooks(1));
     let stranger = world.recipient(0);
-    // Half of them are on the host of the first victim.
+    // Half of the hanging webhooks share a host with the first victim.
     for number in 10..50 {
         let host = if number % 2 == 0 { 1 } else { number };
         let own = world
@@ -317,7 +320,7 @@ fn a_stranger_whose_many_recipients_hang_holds_up_nobody() {
 }
 
 #[test]
-fn a_host_gets_two_requests_at_once_and_waiting_callers_take_turns() {
+fn webhook_host_is_limited_to_two_concurrent_requests_shared_fairly_among_callers() {
     let world = World::with_configuration(with_webhooks(1));
     let at_host = |number| {
         world
@@ -341,7 +344,7 @@ fn a_host_gets_two_requests_at_once_and_waiting_callers_take_turns() {
 }
 
 #[test]
-fn the_queue_of_a_slow_webhook_is_bounded_and_ends_with_the_newest_envelope() {
+fn queue_of_a_slow_webhook_is_bounded_and_keeps_the_newest_envelope() {
     let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &PLAIN_TOPIC);
     webhook.set_response(200, 1_000);
@@ -356,7 +359,7 @@ fn the_queue_of_a_slow_webhook_is_bounded_and_ends_with_the_newest_envelope() {
 }
 
 #[test]
-fn a_publish_to_a_topic_without_subscribers_writes_no_more_and_calls_nobody() {
+fn push_adds_no_writes_or_calls_to_a_publish_on_a_topic_without_subscribers() {
     let cost = |world: &World, text| {
         let now = || {
             (
@@ -384,7 +387,7 @@ fn a_publish_to_a_topic_without_subscribers_writes_no_more_and_calls_nobody() {
 }
 
 #[test]
-fn maintenance_leaves_a_topic_watched_while_an_update_waits_for_its_shard() {
+fn maintenance_does_not_unwatch_a_topic_while_a_subscription_update_is_pending() {
     let world = World::with_configuration(with_webhooks(1));
     let webhook = world.webhook(1, &[1; 33]);
     world.on_method("watch", CallFate::HoldResponse);
@@ -406,7 +409,7 @@ fn maintenance_leaves_a_topic_watched_while_an_update_waits_for_its_shard() {
 
 // PUSH-226
 #[test]
-fn an_idle_deployment_with_subscriptions_sleeps_until_a_recipient_expires() {
+fn idle_deployment_with_subscriptions_hibernates_until_a_recipient_expires() {
     let world = World::with_configuration(with_webhooks(4));
     let [renewed, expired] = [1, 2].map(|number| world.webhook(number, &group_topic(&GROUP)));
     world.publish_text(&GROUP, "one");
@@ -428,7 +431,7 @@ fn an_idle_deployment_with_subscriptions_sleeps_until_a_recipient_expires() {
 }
 
 #[test]
-fn a_backup_has_the_key_the_subscriptions_and_the_waiting_pushes_but_no_callers() {
+fn backup_includes_the_push_key_subscriptions_and_pending_pushes_but_no_account_salt() {
     let world = World::with_configuration(with_webhooks(2));
     let key = world.call::<GetKey>(&GetKeyRequest {}).expect("a key");
     world.webhook(1, &group_topic(&GROUP)).set_response(200, 5_000);

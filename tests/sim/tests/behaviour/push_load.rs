@@ -1,5 +1,5 @@
-//! Tests push under load, in virtual time: its rate, who waits for whom, and that no query reads a whole
-//! table.
+//! Tests push delivery under load, in virtual time: its throughput, its fairness between recipients, and that
+//! no query scans a whole table.
 
 use conclave_push::dispatcher::READ_AHEAD_MAX;
 use conclave_topiclog::platform::ObjectName;
@@ -24,8 +24,8 @@ fn world() -> World {
     World::with_configuration(configuration)
 }
 
-/// Makes `count` copies of the only recipient and its subscription. `account` is an SQL expression of their
-/// number `n`.
+/// Makes `count` copies of the only recipient and its subscription. `account` is an SQL expression for each
+/// copy's account, and can refer to the copy's number as `n`.
 fn clone_recipient(world: &World, count: usize, account: &str) {
     let numbers =
         format!("WITH RECURSIVE copy(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM copy WHERE n < {count})");
@@ -49,7 +49,7 @@ fn request_count(world: &World, prefix: &str) -> usize {
     world.receivers().arrivals(prefix).len()
 }
 
-/// The SQL instructions that the Dispatcher runs during `work`.
+/// Returns the number of SQL instructions that the Dispatcher executes during `work`.
 fn sql_cost(world: &World, work: impl FnOnce()) -> u64 {
     let before = world.sql_instructions(DISPATCHER);
     work();
@@ -57,7 +57,7 @@ fn sql_cost(world: &World, work: impl FnOnce()) -> u64 {
 }
 
 #[test]
-fn a_service_that_answers_in_100_ms_gets_five_requests_at_once_for_one_caller_or_many() {
+fn responsive_push_service_receives_five_concurrent_requests_for_one_or_many_callers() {
     for account in ["account", "n"] {
         let world = world();
         world.browser(1, &PLAIN_TOPIC).set_response(201, 100);
@@ -71,7 +71,7 @@ fn a_service_that_answers_in_100_ms_gets_five_requests_at_once_for_one_caller_or
 }
 
 #[test]
-fn a_vapid_token_serves_one_push_service_for_an_hour() {
+fn vapid_token_is_cached_per_push_service_for_an_hour() {
     let world = world();
     let [google, mozilla] = [1, 2].map(|number| world.browser(number, &PLAIN_TOPIC));
     let mozilla = mozilla.with_url(MOZILLA);
@@ -91,7 +91,7 @@ fn a_vapid_token_serves_one_push_service_for_an_hour() {
 }
 
 #[test]
-fn the_cost_of_a_push_does_not_grow_with_the_queue() {
+fn sql_cost_of_a_push_does_not_grow_with_the_queue_length() {
     for (is_browser, account) in [(true, "n"), (true, "account"), (false, "n"), (false, "account")] {
         let [short, long] = [50, 1_600].map(|count| {
             let world = world();
@@ -111,7 +111,7 @@ fn the_cost_of_a_push_does_not_grow_with_the_queue() {
 }
 
 #[test]
-fn the_cost_of_subscribing_does_not_grow_with_the_topics_subscribers() {
+fn sql_cost_of_subscribing_does_not_grow_with_the_number_of_subscribers() {
     for own in [1, 70] {
         let [few, many] = [100, 1_600].map(|count| {
             let world = world();
@@ -129,11 +129,11 @@ fn the_cost_of_subscribing_does_not_grow_with_the_topics_subscribers() {
 }
 
 #[test]
-fn maintenance_checks_each_topic_once() {
+fn maintenance_removes_topics_without_subscribers_in_linear_time() {
     let [few, many] = [2_000, 8_000].map(|count| {
         let world = world();
         world.webhook(1, &PLAIN_TOPIC);
-        // The first quarter has a subscriber.
+        // Insert `count` topics, and give the first quarter of them a subscriber.
         for statement in [
             format!(
                 "WITH RECURSIVE copy(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM copy WHERE n < {count}) \
@@ -158,7 +158,7 @@ fn maintenance_checks_each_topic_once() {
 }
 
 #[test]
-fn no_webhook_waits_behind_browsers_not_even_behind_its_own_callers() {
+fn webhooks_are_not_delayed_by_browser_pushes_even_from_the_same_caller() {
     let world = world();
     let browser = world.browser(1, &PLAIN_TOPIC);
     clone_recipient(&world, READ_AHEAD_MAX + 100, "account");
@@ -177,7 +177,7 @@ fn no_webhook_waits_behind_browsers_not_even_behind_its_own_callers() {
 }
 
 #[test]
-fn another_callers_browser_gets_the_next_slot_at_a_service_with_a_long_queue() {
+fn long_browser_push_queue_of_one_caller_does_not_starve_another_caller() {
     let world = world();
     world.browser(1, &PLAIN_TOPIC).set_response(201, 100);
     clone_recipient(&world, 1_600, "account");
@@ -191,7 +191,7 @@ fn another_callers_browser_gets_the_next_slot_at_a_service_with_a_long_queue() {
 }
 
 #[test]
-fn a_service_that_begins_to_hang_holds_up_the_others_for_one_deadline() {
+fn hanging_push_service_stops_blocking_other_services_after_one_timeout() {
     let world = world();
     let hanging = world.browser(1, &PLAIN_TOPIC);
     clone_recipient(&world, 100, "n");
@@ -209,7 +209,7 @@ fn a_service_that_begins_to_hang_holds_up_the_others_for_one_deadline() {
 }
 
 #[test]
-fn strangers_whose_webhooks_hang_hold_up_neither_own_agents_nor_browsers() {
+fn hanging_external_webhooks_do_not_delay_the_deployments_own_agents_or_browsers() {
     let world = world();
     for number in 10..20 {
         world.webhook(number, &WELCOMES).set_response(200, 60_000);
@@ -228,11 +228,12 @@ fn strangers_whose_webhooks_hang_hold_up_neither_own_agents_nor_browsers() {
 }
 
 #[test]
-fn a_recipient_beyond_the_read_ahead_gets_its_push() {
+fn recipient_beyond_the_read_ahead_limit_still_receives_its_push() {
     let world = world();
     let last = world.webhook(u16::MAX, &group_topic(&GROUP));
     clone_recipient(&world, READ_AHEAD_MAX + 1, "n");
-    // The copies are due first, but have nothing to send, which keeps the test short.
+    // Make the cloned recipients due before the original. Delete their subscriptions so that nothing is sent
+    // to them, which keeps the test fast.
     world.run_sql(DISPATCHER, "UPDATE recipient SET due_ms = 1 WHERE id < x'ff'");
     world.run_sql(DISPATCHER, "DELETE FROM subscription WHERE recipient < x'ff'");
     let id = world.publish_text(&GROUP, "one");
@@ -240,7 +241,7 @@ fn a_recipient_beyond_the_read_ahead_gets_its_push() {
 }
 
 #[test]
-fn a_waiting_recipient_that_moves_to_another_host_does_not_wait_for_the_old_one() {
+fn queued_push_is_sent_immediately_when_its_recipient_moves_off_a_hanging_host() {
     let world = world();
     let hanging = world.webhook(1, &PLAIN_TOPIC);
     hanging.set_response(200, 60_000);

@@ -1,4 +1,4 @@
-//! Tests what the notification RPCs accept and refuse, and the limits of one caller.
+//! Tests request validation and per-caller limits in the notification RPCs.
 
 use conclave_crypto::{AgentId, invitation_topic};
 use conclave_grpc_web::Code;
@@ -18,7 +18,7 @@ use super::{client::*, recipients::*, world::World};
 
 // PUSH-207, PUSH-255
 #[test]
-fn registering_again_keeps_the_subscriptions_and_renews_and_unregistering_deletes_them() {
+fn registering_again_keeps_subscriptions_and_unregistering_deletes_them() {
     let world = World::with_configuration(with_webhooks(1));
     let first = world.webhook(1, &group_topic(&group(1)));
     world.advance_ms(HOUR_MS);
@@ -40,7 +40,7 @@ fn registering_again_keeps_the_subscriptions_and_renews_and_unregistering_delete
 
 // PUSH-253, PUSH-264
 #[test]
-fn the_first_fault_in_the_published_order_decides() {
+fn notification_rpcs_report_errors_in_the_documented_order_of_precedence() {
     let world = World::with_configuration(with_webhooks(1));
     let owner = world.webhook(1, &group_topic(&group(1)));
     let unknown = world.recipient(2);
@@ -75,7 +75,7 @@ fn the_first_fault_in_the_published_order_decides() {
 
 // PUSH-210
 #[test]
-fn a_channel_that_is_not_configured_is_a_failed_precondition() {
+fn registering_for_an_unconfigured_channel_fails_with_failed_precondition() {
     let world = World::with_configuration(with_webhooks(1));
     let token = || "token".to_owned();
     for delivery in [
@@ -104,7 +104,7 @@ fn a_channel_that_is_not_configured_is_a_failed_precondition() {
 
 // PUSH-254, PUSH-256
 #[test]
-fn a_webhook_needs_https_and_an_allowed_public_domain() {
+fn webhook_registration_requires_https_and_an_allowed_public_domain() {
     let long = format!("https://a.example.org/{}", "x".repeat(2_027));
     let unlisted = [
         "https://example.org/",
@@ -157,7 +157,7 @@ fn a_webhook_needs_https_and_an_allowed_public_domain() {
 }
 
 #[test]
-fn a_browser_needs_a_known_push_service_and_valid_keys() {
+fn browser_registration_rejects_an_unknown_push_service_and_invalid_fields() {
     let world = World::with_configuration(with_webhooks(1));
     let browser = world.recipient(1).with_url("https://web.push.apple.com/token");
     let faults: [fn(&mut RegisterRequest); 9] = [
@@ -184,7 +184,7 @@ fn a_browser_needs_a_known_push_service_and_valid_keys() {
 
 // PUSH-215, PUSH-217
 #[test]
-fn an_update_is_applied_whole_or_not_at_all() {
+fn subscription_update_is_atomic() {
     let mut configuration = with_webhooks(4);
     configuration.push.max_topics = 2;
     let world = World::with_configuration(configuration);
@@ -225,7 +225,7 @@ fn an_update_is_applied_whole_or_not_at_all() {
 }
 
 #[test]
-fn a_full_dispatcher_still_renews_and_serves_its_recipients() {
+fn full_dispatcher_rejects_new_recipients_but_renews_and_serves_existing_ones() {
     let mut configuration = with_webhooks(1);
     let world = World::with_configuration(configuration.clone());
     let known = world.webhook(1, &group_topic(&group(1)));
@@ -246,7 +246,7 @@ fn a_full_dispatcher_still_renews_and_serves_its_recipients() {
 }
 
 #[test]
-fn only_its_agent_can_subscribe_to_an_invitation_topic() {
+fn subscribing_to_an_invitation_topic_requires_authenticating_as_its_agent() {
     let world = World::with_configuration(with_webhooks(1));
     let mut recipient = world.webhook(1, &[1; 33]);
     let agent = AgentId::from_bytes([7; 16]);
@@ -257,7 +257,7 @@ fn only_its_agent_can_subscribe_to_an_invitation_topic() {
 }
 
 #[test]
-fn a_caller_at_its_limits_of_recipients_leaves_room_for_others() {
+fn recipient_and_subscriber_limits_apply_per_caller() {
     let world = World::with_configuration(with_webhooks(1));
     let stranger = world.recipient(0);
     let topic = group_topic(&group(1));

@@ -1,4 +1,4 @@
-//! Query and QueryNewest (contract section 4).
+//! Tests the Query and QueryNewest RPCs (section 4 of the backend API contract).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,8 @@ fn has_more(page: &conclave_proto::xmtp::backend::v1::QueryResponse) -> bool {
     page.continuation.as_ref().expect("a continuation").has_more
 }
 
-/// Publishes messages to the groups, round robin. Returns the ids by topic.
+/// Publishes `messages` messages to each of `groups` groups in round-robin order, and returns their ids by
+/// topic.
 fn fill(world: &World, groups: u32, messages: u32) -> BTreeMap<Vec<u8>, Vec<u64>> {
     let mut ids_by_topic: BTreeMap<Vec<u8>, Vec<u64>> = BTreeMap::new();
     for n in 0..messages {
@@ -32,7 +33,7 @@ fn fill(world: &World, groups: u32, messages: u32) -> BTreeMap<Vec<u8>, Vec<u64>
 
 // API-240
 #[test]
-fn a_page_begins_above_the_cursor_and_says_exactly_whether_more_is_left() {
+fn query_returns_envelopes_after_the_cursor_and_sets_has_more_accurately() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let topic = group_topic(&group(0));
@@ -59,7 +60,7 @@ fn a_page_begins_above_the_cursor_and_says_exactly_whether_more_is_left() {
 
 // API-241
 #[test]
-fn the_limit_defaults_and_is_capped() {
+fn query_limit_uses_the_default_for_zero_and_is_capped_at_the_maximum() {
     for shards in SHARD_COUNTS {
         let mut configuration = Configuration {
             shard_count: shards,
@@ -79,7 +80,7 @@ fn the_limit_defaults_and_is_capped() {
 
 // API-242
 #[test]
-fn a_topic_that_is_named_twice_is_read_from_its_lowest_cursor() {
+fn query_reads_a_repeated_topic_from_its_lowest_cursor() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let topic = group_topic(&group(0));
@@ -96,7 +97,7 @@ fn a_topic_that_is_named_twice_is_read_from_its_lowest_cursor() {
 
 // API-243, API-281
 #[test]
-fn what_no_query_may_name_is_an_invalid_argument() {
+fn queries_reject_invalid_topics_invalid_cursors_and_too_many_topics() {
     let mut configuration = Configuration {
         shard_count: 4,
         ..Configuration::default()
@@ -146,7 +147,7 @@ fn what_no_query_may_name_is_an_invalid_argument() {
 }
 
 #[test]
-fn a_query_of_nothing_is_an_empty_page() {
+fn query_without_topics_returns_an_empty_page() {
     for shards in SHARD_COUNTS {
         let page = World::new(shards).query(vec![], 5).expect("a page");
         assert!(page.envelopes.is_empty() && !has_more(&page));
@@ -155,7 +156,7 @@ fn a_query_of_nothing_is_an_empty_page() {
 
 // API-244, API-245
 #[test]
-fn the_newest_envelope_of_each_topic_that_has_one_is_named_by_its_topic() {
+fn query_newest_returns_the_latest_envelope_of_each_distinct_non_empty_topic() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let ids = fill(&world, 5, 3);
@@ -187,7 +188,7 @@ fn the_newest_envelope_of_each_topic_that_has_one_is_named_by_its_topic() {
 
 // API-282, API-283
 #[test]
-fn a_page_longer_than_a_response_may_be_fails_whole() {
+fn query_fails_with_out_of_range_if_its_response_would_exceed_the_size_limit() {
     for shards in SHARD_COUNTS {
         let mut configuration = Configuration {
             shard_count: shards,
@@ -242,7 +243,7 @@ fn a_query_calls_each_involved_shard_once() {
 
 // API-281
 #[test]
-fn a_read_whose_shard_cannot_be_reached_is_unavailable() {
+fn query_fails_with_unavailable_if_a_shard_is_unreachable() {
     let world = World::new(4);
     world.publish_text(&group(0), "x");
     world.on_call(|to, _| {
@@ -259,7 +260,7 @@ fn a_read_whose_shard_cannot_be_reached_is_unavailable() {
     );
 }
 
-/// Generates a query: topics (some without envelopes), a position in each, and a limit.
+/// Generates a query: a list of topics (some of them empty), a cursor position in each, and a limit.
 fn query_strategy() -> impl Strategy<Value = (Vec<(u32, usize, u64)>, u32)> {
     (
         proptest::collection::vec((0u32..8, 0usize..8, 0u64..3), 1..12),

@@ -1,4 +1,5 @@
-//! Tests that one caller cannot take a shard's time or an isolate's memory from the others.
+//! Tests that one caller cannot monopolize a shard's time or an isolate's memory at the expense of other
+//! callers.
 
 use std::{cell::Cell, rc::Rc};
 
@@ -40,7 +41,7 @@ fn publish_large(world: &World, group: &GroupId, fill: u8) {
 }
 
 #[test]
-fn a_publish_overtakes_the_backlog_of_another_caller() {
+fn small_publish_is_served_before_the_backlog_of_another_caller() {
     let world = World::new(1);
     let first = world.publish_text(&group(0), "first");
     world.hold_syncs(ObjectName::Shard(0), true);
@@ -74,7 +75,7 @@ fn a_publish_overtakes_the_backlog_of_another_caller() {
 }
 
 #[test]
-fn a_publish_has_a_limited_number_of_envelopes() {
+fn publish_rejects_more_than_the_maximum_number_of_envelopes() {
     let world = World::new(1);
     let copies = |count: u32| vec![message(&group(0), "copy"); count as usize];
     assert_eq!(
@@ -89,7 +90,7 @@ fn a_publish_has_a_limited_number_of_envelopes() {
 }
 
 #[test]
-fn a_call_waits_for_its_callers_memory_and_is_rejected_if_none_comes_free() {
+fn call_over_its_callers_memory_quota_waits_and_is_rejected_if_no_memory_is_freed() {
     let world = World::new(1);
     let backend = world.client();
     let request = QueryRequest {
@@ -115,7 +116,7 @@ fn a_call_waits_for_its_callers_memory_and_is_rejected_if_none_comes_free() {
 
 // API-240, API-283
 #[test]
-fn a_read_that_needs_more_memory_than_it_first_acquired_is_complete() {
+fn query_returns_complete_results_when_it_outgrows_its_initial_memory_lease() {
     let world = World::new(4);
     let groups = [0, 1, 3].map(|shard| group_on_shard(&world, shard, 0));
     let topics = groups.map(|group| group_topic(&group));
@@ -142,7 +143,7 @@ fn a_read_that_needs_more_memory_than_it_first_acquired_is_complete() {
 
 // API-254, API-281
 #[test]
-fn unread_streams_stay_within_their_callers_quota_and_return_its_memory() {
+fn unread_streams_stay_within_the_callers_memory_quota_and_release_it_when_dropped() {
     let world = World::new(1);
     let backend = world.client();
     let quota = backend.memory_lease(&api_key_context("eve")).available_units();
@@ -163,7 +164,8 @@ fn unread_streams_stay_within_their_callers_quota_and_return_its_memory() {
     );
 }
 
-/// Opens a stream of `name` on `group`. It is read only when the test asks for its frames.
+/// Opens a stream for the caller `name` and subscribes it to `group`. The stream is read only when the test
+/// polls for its frames.
 pub(crate) fn subscribe(world: &World, backend: &Rc<Backend<Worker>>, name: &str, group: &GroupId) -> Duplex {
     let mut stream = open(world, backend, name);
     stream.update(1, vec![topic_query(&group_topic(group), 0)], &[]);
@@ -173,7 +175,7 @@ pub(crate) fn subscribe(world: &World, backend: &Rc<Backend<Worker>>, name: &str
 
 // API-254, API-281
 #[test]
-fn a_stalled_stream_gives_up_its_memory_before_a_call_is_rejected_and_a_slow_one_does_not() {
+fn call_waiting_for_memory_evicts_a_stalled_stream_but_not_a_slow_one() {
     let world = World::new(1);
     let backend = world.client();
     let [mut slow, mut stalled] = [(); 2].map(|()| subscribe(&world, &backend, "office", &group(0)));
@@ -200,7 +202,7 @@ fn a_stalled_stream_gives_up_its_memory_before_a_call_is_rejected_and_a_slow_one
 
 // API-254
 #[test]
-fn a_stream_that_is_read_evicts_a_stalled_one_and_its_half_sent_frame_if_it_must() {
+fn active_stream_that_needs_memory_evicts_a_stalled_stream_even_mid_frame() {
     let world = World::new(1);
     let backend = world.client();
     let [mut stalled, mut reading] = [0, 1].map(|n| subscribe(&world, &backend, "office", &group(n)));
@@ -222,7 +224,7 @@ fn a_stream_that_is_read_evicts_a_stalled_one_and_its_half_sent_frame_if_it_must
 
 // API-254
 #[test]
-fn a_caller_with_little_memory_left_still_gets_its_whole_history() {
+fn stream_delivers_its_full_history_when_the_caller_is_low_on_memory() {
     let world = World::new(1);
     let backend = world.client();
     (0..4).for_each(|fill| publish_large(&world, &group(0), fill));
@@ -237,8 +239,9 @@ fn a_caller_with_little_memory_left_still_gets_its_whole_history() {
     );
 }
 
-/// An upload of `name` that declares `length` bytes. It sends `fast` of them at once, and then 16 KiB after
-/// each pause. Returns a function that takes its outcome.
+/// Starts an upload by the caller `name` with a declared size of `length` bytes. It sends the first `fast`
+/// bytes immediately, and then 16 KiB every `pause_ms`. Returns a function that takes the upload's result, if
+/// it has finished.
 fn upload(
     world: &World,
     backend: &Rc<Backend<Worker>>,
@@ -271,7 +274,7 @@ fn upload(
 }
 
 #[test]
-fn an_upload_holds_only_what_it_has_sent() {
+fn upload_reserves_memory_for_the_bytes_received_rather_than_its_declared_length() {
     let world = World::new(1);
     let backend = world.client();
     let quota = backend.memory_lease(&api_key_context("eve")).available_units();
@@ -287,7 +290,7 @@ fn an_upload_holds_only_what_it_has_sent() {
 }
 
 #[test]
-fn uploads_that_do_not_fit_at_once_finish_after_each_other_and_a_slow_one_finishes_too() {
+fn fast_and_slow_uploads_all_finish_even_if_they_do_not_fit_in_memory_together() {
     let world = World::new(1);
     let backend = world.client();
     let slow = upload(&world, &backend, "alice", [500_000, 0], 1_500);
@@ -298,7 +301,7 @@ fn uploads_that_do_not_fit_at_once_finish_after_each_other_and_a_slow_one_finish
 }
 
 #[test]
-fn callers_that_fill_the_memory_with_uploads_lose_one_to_a_smaller_call_whether_they_move_or_not() {
+fn small_upload_evicts_one_stalled_or_slow_upload_when_memory_is_full() {
     for pause_ms in [50_000, 1_000] {
         let world = World::new(1);
         let backend = world.client();
@@ -317,7 +320,8 @@ fn callers_that_fill_the_memory_with_uploads_lose_one_to_a_smaller_call_whether_
     }
 }
 
-/// Fills the memory. Of all callers, the one of the second stream holds most.
+/// Fills the isolate's memory with three streams and many small leases. The second stream's caller uses the
+/// most memory.
 fn fill_with_streams(world: &World, backend: &Rc<Backend<Worker>>) -> ([Duplex; 3], Vec<Lease>) {
     let mut streams = ["eve", "mallory", "trudy"].map(|name| open(world, backend, name));
     for (stream, updates) in streams.iter_mut().zip([2, 3, 2]) {
@@ -327,14 +331,14 @@ fn fill_with_streams(world: &World, backend: &Rc<Backend<Worker>>) -> ([Duplex; 
             assert_eq!(stream.frames(world).1, None);
         }
     }
-    // Many more topics would fill the rest too, but slowly.
+    // Fill the remaining memory with leases, which is faster than subscribing to many more topics.
     let leases = (0..).map(|n| backend.memory_lease(&api_key_context(&format!("user {n}"))));
     let rest = leases.map_while(|mut lease| lease.try_resize(410_000, 0).then_some(lease));
     (streams, rest.collect())
 }
 
 #[test]
-fn callers_that_fill_the_memory_with_open_streams_lose_one_to_a_smaller_call() {
+fn small_upload_evicts_the_largest_callers_stream_when_memory_is_full() {
     let world = World::new(1);
     let backend = world.client();
     let (mut streams, _rest) = fill_with_streams(&world, &backend);
@@ -351,7 +355,7 @@ fn callers_that_fill_the_memory_with_open_streams_lose_one_to_a_smaller_call() {
 }
 
 #[test]
-fn callers_that_take_all_slots_for_waiting_do_not_prevent_an_eviction() {
+fn full_memory_wait_queue_does_not_prevent_an_eviction_for_a_small_upload() {
     let world = World::new(1);
     let backend = world.client();
     let _full = fill_with_streams(&world, &backend);
@@ -371,13 +375,13 @@ fn callers_that_take_all_slots_for_waiting_do_not_prevent_an_eviction() {
 
 // API-254
 #[test]
-fn only_a_few_of_a_callers_streams_read_history_at_once_and_the_others_follow() {
+fn concurrent_history_reads_are_limited_per_caller_and_excess_streams_are_queued() {
     let world = World::new(1);
     let backend = world.client();
     let topic = group_topic(&group(0));
     world.publish_text(&group(0), "history");
     let mut streams = ["eve"; 10].map(|name| open(&world, &backend, name));
-    // A lost page keeps its read under way.
+    // Drop every page, so that each read stays in progress.
     let pages = Rc::new(Cell::new(0));
     let counted = Rc::clone(&pages);
     world.on_message(move |message| match message.message {

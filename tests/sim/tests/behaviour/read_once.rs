@@ -1,4 +1,4 @@
-//! Tests that a read which needs more memory than it first acquired still loads each row once.
+//! Tests that a read loads each row only once, even if it needs more memory than it initially acquired.
 
 use std::ops::Range;
 
@@ -16,7 +16,8 @@ use super::{
     world::{CallFate, World},
 };
 
-/// Publishes an envelope of `bytes` for each of `fills` on `shard`, and returns their topic.
+/// Publishes one envelope to a topic on `shard` for each value in `fills`, with a payload of `bytes` copies
+/// of that value. Returns the topic.
 fn fill(world: &World, shard: u32, fills: Range<u8>, bytes: usize) -> Vec<u8> {
     let group = group_on_shard(world, shard, 0);
     let envelopes = fills.map(|fill| typed_message(&group, APPLICATION, &vec![fill; bytes]));
@@ -29,7 +30,7 @@ fn page_request(topics: &[Vec<u8>], limit: u32) -> QueryRequest {
     QueryRequest { queries, limit }
 }
 
-/// The bytes that `read` loads from SQLite.
+/// Runs `read` and returns the number of bytes that it loaded from SQLite.
 fn bytes_loaded_by(world: &World, read: impl FnOnce()) -> usize {
     let before = world.loaded_bytes();
     read();
@@ -38,7 +39,7 @@ fn bytes_loaded_by(world: &World, read: impl FnOnce()) -> usize {
 
 // API-240
 #[test]
-fn four_reads_at_a_time_load_each_page_once() {
+fn concurrent_queries_load_no_more_bytes_each_than_a_single_query() {
     let loads_in_percent = [(1, 60), (1, 100), (4, 15)].map(|(shards, count)| {
         let world = World::new(shards);
         let topics = Vec::from_iter((0..shards).map(|shard| fill(&world, shard, 0..count, 10_000)));
@@ -62,7 +63,7 @@ fn four_reads_at_a_time_load_each_page_once() {
 
 // API-240, API-283
 #[test]
-fn only_the_shard_that_rejected_is_asked_again_and_archived_bodies_load_once() {
+fn query_retried_with_more_memory_repeats_only_the_rejected_call_and_loads_bodies_once() {
     let world = world_with(true, |configuration| configuration.shard_count = 4);
     let topics = [fill(&world, 0, 0..1, 20_000), fill(&world, 1, 0..1, 900_000)];
     assert_archived_after(&world, 2);
@@ -93,11 +94,11 @@ fn only_the_shard_that_rejected_is_asked_again_and_archived_bodies_load_once() {
 
 // API-283
 #[test]
-fn a_page_that_no_response_can_hold_takes_one_call_and_loads_nothing() {
+fn query_over_the_response_size_limit_fails_after_one_call_without_loading_bodies() {
     let world = world_with(false, |configuration| {
         configuration.limits.max_response_bytes = 80_000;
     });
-    // A shard reads a long list of topics in parts, and the first part alone would fit.
+    // A shard reads a long list of topics in batches, and the first batch alone would fit in a response.
     let topics = Vec::from_iter((0..40).map(|n| group_topic(&group(n))));
     let envelopes = [0, 39].map(|n| typed_message(&group(n), APPLICATION, &vec![7; 50_000]));
     world.publish(envelopes.into()).expect("stored");
@@ -112,7 +113,7 @@ fn a_page_that_no_response_can_hold_takes_one_call_and_loads_nothing() {
 
 // API-240
 #[test]
-fn a_page_that_grows_after_its_rejection_is_complete() {
+fn query_returns_a_complete_page_if_the_page_grows_before_the_retry_with_more_memory() {
     let world = World::new(1);
     let topics = [fill(&world, 0, 0..1, 100_000)];
     let backend = world.client();
@@ -135,7 +136,7 @@ fn a_page_that_grows_after_its_rejection_is_complete() {
 
 // API-240
 #[test]
-fn a_page_needs_no_memory_for_the_shards_beyond_its_limit() {
+fn query_reserves_no_memory_for_shards_whose_envelopes_fall_beyond_the_limit() {
     let world = World::new(8);
     let topics = Vec::from_iter((0..8).map(|shard| fill(&world, shard, 0..2, 25_000)));
     let backend = world.client();

@@ -1,4 +1,4 @@
-//! A test client for push: one recipient, and the caller who registers it.
+//! A test client for push notifications, which represents one recipient and the caller that registers it.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -23,7 +23,7 @@ use super::{
 
 pub(crate) const HOUR_MS: u64 = 3_600_000;
 
-/// The generator of P-256, which is a valid public key.
+/// The generator point of the P-256 curve, which serves as a valid public key.
 const P256DH: &str = "046b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296\
                       4fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5";
 
@@ -50,7 +50,7 @@ pub(crate) struct Recipient<'a> {
 }
 
 impl World {
-    /// A recipient that is not registered yet. It has a host and a caller of its own.
+    /// Creates an unregistered recipient with its own host and its own caller.
     pub(crate) fn recipient(&self, number: u16) -> Recipient<'_> {
         Recipient {
             world: self,
@@ -61,12 +61,12 @@ impl World {
         }
     }
 
-    /// A registered webhook that has subscribed to `topic`.
+    /// Registers a webhook recipient and subscribes it to `topic`.
     pub(crate) fn webhook(&self, number: u16, topic: &[u8]) -> Recipient<'_> {
         self.recipient(number).with_subscription(topic)
     }
 
-    /// A registered browser that has subscribed to `topic`.
+    /// Registers a browser (Web Push) recipient and subscribes it to `topic`.
     pub(crate) fn browser(&self, number: u16, topic: &[u8]) -> Recipient<'_> {
         let browser = self
             .recipient(number)
@@ -160,7 +160,7 @@ impl Recipient<'_> {
         self.call::<Unregister>(&request).map(drop)
     }
 
-    /// Renews the recipient, if it exists.
+    /// Returns whether the recipient is registered. As a side effect, this renews its registration.
     pub(crate) fn exists(&self) -> bool {
         self.update(Vec::new(), &[]).is_ok()
     }
@@ -173,7 +173,7 @@ impl Recipient<'_> {
         self.world.receivers().arrivals(&self.url)
     }
 
-    /// The sequence id of each attempt so far.
+    /// Returns the sequence id of each delivery attempt received so far.
     pub(crate) fn pushed_ids(&self) -> Vec<u64> {
         self.arrivals()
             .iter()

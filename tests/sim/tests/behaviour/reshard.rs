@@ -1,4 +1,4 @@
-//! Tests that a reshard changes nothing that a client can see.
+//! Tests that a reshard preserves all state that is visible to clients.
 
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::builder::{ActionSpec, EthereumAccountSigner, Signer as _};
@@ -14,11 +14,11 @@ use super::{
     world::{CallFate, World},
 };
 
-/// Enough groups to have one on each of four shards.
+/// The number of groups in a test, which is enough to put at least one on each of four shards.
 pub(crate) const GROUPS: u32 = 12;
 
 impl World {
-    /// Repeats the command until it reports `stage`.
+    /// Repeats the `reshard` command until it reports `stage`.
     pub(crate) fn reshard_until(&self, shards: u32, stage: &str) -> Result<(), Status> {
         while self.run_command("reshard", &json!({ "shards": shards }))?["stage"] != stage {}
         Ok(())
@@ -35,8 +35,8 @@ impl World {
         self.run_command("abort-reshard", &Value::Null)
     }
 
-    /// Asserts that each group has `count` envelopes and takes another, and that no object is left in a
-    /// reshard.
+    /// Asserts that no object is still resharding, and that each group has `count` envelopes and accepts
+    /// another.
     #[track_caller]
     pub(crate) fn assert_settled(&self, shards: u32, count: usize, case: &str) {
         let status = self.run_command("status", &Value::Null).expect("a status");
@@ -52,7 +52,7 @@ impl World {
         assert!(every_log(self).iter().all(|log| log.len() == count + 1), "{case}");
     }
 
-    /// Runs a reshard whose command dies when all parents are frozen.
+    /// Runs a reshard, and makes its command fail once all parent shards are frozen.
     pub(crate) fn reshard_until_frozen(&self, shards: u32) {
         self.reshard_until(shards, "catching-up").expect("copied");
         // Shard 0's next steps are `Send`, `Freeze` and `Drain`.
@@ -61,8 +61,8 @@ impl World {
         self.clear_faults();
     }
 
-    /// Loses every call to `object` from the step with this `number` on. It counts the steps of shard 0,
-    /// from 1.
+    /// Drops every call to `object`, starting at reshard step `number`. Steps are the `reshard` calls to
+    /// shard 0, numbered from 1.
     pub(crate) fn lose_steps(&self, object: ObjectName, number: usize) {
         let mut steps = 0;
         self.on_call(move |to, method| {
@@ -87,7 +87,7 @@ pub(crate) fn every_log(world: &World) -> Vec<Vec<ServerEnvelope>> {
 
 // API-222, API-289
 #[test]
-fn envelopes_keep_their_ids_and_new_ones_are_higher_under_the_same_router_instance() {
+fn reshard_preserves_envelope_ids_id_order_and_the_router_instance() {
     let world = World::new(1);
     let instance = world.status().router_instance_id;
     for shards in [4, 16, 64] {
@@ -109,7 +109,7 @@ fn envelopes_keep_their_ids_and_new_ones_are_higher_under_the_same_router_instan
 
 // API-270, API-296
 #[test]
-fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
+fn reshard_preserves_identity_logs_identifiers_and_handles() {
     const HANDLES: [&str; 6] = ["alice", "bobby", "carol", "david", "erika", "frank"];
     let world = World::new(1);
     let owners = [1, 2, 3, 4, 5, 6].map(EthereumAccountSigner::new);
@@ -136,7 +136,7 @@ fn identity_logs_identifiers_and_handles_are_found_on_their_new_shards() {
 
 // PUSH-257
 #[test]
-fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work() {
+fn reshard_delivers_pending_pushes_once_and_old_and_new_subscriptions_work() {
     for parent_forgets in [false, true] {
         let world = World::with_configuration(with_webhooks(1));
         let subscribe = |first: u16| {
@@ -148,7 +148,8 @@ fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work
             .publish(message_for_every_group("listed"))
             .expect("published"));
         world.reshard(4);
-        // Parent and child both list a moved push. Without the parent's list, each child's must be enough.
+        // A pending push for a moved topic is recorded in both the parent and the child shard. If the
+        // parent's records are deleted, the child's record must be enough to deliver it.
         let is_forgotten = |n: usize| {
             parent_forgets && ShardRouting::initial(4).shard_for(&group_topic(&group(n as u32))) == 0
         };
@@ -173,7 +174,7 @@ fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work
 }
 
 #[test]
-fn the_pause_rejects_writes_serves_reads_and_ends_the_streams_of_the_old_count() {
+fn reshard_pause_rejects_writes_but_serves_reads_and_the_switch_closes_streams() {
     let world = World::with_configuration(with_webhooks(2));
     world
         .publish(message_for_every_group("before"))
@@ -215,7 +216,7 @@ fn the_pause_rejects_writes_serves_reads_and_ends_the_streams_of_the_old_count()
 
 // API-220
 #[test]
-fn a_publish_across_shards_that_was_decided_before_the_pause_arrives_whole() {
+fn reshard_fully_applies_a_cross_shard_publish_decided_before_the_pause() {
     let world = World::new(2);
     world.on_method("apply", CallFate::LoseRequest);
     assert_eq!(
@@ -229,7 +230,7 @@ fn a_publish_across_shards_that_was_decided_before_the_pause_arrives_whole() {
 }
 
 #[test]
-fn a_shard_of_many_pages_shrinks_with_its_share_although_every_step_arrives_twice() {
+fn reshard_frees_the_storage_of_moved_rows_even_if_every_step_is_duplicated() {
     let world = World::new(1);
     for batch in 0..30 {
         let envelopes = (0..100).map(|n| message(&group(n % GROUPS), &format!("{batch} {n}")));
@@ -255,7 +256,7 @@ fn a_shard_of_many_pages_shrinks_with_its_share_although_every_step_arrives_twic
 }
 
 #[test]
-fn archived_bodies_stay_where_they_are_in_the_copy_and_end_with_their_own_shard() {
+fn reshard_keeps_archived_bodies_readable_and_child_shards_copy_them_afterwards() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..45);
@@ -288,7 +289,7 @@ fn archived_bodies_stay_where_they_are_in_the_copy_and_end_with_their_own_shard(
 }
 
 #[test]
-fn a_lender_keeps_its_segments_for_a_child_that_cannot_copy_them() {
+fn parent_shard_keeps_its_archive_segments_while_a_child_has_not_copied_them() {
     let world = world_with(true, |_| {});
     fill(&world, 0..45);
     assert_archived_after(&world, 2);

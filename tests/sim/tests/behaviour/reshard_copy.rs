@@ -1,5 +1,6 @@
-//! Tests that a deployment serves while a reshard copies it, and that the children get every change. At each
-//! switch, the simulation also compares their rows with their parents'.
+//! Tests that a deployment keeps serving while a reshard copies its data, and that the child shards receive
+//! every change. Whenever a reshard switches to the new shards, the simulation also compares their rows with
+//! those of their parents.
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::{Configuration, host::ABORT_AFTER_MS, platform::ObjectName};
@@ -13,7 +14,8 @@ use super::{
     world::{CallFate, World},
 };
 
-/// One shard with an envelope in each group, whose pages have this many rows.
+/// Creates a one-shard deployment with an envelope in each group. A reshard copies it in pages of `rows`
+/// rows.
 fn world_with_page_rows(rows: u32) -> World {
     let world = world_with(false, |configuration| configuration.reshard_page_rows = rows);
     world
@@ -35,7 +37,7 @@ fn count_rows(world: &World, rows: &str) -> u64 {
         .expect("a count")
 }
 
-/// Lets shard 1 write the next page of a reshard to two shards, and loses its answer.
+/// Lets shard 1 write the next page of a reshard to two shards, but drops its response.
 fn lose_next_response(world: &World) {
     world.on_call(|to, _| match to {
         ObjectName::Shard(1) => CallFate::LoseResponse,
@@ -54,7 +56,7 @@ fn assert_reshard_keeps_logs(world: &World, shards: u32) {
 
 // API-222, API-254
 #[test]
-fn publishes_and_streams_go_on_while_the_command_copies_dies_and_is_given_up() {
+fn publishes_and_streams_keep_working_during_a_reshard_copy_and_after_it_is_aborted() {
     let world = world_with_page_rows(2);
     let mut stream = world
         .subscribe(vec![topic_query(&group_topic(&group(0)), 0)])
@@ -82,7 +84,7 @@ fn publishes_and_streams_go_on_while_the_command_copies_dies_and_is_given_up() {
 }
 
 #[test]
-fn a_worker_that_guesses_the_new_count_is_served_during_the_copy() {
+fn worker_configured_with_the_new_shard_count_still_serves_during_the_copy() {
     let world = world_with_page_rows(1_000);
     world.redeploy(Configuration {
         shard_count: 4,
@@ -101,7 +103,7 @@ fn a_worker_that_guesses_the_new_count_is_served_during_the_copy() {
 
 // API-222
 #[test]
-fn a_repeated_page_of_the_snapshot_loses_nothing_although_its_rows_have_changed() {
+fn resending_a_snapshot_page_loses_no_data_even_if_its_rows_have_changed() {
     let world = world_with_page_rows(6);
     world.reshard_until(2, "copying").expect("begun");
     lose_next_response(&world);
@@ -111,7 +113,7 @@ fn a_repeated_page_of_the_snapshot_loses_nothing_although_its_rows_have_changed(
 
 // API-222
 #[test]
-fn a_repeated_page_of_changes_loses_none_that_came_in_between() {
+fn resending_a_page_of_changes_loses_no_changes_made_between_the_attempts() {
     let world = world_with_page_rows(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
     world.publish(message_for_every_group("sent")).expect("published");
@@ -125,7 +127,7 @@ fn a_repeated_page_of_changes_loses_none_that_came_in_between() {
 
 // API-222
 #[test]
-fn a_deleted_envelope_stays_deleted_or_returns_with_its_new_id() {
+fn reshard_preserves_deletions_and_republishes_made_during_the_copy() {
     let world = world_with_page_rows(2);
     world.publish(message_for_every_group("gone")).expect("published");
     world.reshard_until(4, "catching-up").expect("copied");
@@ -138,7 +140,7 @@ fn a_deleted_envelope_stays_deleted_or_returns_with_its_new_id() {
 
 // API-220, PUSH-257
 #[test]
-fn the_alarm_finishes_publishes_and_hands_over_pushes_during_the_copy() {
+fn alarm_completes_pending_publishes_and_pushes_during_the_copy() {
     for lost in ["apply", "hand_over"] {
         let world = World::with_configuration(with_webhooks(2));
         world.reshard_until(4, "copying").expect("begun");
@@ -161,7 +163,8 @@ fn the_alarm_finishes_publishes_and_hands_over_pushes_during_the_copy() {
     }
 }
 
-/// Lets days pass in a reshard whose command lives, and cannot reach shard 1.
+/// Advances the clock by about `days` days during a reshard. The command keeps retrying, so the reshard is
+/// not aborted, but every response from shard 1 is lost.
 fn copy_for_days(world: &World, days: u64) {
     let wait_ms = ABORT_AFTER_MS - 1;
     for _ in 0..days * DAY_MS / wait_ms {
@@ -171,7 +174,7 @@ fn copy_for_days(world: &World, days: u64) {
 }
 
 #[test]
-fn bodies_move_to_the_archive_during_the_copy() {
+fn archiving_continues_during_a_reshard_copy() {
     let world = world_with(true, |_| {});
     fill(&world, 0..45);
     let before = logs(&world);
@@ -185,7 +188,7 @@ fn bodies_move_to_the_archive_during_the_copy() {
 
 // OPS-001
 #[test]
-fn expiry_rests_during_the_copy_and_resumes_when_it_is_given_up() {
+fn expiry_is_suspended_during_the_copy_and_resumes_when_the_reshard_is_aborted() {
     let world = world_with(false, |configuration| configuration.retention.group_message = 60);
     world.publish_text(&group(0), "old");
     world.publish_text(&group(0), "newest");
@@ -198,7 +201,7 @@ fn expiry_rests_during_the_copy_and_resumes_when_it_is_given_up() {
 }
 
 #[test]
-fn a_parent_rests_twice_as_long_as_its_page_took() {
+fn parent_shard_idles_for_twice_as_long_as_it_took_to_send_a_page() {
     let world = world_with_page_rows(2);
     world.reshard_until(2, "copying").expect("begun");
     world.hold_syncs(SHARD, true);
@@ -213,7 +216,7 @@ fn a_parent_rests_twice_as_long_as_its_page_took() {
 }
 
 #[test]
-fn a_few_large_changes_are_sent_before_the_pause() {
+fn reshard_does_not_pause_publishes_while_a_few_large_changes_remain_unsent() {
     let world = world_with_page_rows(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
     (0..4).for_each(|batch| fill(&world, batch * 90..(batch + 1) * 90));
@@ -228,7 +231,7 @@ fn a_few_large_changes_are_sent_before_the_pause() {
 }
 
 #[test]
-fn a_page_of_changes_costs_no_more_in_a_longer_log() {
+fn sql_cost_of_a_page_of_changes_does_not_grow_with_the_change_log() {
     let [short, long] = [2, 20].map(|batches| {
         let world = world_with_page_rows(5);
         world.reshard_until(2, "catching-up").expect("copied");
@@ -236,7 +239,8 @@ fn a_page_of_changes_costs_no_more_in_a_longer_log() {
             let envelopes = (0..100).map(|n| message(&group(0), &format!("{batch} {n}")));
             world.publish(envelopes.collect()).expect("published");
         }
-        // The first page of a round counts the log.
+        // The first page of a round also counts the entries in the change log, so leave it out of the
+        // measurement.
         world.reshard_until(2, "catching-up").expect("counted");
         let before = world.sql_instructions(SHARD);
         world.reshard_until(2, "catching-up").expect("sent");
@@ -246,7 +250,7 @@ fn a_page_of_changes_costs_no_more_in_a_longer_log() {
 }
 
 #[test]
-fn a_page_of_the_snapshot_costs_no_more_after_more_new_or_changed_rows() {
+fn sql_cost_of_a_snapshot_page_does_not_grow_with_new_or_changed_rows() {
     let cost = |batches: u32, are_new: bool| {
         let world = world_with_page_rows(5);
         let publish = || {
@@ -256,7 +260,7 @@ fn a_page_of_the_snapshot_costs_no_more_after_more_new_or_changed_rows() {
             }
         };
         if are_new {
-            // Keeps the measured pages within the snapshot.
+            // Add enough rows that the measured pages are still part of the snapshot.
             world
                 .publish(message_for_every_group("second"))
                 .expect("published");
@@ -268,7 +272,7 @@ fn a_page_of_the_snapshot_costs_no_more_after_more_new_or_changed_rows() {
         } else {
             publish();
             world.reshard_until(2, "copying").expect("begun");
-            // The archive changes a run of neighbours too.
+            // Update a range of adjacent rows, as archiving does.
             world.run_sql(SHARD, "UPDATE envelope SET body = body");
         }
         let before = world.sql_instructions(SHARD);
@@ -280,7 +284,7 @@ fn a_page_of_the_snapshot_costs_no_more_after_more_new_or_changed_rows() {
 }
 
 #[test]
-fn a_copy_that_cannot_catch_up_pauses_only_if_the_operator_accepts_that() {
+fn reshard_that_cannot_catch_up_pauses_publishes_only_with_accept_pause() {
     let world = world_with_page_rows(1);
     world.reshard_until(2, "catching-up").expect("copied");
     let race = |request: Value| {
@@ -306,7 +310,7 @@ fn a_copy_that_cannot_catch_up_pauses_only_if_the_operator_accepts_that() {
 }
 
 #[test]
-fn an_upgrade_during_the_copy_fails_the_reshard_and_no_publish() {
+fn schema_change_during_the_copy_fails_the_reshard_but_not_publishes() {
     let world = world_with_page_rows(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
     world.run_sql(SHARD, "ALTER TABLE claim ADD COLUMN later INTEGER");
@@ -320,11 +324,11 @@ fn an_upgrade_during_the_copy_fails_the_reshard_and_no_publish() {
 
 // API-222
 #[test]
-fn a_parent_that_cannot_open_drops_its_triggers_and_never_switches_without_them() {
+fn parent_shard_that_fails_to_open_drops_its_triggers_and_fails_the_reshard() {
     let world = world_with_page_rows(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
-    // No release has a migration that the triggers could block, so another failure of the migration stands
-    // in.
+    // The reshard's triggers do not block any released migration, so simulate a blocked migration by making
+    // it fail in another way.
     world.run_sql(SHARD, "INSERT INTO migration VALUES (99)");
     assert_eq!(
         error_code(world.publish(message_for_every_group("refused"))),
@@ -344,7 +348,7 @@ fn a_parent_that_cannot_open_drops_its_triggers_and_never_switches_without_them(
 }
 
 #[test]
-fn a_deletion_that_the_switch_overtakes_succeeds_only_where_it_has_deleted() {
+fn delete_topic_racing_with_the_shard_switch_reports_success_only_if_the_topic_was_deleted() {
     let world = world_with_page_rows(1_000);
     world.on_method("layout", CallFate::HoldResponse);
     let deletions = Vec::from_iter((0..GROUPS).map(|n| {

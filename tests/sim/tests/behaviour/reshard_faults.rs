@@ -1,4 +1,4 @@
-//! Tests that a reshard is finished or given up, wherever its command or an object fails.
+//! Tests that a reshard either completes or is aborted, no matter when its command or an object fails.
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::{
@@ -14,11 +14,12 @@ use super::{
     world::{CallFate, World},
 };
 
-/// Enough for shard 0 to switch the others, to prune a small deployment, and to end the reshard.
+/// Enough time for shard 0 to switch the other shards to the new layout, prune a small deployment, and finish
+/// the reshard.
 const FINISH_MS: u64 = 4 * FINISH_AFTER_MS;
 
 impl World {
-    /// Ends every object's run, as when the runtime is killed, and mends the network.
+    /// Restarts every object, as if the runtime had been killed, and clears all injected faults.
     fn kill_runtime(&self) {
         self.redeploy((*self.configuration()).clone());
         self.clear_faults();
@@ -29,7 +30,7 @@ impl World {
         serde_json::from_value(status["shards"].clone()).expect("a count")
     }
 
-    /// Loses every step of a reshard after the first `delivered`.
+    /// Delivers the first `delivered` reshard calls and drops all later ones.
     fn lose_steps_after(&self, delivered: usize) {
         let mut calls = 0;
         self.on_call(move |_, method| {
@@ -42,7 +43,8 @@ impl World {
     }
 }
 
-/// A deployment of two shards in which shard 0 has switched to four, and shard 3 has not.
+/// Creates a deployment that is partway through a reshard from two shards to four: shard 0 has switched to
+/// the new layout, but shard 3 has not.
 fn half_switched_world() -> World {
     let world = World::new(2);
     world
@@ -56,7 +58,7 @@ fn half_switched_world() -> World {
 }
 
 #[test]
-fn the_deployment_finishes_although_its_own_attempt_dies_at_any_call() {
+fn deployment_finishes_an_abandoned_reshard_even_if_its_takeover_fails_at_any_call() {
     for delivered in 0..16 {
         let world = half_switched_world();
         world.lose_steps_after(delivered);
@@ -68,7 +70,7 @@ fn the_deployment_finishes_although_its_own_attempt_dies_at_any_call() {
 }
 
 #[test]
-fn the_deployment_keeps_trying_while_a_new_shard_does_not_answer() {
+fn deployment_retries_finishing_a_reshard_while_a_new_shard_is_unreachable() {
     let world = half_switched_world();
     world.advance_ms(600_000);
     let attempts = world.call_count(ObjectName::Shard(3), "reshard") as u64;
@@ -82,7 +84,7 @@ fn the_deployment_keeps_trying_while_a_new_shard_does_not_answer() {
 }
 
 #[test]
-fn the_deployment_gives_up_a_pause_that_cannot_end_although_the_command_keeps_trying() {
+fn deployment_aborts_a_reshard_stuck_in_the_pause_even_if_the_command_keeps_retrying() {
     let world = World::new(2);
     world.reshard_until_frozen(4);
     world.lose_steps(ObjectName::Shard(1), 0);
@@ -96,7 +98,7 @@ fn the_deployment_gives_up_a_pause_that_cannot_end_although_the_command_keeps_tr
 }
 
 #[test]
-fn the_pause_waits_one_round_trip_for_all_decided_publishes() {
+fn reshard_pause_applies_all_decided_publishes_in_one_round_trip() {
     let world = World::new(2);
     world.reshard_until(4, "catching-up").expect("copied");
     world.on_method("apply", CallFate::LoseRequest);
@@ -114,7 +116,7 @@ fn the_pause_waits_one_round_trip_for_all_decided_publishes() {
 }
 
 #[test]
-fn no_pause_begins_while_a_new_object_does_not_answer() {
+fn reshard_does_not_pause_publishes_while_a_new_shard_or_sequencer_is_unreachable() {
     for object in [ObjectName::Sequencer, ObjectName::Shard(1)] {
         let world = World::new(1);
         world.reshard_until(2, "catching-up").expect("copied");
@@ -127,7 +129,7 @@ fn no_pause_begins_while_a_new_object_does_not_answer() {
 }
 
 #[test]
-fn a_clock_that_goes_back_delays_the_end_only_until_the_next_call() {
+fn abandoned_reshard_finishes_after_the_next_call_if_the_clock_jumps_back() {
     let world = half_switched_world();
     world.clear_faults();
     world.set_clock_ns(world.now_ns() - DAY_MS * 1_000_000);
@@ -137,7 +139,7 @@ fn a_clock_that_goes_back_delays_the_end_only_until_the_next_call() {
 }
 
 #[test]
-fn giving_up_that_dies_at_any_call_is_finished_by_the_deployment() {
+fn deployment_completes_a_reshard_abort_that_is_interrupted_at_any_call() {
     for delivered in 1.. {
         let world = World::new(2);
         world.reshard_until_frozen(4);
@@ -153,7 +155,7 @@ fn giving_up_that_dies_at_any_call_is_finished_by_the_deployment() {
 }
 
 #[test]
-fn a_command_keeps_its_reshard_while_it_waits_for_a_slow_shard() {
+fn reshard_does_not_time_out_while_its_command_retries_an_unreachable_shard() {
     let world = World::new(2);
     let mut request = json!({ "shards": 4 });
     request["id"] = world.run_command("reshard", &request).expect("begun")["id"].take();
@@ -173,7 +175,7 @@ fn a_command_keeps_its_reshard_while_it_waits_for_a_slow_shard() {
 }
 
 #[test]
-fn a_running_command_does_not_begin_again_what_another_has_given_up() {
+fn running_reshard_command_does_not_restart_an_aborted_reshard() {
     let world = World::new(1);
     let mut request = json!({ "shards": 2 });
     request["id"] = world.run_command("reshard", &request).expect("begun")["id"].take();
@@ -185,7 +187,7 @@ fn a_running_command_does_not_begin_again_what_another_has_given_up() {
 }
 
 #[test]
-fn giving_up_ends_the_pause_although_a_new_shard_does_not_answer() {
+fn aborting_a_reshard_resumes_publishes_even_if_a_new_shard_is_unreachable() {
     let world = World::new(1);
     world.reshard_until_frozen(2);
     world.lose_steps(ObjectName::Shard(1), 0);
@@ -194,7 +196,8 @@ fn giving_up_ends_the_pause_although_a_new_shard_does_not_answer() {
         .publish(message_for_every_group("served"))
         .expect("published");
     world.clear_faults();
-    // Nothing may advise `reshard` now, because that would begin anew what the operator has given up.
+    // The status must not suggest running `reshard` now, because that would restart the reshard that the
+    // operator has just aborted.
     let status = world
         .run_command("status", &Value::Null)
         .expect("a status")
@@ -215,7 +218,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_reshard_that_breaks_off_at_any_call_loses_nothing_and_can_be_finished_or_given_up() {
+    fn reshard_interrupted_at_any_call_loses_no_data_and_can_be_finished_or_aborted() {
         for (from, to, gives_up) in [(1, 3, false), (1, 3, true), (2, 4, false), (2, 4, true)] {
             for delivered in 0.. {
                 let world = World::new(from);
@@ -254,7 +257,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_reshard_whose_command_and_runtime_die_at_any_call_is_finished_or_given_up_by_the_deployment() {
+    fn deployment_finishes_or_aborts_a_reshard_after_a_crash_at_any_call() {
         for (from, to) in [(1, 3), (2, 4)] {
             let mut finished = 0;
             for delivered in 0.. {
@@ -272,7 +275,7 @@ mod thorough {
                     false => world.stored_shard_count(),
                 };
                 world.kill_runtime();
-                // No call wakes an object meanwhile.
+                // No calls arrive during this time, so the objects have to wake up on their own.
                 world.advance_ms(if shards == to {
                     FINISH_MS
                 } else {

@@ -1,4 +1,4 @@
-//! Tests that a restore is all or nothing for callers, and that they can tell it has happened.
+//! Tests that a restore appears atomic to callers, and that callers can detect that it has happened.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ fn publish_to_every_shard(world: &World, text: &str) -> Vec<u64> {
     ids(&world.publish(envelopes.collect()).expect("published"))
 }
 
-/// The number of envelopes on each shard that answers.
+/// Returns the number of envelopes in the test topic of each shard, skipping shards whose query fails.
 fn counts(world: &World) -> Vec<usize> {
     let read = |shard| {
         world.query(
@@ -32,7 +32,7 @@ fn counts(world: &World) -> Vec<usize> {
 }
 
 #[test]
-fn a_restore_brings_back_the_envelopes_under_a_new_router_instance_and_reuses_no_id() {
+fn restore_recovers_envelopes_changes_the_router_instance_and_does_not_reuse_ids() {
     for shards in [1, 4] {
         let world = World::new(shards);
         publish_to_every_shard(&world, "kept");
@@ -68,7 +68,7 @@ fn a_restore_brings_back_the_envelopes_under_a_new_router_instance_and_reuses_no
 }
 
 #[test]
-fn a_restore_that_breaks_off_at_any_call_mixes_no_states_and_can_run_again() {
+fn restore_interrupted_at_any_call_exposes_no_mixed_state_and_can_be_retried() {
     let world = World::new(2);
     publish_to_every_shard(&world, "kept");
     let backup = world.back_up();
@@ -104,7 +104,7 @@ fn a_restore_that_breaks_off_at_any_call_mixes_no_states_and_can_run_again() {
 }
 
 #[test]
-fn a_restore_whose_command_and_runtime_die_while_the_objects_start_is_finished_by_the_deployment() {
+fn deployment_finishes_a_restore_that_crashes_while_restarting_the_objects() {
     for shards in [1, 3] {
         let world = World::new(shards);
         publish_to_every_shard(&world, "kept");
@@ -137,8 +137,8 @@ fn a_restore_whose_command_and_runtime_die_while_the_objects_start_is_finished_b
 }
 
 #[test]
-fn every_step_of_a_backup_and_a_restore_may_arrive_twice() {
-    // The seed decides which copy of a call runs first.
+fn backup_and_restore_succeed_when_every_call_is_duplicated() {
+    // The seed determines which copy of a duplicated call runs first.
     for seed in 1..=8 {
         let world = World::with_seed(with_shards(2), seed);
         publish_to_every_shard(&world, "kept");
@@ -151,7 +151,7 @@ fn every_step_of_a_backup_and_a_restore_may_arrive_twice() {
 }
 
 #[test]
-fn a_restore_ends_the_publishes_and_streams_that_began_before_it() {
+fn restore_fails_in_flight_publishes_and_open_streams_with_unavailable() {
     let world = World::new(2);
     publish_to_every_shard(&world, "kept");
     let backup = world.back_up();
@@ -176,7 +176,7 @@ fn a_restore_ends_the_publishes_and_streams_that_began_before_it() {
 }
 
 #[test]
-fn a_backup_that_does_not_fit_is_rejected_before_anything_stops() {
+fn restore_rejects_an_incompatible_backup_without_interrupting_service() {
     let world = World::new(2);
     let mut manifest = world.back_up().manifest;
     manifest["hasFiles"] = true.into();
@@ -201,7 +201,7 @@ fn a_backup_that_does_not_fit_is_rejected_before_anything_stops() {
 }
 
 #[test]
-fn a_new_deployment_with_one_shard_takes_the_shard_count_of_the_backup() {
+fn restoring_into_a_new_one_shard_deployment_adopts_the_backups_shard_count() {
     let world = World::new(4);
     let new = World::new(1);
     publish_to_every_shard(&world, "kept");
@@ -224,7 +224,7 @@ fn a_new_deployment_with_one_shard_takes_the_shard_count_of_the_backup() {
 }
 
 #[test]
-fn a_damaged_foreign_or_missing_page_is_rejected() {
+fn restore_rejects_corrupt_mismatched_and_missing_pages() {
     let world = World::new(1);
     for letter in ["a", "b", "c"] {
         publish_to_every_shard(&world, &letter.repeat(600_000));
@@ -263,7 +263,7 @@ fn a_damaged_foreign_or_missing_page_is_rejected() {
 }
 
 #[test]
-fn a_shard_that_cannot_open_can_be_restored() {
+fn restore_recovers_a_shard_whose_database_fails_to_open() {
     let world = World::new(1);
     publish_to_every_shard(&world, "kept");
     let backup = world.back_up();

@@ -1,4 +1,4 @@
-//! Tests that a restore brings back its backup's number of shards, and leaves nothing of the other shards.
+//! Tests that a restore adopts the backup's shard count, and leaves no data behind on surplus shards.
 
 use conclave_proto::xmtp::backend::v1::ServerEnvelope;
 use conclave_topiclog::platform::ObjectName;
@@ -12,18 +12,19 @@ use super::{
     world::{CallFate, World},
 };
 
-/// Higher than any id that a restore derives from the clock.
+/// A sequence id higher than any that a restore derives from the clock.
 const HIGH_MARK: u64 = 1 << 52;
 
-/// A backup, and the logs that it has.
+/// Creates a backup of a deployment with `shards` shards, and returns it with the topic logs that it
+/// contains.
 fn backup_with_shards(shards: u32) -> (Backup, Vec<Vec<ServerEnvelope>>) {
     let world = World::new(shards);
     world.publish(message_for_every_group("kept")).expect("published");
     (world.back_up(), every_log(&world))
 }
 
-/// A deployment that has used the ids up to [`HIGH_MARK`]. Each of its Workers first assumes `shards`, also
-/// after a restore.
+/// Creates a deployment that has allocated ids up to [`HIGH_MARK`]. Each of its Workers initially assumes
+/// that there are `shards` shards, even after a restore.
 fn used_world(shards: u32) -> World {
     let world = World::new(shards);
     world.publish(message_for_every_group("lost")).expect("published");
@@ -36,8 +37,8 @@ fn used_world(shards: u32) -> World {
     world
 }
 
-/// Asserts that a [`used_world`] has only the logs `kept`, reuses no id, and can grow into the shards that
-/// were left over.
+/// Asserts that a restored [`used_world`] contains exactly the logs in `kept`, does not reuse ids, and can be
+/// resharded onto the surplus shards.
 #[track_caller]
 fn assert_restored(world: &World, shards: u32, kept: &[Vec<ServerEnvelope>], case: &str) {
     assert_eq!(world.status().shard_count, shards, "{case}");
@@ -50,7 +51,7 @@ fn assert_restored(world: &World, shards: u32, kept: &[Vec<ServerEnvelope>], cas
 }
 
 #[test]
-fn a_used_deployment_takes_a_backup_with_more_shards() {
+fn non_empty_deployment_can_restore_a_backup_with_more_shards() {
     let (backup, kept) = backup_with_shards(4);
     for present in [1, 3] {
         let world = used_world(present);
@@ -60,7 +61,7 @@ fn a_used_deployment_takes_a_backup_with_more_shards() {
 }
 
 #[test]
-fn a_used_deployment_takes_a_backup_with_fewer_shards_even_if_every_step_arrives_twice() {
+fn non_empty_deployment_can_restore_a_backup_with_fewer_shards_despite_duplicated_calls() {
     for shards in [1, 2] {
         let (backup, kept) = backup_with_shards(shards);
         let world = used_world(4);
@@ -77,7 +78,7 @@ fn a_used_deployment_takes_a_backup_with_fewer_shards_even_if_every_step_arrives
 }
 
 #[test]
-fn the_surplus_shards_are_found_although_shard_0_has_lost_their_number() {
+fn restore_clears_surplus_shards_even_if_shard_0_has_lost_the_shard_count() {
     let (backup, kept) = backup_with_shards(1);
     let world = used_world(1);
     world.reshard(4);
@@ -87,7 +88,7 @@ fn the_surplus_shards_are_found_although_shard_0_has_lost_their_number() {
 }
 
 #[test]
-fn a_backup_from_before_a_reshard_leaves_no_archived_body_of_the_later_shards() {
+fn restoring_a_backup_from_before_a_reshard_deletes_the_archives_of_surplus_shards() {
     for (has_bucket, grows_again) in [(false, false), (true, false), (true, true)] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..9);
@@ -97,7 +98,8 @@ fn a_backup_from_before_a_reshard_leaves_no_archived_body_of_the_later_shards() 
         assert_archived_after(&world, 2);
         world.restore(&backup).expect("restored");
         if grows_again {
-            // The surplus shards have listed their segments by then, and have deleted none.
+            // After this delay, the surplus shards have listed their archive segments but have not deleted
+            // any yet.
             world.advance_ms(60_000);
             world.reshard(4);
         }
@@ -110,7 +112,7 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn a_restore_that_breaks_off_while_objects_stop_or_start_can_be_followed_by_one_with_any_count() {
+    fn interrupted_restore_can_be_followed_by_a_restore_with_any_shard_count() {
         for (present, first, second) in [(1, 3, 1), (1, 2, 2), (3, 2, 1)] {
             let (abandoned, _) = backup_with_shards(first);
             let (backup, kept) = backup_with_shards(second);

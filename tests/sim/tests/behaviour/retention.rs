@@ -1,4 +1,4 @@
-//! Tests that expired envelopes are deleted lazily, without affecting heads or streams.
+//! Tests that expired envelopes are deleted lazily, without affecting topic heads or streams.
 
 use conclave_proto::xmtp::backend::v1::{
     ClientEnvelope, EnvelopeMeta, GroupMessage, client_envelope::Payload,
@@ -17,7 +17,7 @@ use super::{
 
 const HOUR_S: u64 = 3_600;
 
-/// Group messages expire after an hour.
+/// Creates a deployment in which group messages expire after an hour.
 fn world_with(shard_count: u32) -> World {
     let mut configuration = Configuration {
         shard_count,
@@ -29,7 +29,7 @@ fn world_with(shard_count: u32) -> World {
 
 // OPS-001, OPS-002
 #[test]
-fn expired_envelopes_are_deleted_after_their_slack_and_exempt_ones_and_heads_never() {
+fn expired_envelopes_are_deleted_after_a_grace_period_except_commits_and_topic_heads() {
     for shards in [1, 4] {
         let world = world_with(shards);
         let busy = group_on_shard(&world, 0, 1);
@@ -48,7 +48,8 @@ fn expired_envelopes_are_deleted_after_their_slack_and_exempt_ones_and_heads_nev
         world.advance_ms(120_000);
         assert_eq!(stored_ids(&world.read_all(&group_topic(&busy))), [commit, head]);
         assert_eq!(stored_ids(&world.read_all(&group_topic(&quiet))), [only]);
-        // Publishing a deleted envelope stores it as new. A remaining envelope is still a duplicate.
+        // An envelope that is still stored counts as a duplicate, but a deleted one is stored again under a
+        // new id.
         assert_eq!(world.publish_text(&busy, "head"), head);
         assert!(world.publish_text(&busy, "a") > head);
     }
@@ -56,7 +57,7 @@ fn expired_envelopes_are_deleted_after_their_slack_and_exempt_ones_and_heads_nev
 
 // OPS-002
 #[test]
-fn deletion_is_bounded_per_turn_survives_restarts_and_ends() {
+fn retention_pass_deletes_in_bounded_batches_and_finishes_despite_restarts() {
     let world = world_with(1);
     let group = group_on_shard(&world, 0, 1);
     let total = SWEEP_ROWS as usize * 2 + 10;
@@ -80,7 +81,7 @@ fn deletion_is_bounded_per_turn_survives_restarts_and_ends() {
 
 // OPS-002
 #[test]
-fn a_backup_and_a_reshard_continue_the_pass_that_they_interrupt() {
+fn interrupted_retention_pass_resumes_after_a_restore_or_a_reshard() {
     let world = world_with(1);
     let per_group = SWEEP_ROWS as usize / 2;
     let groups = Vec::from_iter((0..8).map(group));
@@ -106,7 +107,7 @@ fn a_backup_and_a_reshard_continue_the_pass_that_they_interrupt() {
 
 // OPS-002
 #[test]
-fn the_status_reports_a_pass_that_has_not_finished_a_day_after_it_was_due() {
+fn status_warns_when_a_retention_pass_is_a_day_overdue() {
     let shard = ObjectName::Shard(0);
     let world = world_with(1);
     let advice = || {
@@ -136,7 +137,7 @@ const KEEPALIVE_MS: u64 = 30_000;
 
 // OPS-002
 #[test]
-fn a_live_stream_goes_on_over_deleted_envelopes() {
+fn live_stream_continues_after_expired_envelopes_are_deleted() {
     for shards in [1, 4] {
         let world = world_with(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -175,14 +176,15 @@ fn a_live_stream_goes_on_over_deleted_envelopes() {
 
 // OPS-002
 #[test]
-fn steady_traffic_causes_one_pass_a_day() {
+fn retention_runs_once_a_day_when_envelopes_expire_at_different_times() {
     let world = world_with(1);
     let group = group_on_shard(&world, 0, 1);
     for n in 0..4 {
         world.publish_text(&group, &n.to_string());
         world.advance_ms(60_000);
     }
-    // All four can be deleted by now, but the first pass ran when only one could.
+    // After this delay, all four envelopes are past their grace period. Only one of them was past it when the
+    // first retention pass ran.
     world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS);
     assert_eq!(world.read_all(&group_topic(&group)).len(), 3);
     world.advance_ms(PASS_INTERVAL_MS);
@@ -191,7 +193,7 @@ fn steady_traffic_causes_one_pass_a_day() {
 
 // OPS-002
 #[test]
-fn a_large_envelope_expires_although_it_is_the_newest_of_its_topic() {
+fn large_envelope_expires_even_if_it_is_the_newest_in_its_topic() {
     let world = world_with(1);
     let large = typed_message(&group(0), APPLICATION, &[7; 3_000]);
     let topic = group_topic(&group(0));
@@ -209,7 +211,7 @@ fn a_large_envelope_expires_although_it_is_the_newest_of_its_topic() {
 }
 
 #[test]
-fn the_commits_of_an_idle_group_end_only_if_the_operator_says_so() {
+fn commits_of_an_idle_group_are_deleted_only_if_an_idle_limit_is_configured() {
     let world = world_with(1);
     let idle = group(0);
     let active = group(1);
@@ -243,7 +245,7 @@ fn the_commits_of_an_idle_group_end_only_if_the_operator_says_so() {
 
 // OPS-002
 #[test]
-fn a_pass_skips_unexpired_rows_in_one_step_and_returns_when_they_expire() {
+fn retention_pass_skips_unexpired_rows_in_one_step_and_deletes_them_once_they_expire() {
     let world = world_with(1);
     for thousand in 0..SKIP_ROWS / 1_000 {
         let welcomes = (0..1_000).map(|n| welcome([1; 32], &format!("{thousand} {n}")));
@@ -258,7 +260,7 @@ fn a_pass_skips_unexpired_rows_in_one_step_and_returns_when_they_expire() {
 }
 
 #[test]
-fn a_conversation_has_its_own_retention_and_an_mls_group_keeps_the_published_one() {
+fn conversation_retention_setting_does_not_apply_to_mls_group_messages() {
     for shards in [1, 4] {
         let mut configuration = with_shards(shards);
         configuration.retention.conversation = Some(HOUR_S);

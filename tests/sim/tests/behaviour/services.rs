@@ -35,7 +35,7 @@ fn unary(world: &World, path: &'static str) -> conclave_topiclog::UnaryResponse 
 }
 
 #[test]
-fn the_published_configuration_is_the_enforced_one() {
+fn get_configuration_returns_the_limits_that_the_backend_enforces() {
     let mut configuration = Configuration {
         identifier: "here".to_owned(),
         shard_count: 16,
@@ -55,7 +55,7 @@ fn the_published_configuration_is_the_enforced_one() {
 }
 
 #[test]
-fn the_configuration_is_not_bound_by_the_response_budget() {
+fn get_configuration_is_exempt_from_the_response_size_limit() {
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_envelope_bytes = 1;
     configuration.limits.max_response_bytes = 257;
@@ -69,7 +69,7 @@ fn the_configuration_is_not_bound_by_the_response_budget() {
 }
 
 #[test]
-fn every_service_shares_one_health() {
+fn health_check_reports_the_same_status_for_every_service() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let check = |service: &str| {
@@ -99,7 +99,7 @@ fn every_service_shares_one_health() {
 }
 
 #[test]
-fn a_deployment_whose_registry_does_not_answer_is_not_serving() {
+fn health_check_reports_not_serving_when_the_registry_is_unreachable() {
     let world = World::new(1);
     world.on_call(|to, _| match to {
         ObjectName::Registry => CallFate::LoseResponse,
@@ -110,7 +110,7 @@ fn a_deployment_whose_registry_does_not_answer_is_not_serving() {
 }
 
 #[test]
-fn a_watch_reports_the_health_now_and_whenever_it_changes() {
+fn health_watch_reports_the_current_status_and_then_each_change() {
     let world = World::new(1);
     let watch = |service: &str| {
         let backend = world.client();
@@ -133,7 +133,7 @@ fn a_watch_reports_the_health_now_and_whenever_it_changes() {
             })
             .expect("a stream")
     };
-    // A watch runs only while it is polled, so give each read time to finish.
+    // A watch only makes progress while it is polled, so give each read time to finish.
     let look = |stream: conclave_topiclog::StreamSession<Worker>| {
         let seen = world.start(async move {
             let mut stream = stream;
@@ -167,7 +167,7 @@ fn a_watch_reports_the_health_now_and_whenever_it_changes() {
 
 // API-281
 #[test]
-fn what_is_called_in_another_way_and_what_does_not_exist_are_unimplemented() {
+fn unary_call_to_a_streaming_or_unknown_method_fails_with_unimplemented() {
     let world = World::new(1);
     for (path, known) in [
         ("/xmtp.backend.v1.SubscriptionService/Subscribe", true),
@@ -202,7 +202,7 @@ fn what_is_called_in_another_way_and_what_does_not_exist_are_unimplemented() {
 }
 
 #[test]
-fn registry_calls_reach_the_registry_as_they_are() {
+fn registry_calls_are_forwarded_to_the_registry_unchanged() {
     let world = World::new(1);
     let backend = world.client();
     let reply = world.run(async move {
@@ -227,7 +227,7 @@ fn registry_calls_reach_the_registry_as_they_are() {
 }
 
 #[test]
-fn the_router_instance_is_the_one_of_the_status() {
+fn get_instance_returns_the_same_router_instance_id_as_the_status() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let instance = world
@@ -238,7 +238,7 @@ fn the_router_instance_is_the_one_of_the_status() {
 }
 
 #[test]
-fn a_request_that_does_not_decode_is_an_invalid_argument() {
+fn undecodable_request_fails_with_invalid_argument() {
     let world = World::new(1);
     for path in [
         "/xmtp.backend.v1.QueryService/Query",
@@ -265,9 +265,10 @@ fn a_request_that_does_not_decode_is_an_invalid_argument() {
     }
 }
 
-/// Push and attachments are off by default, and return the errors that PUSH and ATCH define for that.
+/// Push and attachments are disabled by default, and return the errors that the PUSH and ATCH specifications
+/// define for that case.
 #[test]
-fn push_and_attachments_are_answered_as_by_a_deployment_that_has_none() {
+fn push_and_attachment_rpcs_return_the_specified_errors_when_disabled() {
     let world = World::new(1);
     for (length, rejected) in [(0, true), (31, true), (32, false), (33, true)] {
         let bytes = || Bytes::from(vec![7; length]);

@@ -1,4 +1,4 @@
-//! Tests the Worker's cache of GetSigner.
+//! Tests how the Worker caches GetSigner responses.
 
 use std::rc::Rc;
 
@@ -13,7 +13,7 @@ use super::{
     world::{CallFate, Worker, World},
 };
 
-/// Calls GetSigner, and returns how often the Registry has been asked for it.
+/// Calls GetSigner, and returns the total number of GetSigner calls made to the Registry so far.
 fn call_get_signer(world: &World, backend: &Rc<Backend<Worker>>) -> usize {
     let _ = world.run(call::<GetSigner>(
         backend,
@@ -24,7 +24,7 @@ fn call_get_signer(world: &World, backend: &Rc<Backend<Worker>>) -> usize {
 }
 
 #[test]
-fn the_registry_is_asked_once_in_ten_seconds_and_a_failure_is_not_kept() {
+fn get_signer_caches_a_response_for_ten_seconds_but_does_not_cache_failures() {
     let world = World::new(1);
     let backend = world.client();
     world.on_call(|_, _| CallFate::LoseRequest);
@@ -40,7 +40,7 @@ fn the_registry_is_asked_once_in_ten_seconds_and_a_failure_is_not_kept() {
 }
 
 #[test]
-fn an_answer_from_before_a_change_of_keys_is_not_kept() {
+fn get_signer_does_not_cache_a_response_that_predates_a_key_change() {
     let world = World::new(1);
     let backend = world.client();
     world.on_call(|_, _| CallFate::HoldResponse);
@@ -51,7 +51,7 @@ fn an_answer_from_before_a_change_of_keys_is_not_kept() {
     ));
     world.settle();
     world.clear_faults();
-    // A rotation and a restore end with this.
+    // Simulate a key rotation or a restore, both of which finish by refreshing the access list.
     let changed = Rc::clone(&backend);
     world.run(async move { changed.refresh_access_list().await });
     world.release_responses();

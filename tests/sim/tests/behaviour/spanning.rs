@@ -6,7 +6,7 @@ use conclave_topiclog::platform::ObjectName;
 
 use super::{client::*, world::World};
 
-/// The groups a test publishes to: one on each of the named shards.
+/// Returns one group on each of the given shards.
 fn groups_on_shards(world: &World, shards: &[u32]) -> Vec<GroupId> {
     shards
         .iter()
@@ -18,7 +18,8 @@ fn message_for_each(groups: &[GroupId], text: &str) -> Vec<ClientEnvelope> {
     groups.iter().map(|group| message(group, text)).collect()
 }
 
-/// Asserts that the boundary has reached the last allocated id, so that no id is open.
+/// Asserts that the closed allocation boundary has reached the last allocated id, which means that no id is
+/// still pending.
 fn assert_settled(world: &World) {
     let status = world.status();
     assert_eq!(
@@ -36,7 +37,7 @@ fn assert_visible(world: &World, groups: &[GroupId], metas: &[EnvelopeMeta]) {
 
 // API-220, API-221, API-202, API-212
 #[test]
-fn a_publish_across_shards_is_stored_everywhere_with_one_time_and_answered_in_order() {
+fn cross_shard_publish_stores_all_envelopes_with_one_timestamp_and_responds_in_order() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[3, 0, 2, 1]);
     let mut envelopes = message_for_each(&groups, "x");
@@ -57,7 +58,7 @@ fn a_publish_across_shards_is_stored_everywhere_with_one_time_and_answered_in_or
 
 // API-220, API-212
 #[test]
-fn a_commit_and_its_welcomes_travel_in_one_publish() {
+fn commit_and_its_welcomes_can_be_stored_in_one_cross_shard_publish() {
     let world = World::new(16);
     let group = group(1);
     let mut envelopes = vec![typed_message(&group, COMMIT, b"commit")];
@@ -82,7 +83,7 @@ fn a_commit_and_its_welcomes_travel_in_one_publish() {
 
 // API-222, API-224
 #[test]
-fn a_publish_whose_every_envelope_is_a_duplicate_stores_nothing_and_takes_no_ids() {
+fn cross_shard_publish_of_only_duplicates_allocates_no_ids() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2, 3]);
     let first = world.publish(message_for_each(&groups, "x")).expect("published");
@@ -104,7 +105,7 @@ fn a_publish_whose_every_envelope_is_a_duplicate_stores_nothing_and_takes_no_ids
 
 // API-220, API-221
 #[test]
-fn a_thousand_topics_and_two_thousand_five_hundred_envelopes_are_one_publish() {
+fn one_publish_can_store_2500_envelopes_across_1000_topics() {
     let world = World::new(16);
     let groups: Vec<GroupId> = (0..1_000).map(group).collect();
     let envelopes: Vec<ClientEnvelope> = (0..2_500)
@@ -126,7 +127,7 @@ fn a_thousand_topics_and_two_thousand_five_hundred_envelopes_are_one_publish() {
 
 // API-222
 #[test]
-fn the_same_bytes_from_two_edges_at_once_are_stored_once() {
+fn concurrent_identical_cross_shard_publishes_are_stored_once() {
     for seed in 0..40 {
         let configuration = conclave_topiclog::Configuration {
             shard_count: 4,
@@ -155,7 +156,7 @@ fn the_same_bytes_from_two_edges_at_once_are_stored_once() {
 
 // API-201, API-289
 #[test]
-fn two_publishes_that_span_the_same_shards_in_opposite_order_both_end() {
+fn concurrent_publishes_to_the_same_shards_in_opposite_order_do_not_deadlock() {
     for seed in 0..40 {
         let configuration = conclave_topiclog::Configuration {
             shard_count: 4,
@@ -186,7 +187,7 @@ fn two_publishes_that_span_the_same_shards_in_opposite_order_both_end() {
 
 // API-201
 #[test]
-fn a_prepared_topic_blocks_later_publishes_to_it_and_no_other() {
+fn prepared_publish_blocks_later_publishes_to_its_topic_but_not_to_other_topics() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 2]);
     let other = group_on_shard(&world, 2, 77);
@@ -194,7 +195,7 @@ fn a_prepared_topic_blocks_later_publishes_to_it_and_no_other() {
         .publish(message_for_each(&groups, "warm"))
         .expect("published");
     world.hold_syncs(ObjectName::Shard(0), true);
-    // Prepared on shard 2, and not decided while shard 0 cannot write.
+    // The publish is prepared on shard 2, but cannot be decided while shard 0's disk writes are blocked.
     let spanning = world.start(publish(&world.client(), message_for_each(&groups, "spanning")));
     world.settle();
     let behind = world.start(publish(&world.client(), vec![message(&groups[1], "behind")]));
@@ -214,7 +215,7 @@ fn a_prepared_topic_blocks_later_publishes_to_it_and_no_other() {
 }
 
 #[test]
-fn a_publish_across_shards_that_expects_another_router_instance_stores_nothing() {
+fn cross_shard_publish_rejects_a_router_instance_mismatch_and_stores_nothing() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[1, 2, 3]);
     let instance = world.status().router_instance_id;
@@ -241,7 +242,7 @@ fn a_publish_across_shards_that_expects_another_router_instance_stores_nothing()
 
 // API-220
 #[test]
-fn an_expiry_beyond_the_clock_fails_a_publish_across_shards_everywhere() {
+fn cross_shard_publish_fails_and_stores_nothing_if_an_expiry_time_overflows() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[1, 2]);
     let before = world.now_ns();
@@ -257,7 +258,7 @@ fn an_expiry_beyond_the_clock_fails_a_publish_across_shards_everywhere() {
 }
 
 #[test]
-fn a_publish_across_shards_costs_three_rounds_of_calls() {
+fn publish_across_four_shards_makes_eight_calls() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2, 3]);
     world
@@ -265,6 +266,6 @@ fn a_publish_across_shards_costs_three_rounds_of_calls() {
         .expect("published");
     let before = world.total_call_count();
     world.publish(message_for_each(&groups, "x")).expect("published");
-    // The client's call, three prepares, one allocation, three applies.
+    // Expect the client's call, three `prepare` calls, one `allocate` call and three `apply` calls.
     assert_eq!(world.total_call_count() - before, 8);
 }

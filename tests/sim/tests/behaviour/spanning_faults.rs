@@ -45,13 +45,14 @@ fn count_copies(world: &World, groups: &[GroupId], text: &str) -> Vec<usize> {
     groups.iter().map(count).collect()
 }
 
-/// Whether the shard has no alarm except for retention, which is days away.
+/// Returns whether the shard has no pending alarm other than the retention alarm, which is days away.
 fn is_done(world: &World, shard: u32) -> bool {
     let due = world.alarm_in_ms(ObjectName::Shard(shard));
     due.is_none_or(|due| due > 24 * 60 * 60 * 1_000)
 }
 
-/// Asserts that once faults stop, the publish is stored fully or not at all, and a retry finds that result.
+/// Clears all faults, then asserts that the publish was stored either fully or not at all, and that a retry
+/// is consistent with that result.
 fn assert_recovers(world: &World, groups: &[GroupId], text: &str, returned: Option<Vec<u64>>, what: &str) {
     world.clear_faults();
     world.advance_ms(ALARMS_MS);
@@ -82,8 +83,8 @@ fn assert_recovers(world: &World, groups: &[GroupId], text: &str, returned: Opti
     );
 }
 
-/// Publishes to shards 0, 1 and 2 with a fault after `steps` steps. Returns whether the publish finished
-/// first.
+/// Publishes to shards 0, 1 and 2, injects `fault` after `steps` simulation steps, and asserts that the
+/// deployment recovers. Returns whether the publish finished before the fault.
 fn publish_with_fault_at(steps: usize, seed: u64, fault: impl Fn(&World), what: &str) -> bool {
     let configuration = conclave_topiclog::Configuration {
         shard_count: 4,
@@ -117,7 +118,7 @@ fn publish_with_fault_at(steps: usize, seed: u64, fault: impl Fn(&World), what: 
 
 // API-220, API-203
 #[test]
-fn a_crash_of_coordinator_and_participant_at_any_step_leaves_all_or_nothing() {
+fn publish_is_atomic_when_the_coordinator_and_a_participant_crash_at_any_step() {
     let crash = |world: &World| {
         world.crash(ObjectName::Shard(0));
         world.crash(ObjectName::Shard(2));
@@ -130,7 +131,7 @@ fn a_crash_of_coordinator_and_participant_at_any_step_leaves_all_or_nothing() {
 
 // API-220, API-222, API-224
 #[test]
-fn every_call_may_be_lost_lose_its_answer_or_run_twice() {
+fn cross_shard_publish_recovers_from_any_lost_or_duplicated_call() {
     for fate in [CallFate::LoseRequest, CallFate::LoseResponse, CallFate::Repeat] {
         for method in ["prepare", "apply", "abort", "allocate", "store"] {
             for nth in 0..4 {
@@ -142,7 +143,7 @@ fn every_call_may_be_lost_lose_its_answer_or_run_twice() {
                 let mut seen = 0;
                 world.on_call(move |_, called| {
                     seen += usize::from(called == method);
-                    // With `nth == 3`, the fault hits every call.
+                    // With `nth == 3`, the fault affects every call to `method`.
                     match called == method && (seen == nth + 1 || nth == 3) {
                         true => fate,
                         false => CallFate::Respond,
@@ -166,7 +167,7 @@ fn every_call_may_be_lost_lose_its_answer_or_run_twice() {
 
 // API-220
 #[test]
-fn a_repeated_prepare_gets_the_same_answer_at_once_unless_a_duplicate_was_deleted() {
+fn prepare_is_idempotent_unless_the_stored_copy_of_a_duplicate_has_since_been_deleted() {
     for wait in [false, true] {
         let world = World::new(2);
         let [old, new] = [1, 2].map(|number| group_on_shard(&world, 1, number));
@@ -206,7 +207,7 @@ fn a_repeated_prepare_gets_the_same_answer_at_once_unless_a_duplicate_was_delete
 
 // API-202, API-224
 #[test]
-fn a_publish_is_not_answered_with_success_before_it_is_visible_everywhere() {
+fn cross_shard_publish_does_not_succeed_until_it_is_visible_on_every_shard() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2]);
     world
@@ -218,7 +219,7 @@ fn a_publish_is_not_answered_with_success_before_it_is_visible_everywhere() {
     });
     assert!(world.publish(message_for_each(&groups, "x")).is_err());
     assert_eq!(count_copies(&world, &groups, "x"), [1, 1, 0]);
-    // The publish is decided. The retry waits until the alarm applies it.
+    // The publish is already decided, so the retry waits until the alarm applies it.
     let retry = world.start(publish(&world.client(), message_for_each(&groups, "x")));
     world.settle();
     assert!(retry.take().is_none());
@@ -233,7 +234,7 @@ fn a_publish_is_not_answered_with_success_before_it_is_visible_everywhere() {
 
 // API-220
 #[test]
-fn a_participant_that_asks_too_early_keeps_what_it_prepared() {
+fn participant_keeps_its_prepared_rows_if_the_outcome_is_still_undecided() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2]);
     world
@@ -242,7 +243,8 @@ fn a_participant_that_asks_too_early_keeps_what_it_prepared() {
     world.hold_syncs(ObjectName::Shard(2), true);
     let running = world.start(publish(&world.client(), message_for_each(&groups, "x")));
     world.settle();
-    // Only shard 1 is prepared so far. The first call after its restart makes it ask for the outcome.
+    // Only shard 1 has prepared so far. The first call after its restart makes it query the coordinator for
+    // the outcome.
     world.crash(ObjectName::Shard(1));
     let asked = world.call_count(ObjectName::Shard(0), "outcome");
     assert_eq!(count_copies(&world, &groups[1..2], "x"), [0]);
@@ -255,7 +257,7 @@ fn a_participant_that_asks_too_early_keeps_what_it_prepared() {
 
 // API-203, API-291
 #[test]
-fn the_boundary_stays_below_what_is_decided_and_not_applied_across_restarts() {
+fn allocation_boundary_stays_below_a_decided_but_unapplied_publish_across_restarts() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2]);
     world
@@ -276,7 +278,7 @@ fn the_boundary_stays_below_what_is_decided_and_not_applied_across_restarts() {
     ] {
         crashed.into_iter().for_each(|name| world.crash(name));
         assert_eq!(world.status().closed_allocation_boundary, before);
-        // Another publish on the coordinator must not close the open ids either.
+        // Another publish on the coordinator must not advance the boundary past the pending ids either.
         world.publish_text(&group_on_shard(&world, 0, 5), "another");
         assert_eq!(world.status().closed_allocation_boundary, before);
     }
@@ -288,7 +290,7 @@ fn the_boundary_stays_below_what_is_decided_and_not_applied_across_restarts() {
 
 // API-220
 #[test]
-fn a_prepared_part_outlives_restarts_and_is_released_when_its_coordinator_forgot_it() {
+fn prepared_publish_survives_a_restart_and_is_released_after_a_lost_abort() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2]);
     world
@@ -318,7 +320,7 @@ fn a_prepared_part_outlives_restarts_and_is_released_when_its_coordinator_forgot
 
 // API-220
 #[test]
-fn a_clock_that_is_set_back_does_not_put_off_the_question_how_a_publish_ended() {
+fn setting_the_clock_back_does_not_delay_resolving_a_prepared_publish() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2]);
     world
@@ -341,7 +343,7 @@ fn a_clock_that_is_set_back_does_not_put_off_the_question_how_a_publish_ended() 
 
 // API-220
 #[test]
-fn an_alarm_that_does_not_come_is_made_up_for_by_whoever_calls_the_shard() {
+fn incoming_call_resolves_a_prepared_publish_if_the_shards_alarm_does_not_fire() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2]);
     world
@@ -362,7 +364,7 @@ fn an_alarm_that_does_not_come_is_made_up_for_by_whoever_calls_the_shard() {
 }
 
 #[test]
-fn an_idle_deployment_has_no_alarm_but_for_retention_after_publishes_across_shards() {
+fn completed_cross_shard_publishes_leave_no_alarm_except_for_retention() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2, 3]);
     for n in 0..10 {
@@ -377,7 +379,7 @@ fn an_idle_deployment_has_no_alarm_but_for_retention_after_publishes_across_shar
 }
 
 #[test]
-fn damaged_prepared_rows_give_an_error_that_names_the_damage() {
+fn publish_fails_with_a_descriptive_error_if_prepared_rows_are_corrupt() {
     let world = World::new(4);
     let shard = ObjectName::Shard(1);
     let group = group_on_shard(&world, 1, 0);
@@ -399,7 +401,7 @@ mod thorough {
 
     // API-220, API-222, API-224, API-203
     #[test]
-    fn a_crash_of_any_object_at_any_step_leaves_all_or_nothing_and_ends() {
+    fn cross_shard_publish_is_atomic_and_terminates_when_any_object_crashes_at_any_step() {
         for (name, keep) in [
             (ObjectName::Shard(0), false),
             (ObjectName::Shard(1), false),
@@ -420,7 +422,7 @@ mod thorough {
 
     // API-220
     #[test]
-    fn writes_lost_at_any_step_leave_all_or_nothing() {
+    fn cross_shard_publish_is_atomic_when_a_disk_sync_fails_at_any_step() {
         for shard in 0..3 {
             let lose = |world: &World| world.fail_next_sync(ObjectName::Shard(shard));
             let mut steps = 0;

@@ -1,4 +1,5 @@
-//! Tests that retention spares the envelopes of a conversation's latest post, wherever they have been moved.
+//! Tests that retention keeps ("spares") the envelopes of a conversation's latest post, even after they have
+//! been archived, restored or resharded.
 
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
 use conclave_topiclog::shard::retention::KEPT_HEAD_BYTES;
@@ -13,7 +14,8 @@ use super::{
 };
 
 const RETENTION_DAYS: u64 = 3;
-/// By this many days after its publish, a pass has seen an envelope as expired.
+/// The number of days after which an envelope is certain to have expired and been processed by a retention
+/// pass.
 const SWEPT_DAYS: u64 = RETENTION_DAYS + 2;
 const RETENTION_SECONDS: u64 = RETENTION_DAYS * DAY_MS / 1_000;
 
@@ -23,8 +25,8 @@ fn world_with_shards(shard_count: u32) -> World {
     World::with_configuration(configuration)
 }
 
-/// Builds a group message that is large enough to be archived, and too large to stay as the head of its
-/// topic.
+/// Builds a group message that is large enough to be archived, and too large for retention to keep as the
+/// head of its topic.
 fn large_message(group: &GroupId, epoch: u64, sender_data: &[u8], filler: u8) -> ClientEnvelope {
     let ciphertext = vec![filler; KEPT_HEAD_BYTES as usize];
     Edition::current().private_message(group, epoch, APPLICATION, sender_data, &ciphertext)
@@ -46,7 +48,8 @@ fn remaining_ids(world: &World, group: &GroupId) -> Vec<u64> {
     stored_ids(&world.read_all(&group_topic(group)))
 }
 
-/// Publishes two posts and a resend to every group in one call. Returns the ids of each group's second post.
+/// Publishes two posts and a resend to every group in one call. Returns the envelope ids of each group's
+/// second post.
 fn publish_two_posts_everywhere(world: &World) -> Vec<Vec<u64>> {
     let envelopes = (0..GROUPS).flat_map(|n| frames(&group(n), &[1, 2, 2, 0]));
     let published = ids(&world.publish(envelopes.collect()).expect("published"));
@@ -59,10 +62,11 @@ fn remaining_ids_by_group(world: &World) -> Vec<Vec<u64>> {
 
 // OPS-001, OPS-002
 #[test]
-fn the_highest_epoch_of_a_conversation_outlives_its_expiry_and_stays_readable() {
+fn envelopes_of_a_conversations_highest_epoch_stay_readable_after_they_expire() {
     let world = world_with_shards(1);
     let topic = group_topic(&group(0));
-    // A late signature for the first post and a resend follow the second post.
+    // The second post (epoch 2) is followed by a late signature for the first post (epoch 1) and a resend
+    // (epoch 0).
     let published = publish_epochs(&world, &group(0), &[1, 2, 0, 2, 1, 0]);
     let spared = [published[1], published[3]];
     world.advance_ms(SWEPT_DAYS * DAY_MS);
@@ -75,7 +79,7 @@ fn the_highest_epoch_of_a_conversation_outlives_its_expiry_and_stays_readable() 
 
 // OPS-002
 #[test]
-fn a_higher_epoch_releases_the_spared_envelopes() {
+fn retained_expired_envelopes_are_deleted_once_a_higher_epoch_is_published() {
     let world = world_with_shards(1);
     publish_epochs(&world, &group(0), &[1, 1]);
     world.advance_ms(SWEPT_DAYS * DAY_MS);
@@ -87,7 +91,7 @@ fn a_higher_epoch_releases_the_spared_envelopes() {
 
 // OPS-001
 #[test]
-fn an_xmtp_message_expires_whatever_its_epoch_and_releases_no_conversation_frame() {
+fn xmtp_message_with_a_higher_epoch_expires_and_does_not_supersede_conversation_frames() {
     let world = world_with_shards(1);
     let spared = publish_epochs(&world, &group(0), &[1]);
     let of_xmtp = [0, 1].map(|n| large_message(&group(n), 9, b"sender", 0));
@@ -99,7 +103,7 @@ fn an_xmtp_message_expires_whatever_its_epoch_and_releases_no_conversation_frame
 
 // OPS-002
 #[test]
-fn epochs_beyond_the_largest_sql_integer_are_stored_and_count_as_equal() {
+fn epochs_above_the_largest_sql_integer_are_stored_and_treated_as_equal() {
     let world = world_with_shards(1);
     let published = publish_epochs(&world, &group(0), &[7, u64::MAX - 1, u64::MAX]);
     world.advance_ms(SWEPT_DAYS * DAY_MS);
@@ -108,7 +112,7 @@ fn epochs_beyond_the_largest_sql_integer_are_stored_and_count_as_equal() {
 
 // OPS-002
 #[test]
-fn spared_envelopes_set_no_alarm_and_keep_no_other_body_in_the_archive() {
+fn retained_expired_envelopes_set_no_alarm_and_keep_no_other_bodies_in_the_archive() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |configuration| {
             configuration.retention.group_message = RETENTION_SECONDS;
@@ -125,7 +129,7 @@ fn spared_envelopes_set_no_alarm_and_keep_no_other_body_in_the_archive() {
 
 // OPS-002
 #[test]
-fn the_limit_for_idle_groups_ends_the_sparing_but_never_before_the_expiry() {
+fn idle_group_limit_deletes_the_latest_post_but_not_before_it_expires() {
     for (idle_days, last_day_kept) in [(10, 10), (1, RETENTION_DAYS)] {
         let world = world_with(false, |configuration| {
             configuration.retention.group_message = RETENTION_SECONDS;
@@ -140,7 +144,7 @@ fn the_limit_for_idle_groups_ends_the_sparing_but_never_before_the_expiry() {
 }
 
 #[test]
-fn deleting_a_topic_deletes_its_spared_envelopes() {
+fn deleting_a_topic_also_deletes_envelopes_retained_past_their_expiry() {
     let world = world_with_shards(1);
     let spared = publish_epochs(&world, &group(0), &[1, 1]);
     world.advance_ms(SWEPT_DAYS * DAY_MS);
@@ -151,7 +155,7 @@ fn deleting_a_topic_deletes_its_spared_envelopes() {
 
 // OPS-002
 #[test]
-fn a_publish_that_spans_shards_keeps_its_epochs() {
+fn retention_keeps_the_latest_post_of_each_group_after_a_cross_shard_publish() {
     let world = world_with_shards(4);
     let spared = publish_two_posts_everywhere(&world);
     world.advance_ms(SWEPT_DAYS * DAY_MS);
@@ -160,13 +164,14 @@ fn a_publish_that_spans_shards_keeps_its_epochs() {
 
 // OPS-002
 #[test]
-fn epochs_survive_a_backup_and_restore_both_before_and_after_their_expiry() {
+fn retention_keeps_the_latest_post_after_a_restore_before_or_after_its_expiry() {
     for days_before in [0, SWEPT_DAYS] {
         let world = world_with_shards(1);
         let spared = publish_two_posts_everywhere(&world);
         world.advance_ms(days_before * DAY_MS);
         world.restore(&world.back_up()).expect("restored");
-        // This envelope schedules a pass, which the spared ones do not.
+        // Publish another envelope to schedule a retention pass, because spared envelopes do not schedule
+        // one.
         publish_epochs(&world, &group(GROUPS), &[0]);
         world.advance_ms(SWEPT_DAYS * DAY_MS);
         assert_eq!(remaining_ids_by_group(&world), spared);
@@ -175,13 +180,13 @@ fn epochs_survive_a_backup_and_restore_both_before_and_after_their_expiry() {
 
 // OPS-002
 #[test]
-fn epochs_survive_a_reshard_both_before_and_after_their_expiry() {
+fn retention_keeps_the_latest_post_after_a_reshard_before_or_after_its_expiry() {
     for days_before in [0, SWEPT_DAYS] {
         let world = world_with_shards(1);
         let spared = publish_two_posts_everywhere(&world);
         world.advance_ms(days_before * DAY_MS);
         world.reshard(4);
-        // These envelopes schedule a pass on every shard.
+        // These envelopes schedule a retention pass on every shard.
         let resends = (0..GROUPS).map(|n| large_message(&group(n), 0, b"", u8::MAX));
         world.publish(resends.collect()).expect("published");
         world.advance_ms(SWEPT_DAYS * DAY_MS);

@@ -1,4 +1,5 @@
-//! What a stream's caller pays: rent, updates and catch-up reads (RATE-030 to RATE-034), and live delivery.
+//! Tests how a stream is charged against its caller's rate limits: for staying open (rent), for updates and
+//! catch-up reads (RATE-030 to RATE-034), and for live delivery.
 
 use std::{ops::Range, rc::Rc};
 
@@ -33,7 +34,7 @@ fn rate_limited_world(name: &str, rates: &str) -> (World, Rc<Backend<Worker>>) {
     (world, backend)
 }
 
-/// Opens a stream and takes its Started frame.
+/// Opens a stream and consumes its `Started` frame.
 fn open(world: &World, backend: &Rc<Backend<Worker>>) -> Result<Duplex, Status> {
     let mut context = api_key_context("app");
     context.caller.set_proven_agent(AgentId::from_bytes([1; 16]));
@@ -49,7 +50,7 @@ fn topics(numbers: Range<u32>) -> Vec<TopicQuery> {
     numbers.map(|n| topic_query(&group_topic(&group(n)), 0)).collect()
 }
 
-/// The ids that a stream has ready. The stream must still be open.
+/// Drains the stream and returns the ids of the delivered envelopes. Asserts that the stream is still open.
 fn delivered_ids(world: &World, stream: &mut Duplex) -> Vec<u64> {
     let (frames, ended) = stream.frames(world);
     assert_eq!(ended, None);
@@ -68,7 +69,7 @@ fn assert_rejected(world: &World, stream: &mut Duplex, category: &str, delay_ms:
 }
 
 #[test]
-fn rent_is_paid_at_the_start_and_every_minute_until_it_is_denied() {
+fn stream_is_charged_on_open_and_every_minute_and_closes_when_rate_limited() {
     let (world, backend) = rate_limited_world("STREAM_RENT", "2/3600");
     let mut stream = open(&world, &backend).expect("a stream");
     world.advance_ms(60_000);
@@ -79,7 +80,7 @@ fn rent_is_paid_at_the_start_and_every_minute_until_it_is_denied() {
 }
 
 #[test]
-fn an_update_pays_the_added_rent_and_a_rejection_has_the_delay_of_the_whole_rent() {
+fn stream_update_pays_only_for_added_topics_but_its_retry_delay_covers_the_whole_stream() {
     let (world, backend) = rate_limited_world("STREAM_RENT", "3/60");
     let _other = open(&world, &backend).expect("a stream");
     let mut stream = open(&world, &backend).expect("a stream");
@@ -91,7 +92,7 @@ fn an_update_pays_the_added_rent_and_a_rejection_has_the_delay_of_the_whole_rent
 }
 
 #[test]
-fn only_an_update_with_a_new_topic_costs_a_request() {
+fn stream_update_counts_against_the_request_rate_only_if_it_adds_a_new_topic() {
     let (world, backend) = rate_limited_world("REQUEST", "3/60");
     let mut stream = open(&world, &backend).expect("a stream");
     for (id, count) in (1..).zip([1, 2, 3, 3]) {
@@ -104,7 +105,7 @@ fn only_an_update_with_a_new_topic_costs_a_request() {
 
 // API-254
 #[test]
-fn a_denied_read_waits_and_skips_nothing_while_live_delivery_goes_on() {
+fn rate_limited_catch_up_read_is_delayed_without_gaps_while_live_delivery_continues() {
     let (world, backend) = rate_limited_world("REQUEST", "1/40");
     let old = world.publish_text(&group(0), "old");
     let mut stream = open(&world, &backend).expect("a stream");
@@ -118,14 +119,14 @@ fn a_denied_read_waits_and_skips_nothing_while_live_delivery_goes_on() {
     assert_eq!(delivered_ids(&world, &mut stream), [old, behind]);
 }
 
-/// Publishes an envelope that costs 10 KiB to deliver, and returns its id.
+/// Publishes an envelope that counts as 10 KiB of transfer when delivered, and returns its id.
 fn publish_large(world: &World, topic: u32, n: u32) -> u64 {
     world.publish_text(&group(topic), &format!("{n:09900}"))
 }
 
 // API-254
 #[test]
-fn a_flooded_topic_falls_behind_and_skips_nothing_while_another_stays_live() {
+fn flooded_topic_is_throttled_without_gaps_while_another_topic_stays_live() {
     let (world, backend) = rate_limited_world("TRANSFER_AGENT", "55/55");
     let mut stream = open(&world, &backend).expect("a stream");
     stream.update(1, topics(0..2), &[]);
@@ -141,7 +142,7 @@ fn a_flooded_topic_falls_behind_and_skips_nothing_while_another_stays_live() {
 }
 
 #[test]
-fn many_streams_on_one_topic_get_only_their_callers_rate_and_end_when_the_shard_sends_in_vain() {
+fn streams_on_one_topic_share_their_callers_transfer_rate_and_excess_streams_are_closed() {
     let (world, backend) = rate_limited_world("TRANSFER", "100/100");
     let mut streams = [(); 40].map(|()| open(&world, &backend).expect("a stream"));
     for stream in &mut streams {
@@ -161,12 +162,13 @@ fn many_streams_on_one_topic_get_only_their_callers_rate_and_end_when_the_shard_
     assert_eq!(Vec::from_iter(endings.map(category)), ["transfer"; 10]);
     let mut replacement = open(&world, &backend).expect("a stream");
     replacement.update(1, topics(0..1), &[]);
-    // One envelope of 10 KiB already exceeds the cap on the overdraft, so the other nine streams add nothing.
+    // A single 10 KiB envelope already exceeds the overdraft cap, so the other nine closed streams do not
+    // increase the retry delay.
     assert_rejected(&world, &mut replacement, "transfer", 11_000);
 }
 
 #[test]
-fn a_caller_that_has_read_too_much_can_still_publish() {
+fn caller_over_its_transfer_rate_limit_can_still_publish() {
     let (world, backend) = rate_limited_world("TRANSFER", "15/15");
     let _stored = [0, 1].map(|n| publish_large(&world, 0, n));
     let query = QueryRequest {

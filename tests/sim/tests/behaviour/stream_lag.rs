@@ -1,5 +1,5 @@
-//! Tests streams whose caller has no memory or no rate left for new envelopes: which of them catch up, and
-//! which end.
+//! Tests which streams catch up and which are closed when their caller has exhausted its memory quota or
+//! transfer rate.
 
 use conclave_grpc_web::Code;
 
@@ -12,12 +12,14 @@ use super::{
     world::World,
 };
 
-/// The tests use a tenth of the real sizes: of an envelope, of a stream's queue and of a caller's quota.
+/// The size of a test envelope. These tests scale envelopes, stream queues and caller quotas down to a tenth
+/// of their real sizes.
 const ENVELOPE_BYTES: usize = 100_000;
 const QUOTA_BYTES: u64 = 1_600_000;
 
 fn small_world() -> World {
-    // Less than four streams get, so that the charges of stalled ones could end the one that is read.
+    // Four streams together exceed this transfer rate, so charging for the stalled streams could close the
+    // stream that is being read.
     world_with_rate("2400/3600")
 }
 
@@ -38,11 +40,11 @@ fn publish_burst(world: &World, number: u8) -> Vec<u64> {
     ids(&stored.expect("stored"))
 }
 
-/// Takes the envelopes that are ready, and returns their ids. The stream must stay open.
+/// Drains the stream and returns the ids of the delivered envelopes. Asserts that the stream stays open.
 #[track_caller]
 fn read(world: &World, stream: &mut Duplex) -> Vec<u64> {
     let mut received = Vec::new();
-    // A stream with little room reads its next page only when its client asks for more.
+    // A stream that is low on memory reads its next page only when its client polls for more.
     loop {
         let (frames, ending) = stream.frames(world);
         assert_eq!(ending, None);
@@ -55,7 +57,7 @@ fn read(world: &World, stream: &mut Duplex) -> Vec<u64> {
 
 // API-254, API-281
 #[test]
-fn of_four_streams_the_one_that_is_read_gets_everything_and_the_stalled_ones_end() {
+fn active_stream_receives_everything_while_its_callers_stalled_streams_are_closed() {
     for index in 0..4 {
         let world = small_world();
         let backend = world.client();
@@ -66,7 +68,8 @@ fn of_four_streams_the_one_that_is_read_gets_everything_and_the_stalled_ones_end
         let mut sent = Vec::new();
         let mut received = Vec::new();
         for number in 0..6 {
-            // The caller's own request holds its bytes twice, until the envelopes have reached the streams.
+            // Simulate the caller's own publish request, which uses twice its size in memory until the
+            // envelopes have reached the streams.
             let mut request = backend.memory_lease(&api_key_context("office"));
             request.resize(6 * ENVELOPE_BYTES as u64);
             sent.extend(publish_burst(&world, number));
@@ -87,7 +90,7 @@ fn of_four_streams_the_one_that_is_read_gets_everything_and_the_stalled_ones_end
 
 // API-254, API-281
 #[test]
-fn a_stream_that_waits_for_memory_evicts_a_stalled_one_of_its_caller_and_none_of_another() {
+fn stream_waiting_for_memory_evicts_only_a_stalled_stream_of_the_same_caller() {
     let world = small_world();
     let backend = world.client();
     let [mut other, mut own] = ["alice", "eve"].map(|name| subscribe(&world, &backend, name, &group(0)));
@@ -106,7 +109,7 @@ fn a_stream_that_waits_for_memory_evicts_a_stalled_one_of_its_caller_and_none_of
 
 // API-281
 #[test]
-fn a_stream_that_gets_no_memory_for_five_seconds_ends() {
+fn stream_fails_after_waiting_five_seconds_for_memory() {
     let world = small_world();
     let backend = world.client();
     let mut stream = subscribe(&world, &backend, "eve", &group(0));
@@ -122,7 +125,7 @@ fn a_stream_that_gets_no_memory_for_five_seconds_ends() {
 
 // API-281
 #[test]
-fn a_stalled_stream_that_lags_on_a_quiet_topic_reads_nothing_and_ends_within_three_minutes() {
+fn stalled_lagging_stream_on_a_quiet_topic_loads_nothing_and_closes_within_three_minutes() {
     let world = small_world();
     let backend = world.client();
     let mut stream = subscribe(&world, &backend, "eve", &group(0));
@@ -130,7 +133,7 @@ fn a_stalled_stream_that_lags_on_a_quiet_topic_reads_nothing_and_ends_within_thr
     held.resize(held.available_units() - 250_000);
     publish_burst(&world, 0);
     world.settle();
-    // The network takes the only frame, so the queue is empty.
+    // Consume the only frame, as the network buffer would, so that the stream's queue is empty.
     assert!(matches!(poll_once(&mut stream.stream), Some(Some(Ok(_)))));
     let loaded = world.loaded_bytes();
     world.advance_ms(10_000);
@@ -143,7 +146,7 @@ fn a_stalled_stream_that_lags_on_a_quiet_topic_reads_nothing_and_ends_within_thr
 
 // API-254, API-281
 #[test]
-fn a_stream_that_is_read_stays_live_after_stalled_ones_have_used_up_the_live_limit() {
+fn active_stream_stays_live_after_stalled_streams_exhaust_the_live_delivery_limit() {
     let world = small_world();
     let backend = world.client();
     let [mut reading, _stalled @ ..] = [(); 4].map(|()| subscribe(&world, &backend, "office", &group(0)));
@@ -158,7 +161,7 @@ fn a_stream_that_is_read_stays_live_after_stalled_ones_have_used_up_the_live_lim
 
 // API-254
 #[test]
-fn a_flood_does_not_end_a_slow_stream_that_began_behind() {
+fn flood_of_publishes_does_not_close_a_slow_stream_that_is_still_catching_up() {
     let world = small_world();
     let mut sent = [0, 1].map(|number| publish_burst(&world, number)).concat();
     let mut slow = subscribe(&world, &world.client(), "alice", &group(1));
@@ -170,10 +173,11 @@ fn a_flood_does_not_end_a_slow_stream_that_began_behind() {
 
 // API-254
 #[test]
-fn streams_that_read_slower_than_a_flood_get_all_of_it_and_are_live_again_afterwards() {
+fn throttled_streams_receive_an_entire_flood_and_then_resume_live_delivery() {
     let world = world_with_rate("3200/4");
     let backend = world.client();
-    // Stalled streams look like these, until their network buffers are full.
+    // The backend cannot tell these active streams from stalled ones until a stalled stream's network buffer
+    // fills up.
     let mut streams = [(); 4].map(|()| (subscribe(&world, &backend, "office", &group(0)), Vec::new()));
     let mut sent = Vec::new();
     let mut read_all = || {

@@ -1,4 +1,4 @@
-//! SubscribeStatic (contract section 5).
+//! Tests the SubscribeStatic RPC (section 5 of the backend API contract).
 
 use std::collections::BTreeMap;
 
@@ -62,7 +62,7 @@ fn groups_across_shards(world: &World, count: u32) -> Vec<GroupId> {
 
 // API-260
 #[test]
-fn a_stream_starts_with_a_target_for_every_topic_in_request_order() {
+fn started_frame_reports_the_head_of_every_topic_in_request_order() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = groups_across_shards(&world, 6);
@@ -100,7 +100,7 @@ fn a_stream_starts_with_a_target_for_every_topic_in_request_order() {
 
 // API-260, API-281
 #[test]
-fn a_stream_of_nothing_or_of_one_topic_twice_is_an_invalid_argument() {
+fn subscribe_static_rejects_an_empty_duplicated_oversized_or_invalid_topic_list() {
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_static_topics = 3;
     let world = World::with_configuration(configuration);
@@ -121,7 +121,7 @@ fn a_stream_of_nothing_or_of_one_topic_twice_is_an_invalid_argument() {
 
 // API-254
 #[test]
-fn history_and_what_follows_arrive_once_and_in_order() {
+fn stream_delivers_history_and_live_envelopes_exactly_once_and_in_order() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = groups_across_shards(&world, 5);
@@ -152,7 +152,7 @@ fn history_and_what_follows_arrive_once_and_in_order() {
 
 // API-254
 #[test]
-fn a_stream_begins_above_each_cursor() {
+fn stream_delivers_only_envelopes_after_each_topics_cursor() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = groups_across_shards(&world, 2);
@@ -181,7 +181,7 @@ fn a_stream_begins_above_each_cursor() {
 
 // API-254
 #[test]
-fn history_longer_than_many_frames_arrives_whole() {
+fn stream_delivers_a_complete_history_that_spans_many_frames() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -200,7 +200,7 @@ fn history_longer_than_many_frames_arrives_whole() {
 
 // API-261
 #[test]
-fn topics_with_little_history_do_not_wait_for_those_with_much() {
+fn catch_up_interleaves_topics_so_a_long_history_does_not_starve_short_ones() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = groups_across_shards(&world, 6);
@@ -215,12 +215,14 @@ fn topics_with_little_history_do_not_wait_for_those_with_much() {
             say_300(group, 0);
         }
         let mut configuration = (*world.configuration()).clone();
-        // Frames small enough that every turn fills one.
+        // Topics take turns to send their history. Make frames small enough that each turn fills a whole
+        // frame.
         configuration.limits.max_envelope_bytes = 4_000;
         configuration.limits.max_response_bytes = 16_000;
         world.redeploy(configuration);
         let (_stream, frames) = open(&world, queries_from_start(&groups));
-        // Count the frames each topic appears in: while others are unfinished, none is two ahead of another.
+        // Count the frames that each topic appears in. No unfinished topic may be more than one frame ahead
+        // of another.
         let totals = delivered_ids(&frames);
         assert_eq!(totals.values().map(Vec::len).sum::<usize>(), 3_000);
         let mut got: BTreeMap<Vec<u8>, (usize, usize)> = BTreeMap::new();
@@ -244,7 +246,7 @@ fn topics_with_little_history_do_not_wait_for_those_with_much() {
 
 // API-255
 #[test]
-fn silence_is_broken_by_a_keepalive_every_interval_and_only_silence() {
+fn stream_sends_a_keepalive_only_after_a_full_interval_without_frames() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -273,7 +275,7 @@ fn silence_is_broken_by_a_keepalive_every_interval_and_only_silence() {
 
 // API-259
 #[test]
-fn a_healthy_stream_stays_open_and_costs_its_shards_nothing() {
+fn idle_stream_stays_open_without_calling_or_waking_its_shard() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -290,7 +292,7 @@ fn a_healthy_stream_stays_open_and_costs_its_shards_nothing() {
 }
 
 #[test]
-fn a_client_that_goes_closes_every_stream_to_a_shard_at_once() {
+fn dropping_a_stream_immediately_closes_all_of_its_shard_connections() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = groups_across_shards(&world, 4);
@@ -314,7 +316,7 @@ fn a_client_that_goes_closes_every_stream_to_a_shard_at_once() {
 
 // API-281
 #[test]
-fn a_stream_whose_shard_is_lost_ends_unavailable_after_what_was_queued() {
+fn stream_delivers_queued_frames_and_then_fails_with_unavailable_if_a_shard_crashes() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = groups_across_shards(&world, 4);
@@ -337,7 +339,7 @@ fn a_stream_whose_shard_is_lost_ends_unavailable_after_what_was_queued() {
 
 // API-281
 #[test]
-fn a_client_that_does_not_read_loses_its_stream_and_nobody_else_does() {
+fn unread_stream_fails_with_resource_exhausted_without_affecting_other_streams() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -363,7 +365,7 @@ fn a_client_that_does_not_read_loses_its_stream_and_nobody_else_does() {
 
 // API-282
 #[test]
-fn no_frame_exceeds_its_budget_and_no_envelope_is_split() {
+fn stream_frames_stay_within_the_size_limit_without_splitting_envelopes() {
     let mut configuration = Configuration {
         shard_count: 4,
         ..Configuration::default()
@@ -395,7 +397,7 @@ fn no_frame_exceeds_its_budget_and_no_envelope_is_split() {
 }
 
 #[test]
-fn a_stream_ends_at_the_time_its_client_allows() {
+fn stream_fails_with_deadline_exceeded_at_the_clients_deadline() {
     let world = World::new(1);
     let backend = world.client();
     let topics = queries_from_start(&[group(1)]);

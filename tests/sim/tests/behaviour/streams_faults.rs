@@ -31,7 +31,7 @@ fn subscribe(world: &World, groups: &[GroupId]) -> StreamSession<Worker> {
 
 // API-254
 #[test]
-fn a_push_that_is_lost_is_made_up_for_by_the_next_one() {
+fn stream_recovers_a_lost_push_message_when_the_next_one_arrives() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -56,7 +56,7 @@ fn a_push_that_is_lost_is_made_up_for_by_the_next_one() {
 
 // API-254
 #[test]
-fn pushes_that_are_repeated_or_overtake_each_other_are_delivered_once_in_order() {
+fn stream_delivers_duplicated_or_reordered_push_messages_once_and_in_order() {
     for fate in [MessageFate::Duplicate, MessageFate::Overtake] {
         let world = World::new(1);
         let mut stream = subscribe(&world, &[group(1)]);
@@ -81,7 +81,7 @@ fn pushes_that_are_repeated_or_overtake_each_other_are_delivered_once_in_order()
 
 // API-254
 #[test]
-fn a_shard_that_slept_finds_its_streams_again_with_the_next_publish() {
+fn hibernated_shard_resumes_delivering_to_its_streams_on_the_next_publish() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let groups: Vec<GroupId> = (0..4).map(|n| group_on_shard(&world, n % shards, n)).collect();
@@ -111,7 +111,7 @@ fn a_shard_that_slept_finds_its_streams_again_with_the_next_publish() {
 
 // API-254
 #[test]
-fn an_envelope_whose_push_died_with_its_shard_arrives_with_the_retry_of_its_publish() {
+fn retrying_a_publish_delivers_an_envelope_whose_push_was_lost_in_a_shard_crash() {
     let world = World::new(1);
     let mut stream = subscribe(&world, &[group(1)]);
     world.frames(&mut stream);
@@ -135,7 +135,7 @@ fn an_envelope_whose_push_died_with_its_shard_arrives_with_the_retry_of_its_publ
 
 // API-254
 #[test]
-fn what_a_run_applied_and_did_not_push_arrives_without_another_publish() {
+fn envelope_applied_but_not_pushed_before_a_crash_is_delivered_without_another_publish() {
     let world = World::new(4);
     let groups = [group_on_shard(&world, 0, 1), group_on_shard(&world, 1, 1)];
     let both = || groups.iter().map(|group| message(group, "x")).collect();
@@ -148,7 +148,8 @@ fn what_a_run_applied_and_did_not_push_arrives_without_another_publish() {
             MessageFate::Deliver
         }
     });
-    // The publish is decided, but shard 1 has to ask for the outcome.
+    // The publish is decided, but its `apply` call is lost, so shard 1 has to query the coordinator for the
+    // outcome.
     world.on_call(|_, method| match method {
         "apply" => CallFate::LoseRequest,
         _ => CallFate::Respond,
@@ -163,7 +164,7 @@ fn what_a_run_applied_and_did_not_push_arrives_without_another_publish() {
     let stored = stored();
     assert_eq!(stored.len(), 1);
     assert!(world.frames(&mut stream).0.is_empty());
-    // No caller is waiting and the streams stay open, so nobody notices this crash.
+    // No caller is waiting and the streams stay open, so this crash goes unnoticed.
     world.crash_keeping_streams(ObjectName::Shard(1));
     world.clear_faults();
     world.advance_ms(ALARMS_MS);
@@ -175,7 +176,7 @@ fn what_a_run_applied_and_did_not_push_arrives_without_another_publish() {
 
 // API-281
 #[test]
-fn a_shard_that_does_not_answer_a_read_fails_the_stream() {
+fn stream_fails_with_unavailable_when_a_shard_read_times_out() {
     let world = World::new(1);
     world.publish_text(&group(1), "x");
     world.on_message(|message| match message.message {
@@ -193,7 +194,7 @@ fn a_shard_that_does_not_answer_a_read_fails_the_stream() {
 
 // API-281
 #[test]
-fn a_stream_that_cannot_start_is_unavailable() {
+fn opening_a_stream_fails_with_unavailable_if_the_shard_does_not_respond() {
     let world = World::new(4);
     world.on_message(|_| MessageFate::Drop);
     let backend = world.client();
@@ -279,7 +280,7 @@ proptest! {
 
     // API-254, API-201
     #[test]
-    fn whatever_happens_a_stream_shows_a_gapless_prefix_of_every_topic_and_in_the_end_all_of_it(
+    fn stream_delivers_a_gapless_prefix_of_each_topic_under_faults_and_eventually_catches_up(
         seed in any::<u64>(),
         shards in prop_oneof![Just(1u32), Just(4u32)],
         small_frames in any::<bool>(),

@@ -1,4 +1,4 @@
-//! Subscribe (contract section 5), with shards.
+//! Tests the `Subscribe` stream (contract section 5) with one shard and with several.
 
 use std::collections::BTreeMap;
 
@@ -33,10 +33,10 @@ pub(crate) fn delivered_ids(frames: &[SubscribeResponse]) -> BTreeMap<Vec<u8>, V
     ids
 }
 
-/// The id of an acknowledgement, and its topics with their targets.
+/// The id of an acknowledged update, and each topic that it added with the topic's target sequence id.
 type Acknowledgement = (u64, Vec<(Vec<u8>, u64)>);
 
-/// The acknowledgements among frames.
+/// Returns the update acknowledgements (`Applied` responses) in `frames`.
 fn acknowledgements(frames: &[SubscribeResponse]) -> Vec<Acknowledgement> {
     let applied = frames.iter().filter_map(|frame| match &frame.response {
         Some(Response::Applied(applied)) => Some(applied),
@@ -83,7 +83,7 @@ pub(crate) fn subscribed_stream(world: &World, groups: &[GroupId]) -> Duplex {
 
 // API-250
 #[test]
-fn a_stream_starts_before_its_client_sends_anything_and_names_its_router_instance() {
+fn stream_sends_started_before_any_request_and_reports_its_router_instance() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let mut stream = world.open_duplex();
@@ -104,7 +104,7 @@ fn a_stream_starts_before_its_client_sends_anything_and_names_its_router_instanc
 
 // API-252, API-253, API-254
 #[test]
-fn topics_come_and_go_while_a_stream_runs() {
+fn topics_can_be_added_to_and_removed_from_an_open_stream() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = groups_across_shards(&world, 6);
@@ -148,7 +148,7 @@ fn topics_come_and_go_while_a_stream_runs() {
 
 // API-254
 #[test]
-fn lost_pushes_and_shards_that_sleep_skip_and_repeat_nothing() {
+fn stream_delivers_each_envelope_once_despite_lost_pushes_and_shard_hibernation() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = groups_across_shards(&world, 4);
@@ -188,7 +188,7 @@ fn lost_pushes_and_shards_that_sleep_skip_and_repeat_nothing() {
 
 // API-252, API-254
 #[test]
-fn a_topic_added_after_its_shard_slept_does_not_make_it_forget_the_others() {
+fn adding_a_topic_after_shard_hibernation_keeps_the_existing_subscriptions() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = [group_on_shard(&world, 0, 1), group_on_shard(&world, 0, 2)];
@@ -210,7 +210,7 @@ fn a_topic_added_after_its_shard_slept_does_not_make_it_forget_the_others() {
 
 // API-255, API-256, API-257
 #[test]
-fn a_silent_stream_is_pinged_and_ends_when_nobody_answers() {
+fn idle_stream_is_pinged_and_times_out_without_a_pong() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let mut stream = subscribed_stream(&world, &groups_across_shards(&world, 2));
@@ -243,7 +243,7 @@ fn a_silent_stream_is_pinged_and_ends_when_nobody_answers() {
 
 // API-259
 #[test]
-fn an_idle_stream_costs_its_shards_nothing_for_as_long_as_its_client_likes() {
+fn idle_stream_stays_open_without_calling_or_waking_its_shards() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let mut stream = subscribed_stream(&world, &groups_across_shards(&world, 4));
@@ -264,7 +264,7 @@ fn an_idle_stream_costs_its_shards_nothing_for_as_long_as_its_client_likes() {
 
 // API-259
 #[test]
-fn a_client_that_ends_its_half_is_answered_and_then_the_stream_ends_without_an_error() {
+fn half_closed_stream_acknowledges_the_pending_update_and_ends_with_ok() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let mut stream = world.open_duplex();
@@ -281,7 +281,7 @@ fn a_client_that_ends_its_half_is_answered_and_then_the_stream_ends_without_an_e
 
 // API-251, API-281
 #[test]
-fn what_a_client_may_not_send_ends_its_stream_and_no_other() {
+fn invalid_update_fails_its_stream_without_affecting_other_streams() {
     let world = World::new(4);
     let groups = groups_across_shards(&world, 2);
     let mut other = subscribed_stream(&world, &groups);
@@ -305,7 +305,7 @@ fn what_a_client_may_not_send_ends_its_stream_and_no_other() {
 
 // API-281
 #[test]
-fn a_shard_that_is_lost_or_cannot_be_reached_ends_the_stream_unavailable() {
+fn stream_fails_with_unavailable_when_a_shard_crashes_or_is_unreachable() {
     let world = World::new(4);
     let groups = groups_across_shards(&world, 4);
     let mut stream = subscribed_stream(&world, &groups);
@@ -326,7 +326,7 @@ fn a_shard_that_is_lost_or_cannot_be_reached_ends_the_stream_unavailable() {
 
 // API-281
 #[test]
-fn a_client_that_stops_reading_loses_its_stream_while_others_go_on() {
+fn stream_that_is_not_read_fails_with_resource_exhausted_while_others_continue() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);
@@ -350,15 +350,16 @@ fn a_client_that_stops_reading_loses_its_stream_while_others_go_on() {
 
 // API-261
 #[test]
-fn a_topic_added_beside_one_with_a_long_history_does_not_wait_for_it() {
+fn newly_added_topic_is_not_blocked_by_the_backlog_of_another_topic() {
     for shards in SHARD_COUNTS {
         let mut configuration = Configuration {
             shard_count: shards,
-            // So small that history reads must wait for the client.
+            // The output buffer is so small that history reads must wait for the client.
             stream_output_bytes_max: 100_000,
             ..Configuration::default()
         };
-        // Frames small enough that every turn fills one.
+        // Topics take turns to send their history. Keep frames small enough that each turn fills a whole
+        // frame.
         configuration.limits.max_envelope_bytes = 4_000;
         configuration.limits.max_response_bytes = 16_000;
         let world = World::with_configuration(configuration);
@@ -394,7 +395,7 @@ fn a_topic_added_beside_one_with_a_long_history_does_not_wait_for_it() {
 
 // API-281
 #[test]
-fn what_a_failed_stream_left_for_a_client_that_never_reads_is_not_kept() {
+fn failed_stream_discards_its_buffered_frames_if_the_client_never_reads_them() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let mut stream = world.open_duplex();

@@ -15,7 +15,7 @@ fn queries(count: u32) -> Vec<TopicQuery> {
 
 // API-252, API-254
 #[test]
-fn a_stream_takes_a_hundred_thousand_topics_and_delivers_what_is_new_on_any() {
+fn stream_accepts_100_000_topics_and_delivers_new_envelopes_on_them() {
     let mut configuration = super::world::with_shards(16);
     configuration.limits.max_update_adds = 100_000;
     let world = World::with_configuration(configuration);
@@ -45,7 +45,7 @@ fn a_stream_takes_a_hundred_thousand_topics_and_delivers_what_is_new_on_any() {
 
 // API-260
 #[test]
-fn a_static_stream_takes_ten_thousand_topics() {
+fn static_stream_accepts_10_000_topics() {
     let world = World::new(16);
     let count = world.configuration().limits.max_static_topics;
     let mut stream = world.subscribe(queries(count)).expect("a stream");

@@ -1,5 +1,5 @@
-//! Tests that each publish gets a later `server_ns` than the one before. The clock stands still unless a test
-//! sets it.
+//! Tests that each publish gets a later `server_ns` than the previous one. The clock is frozen unless a test
+//! changes it.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use super::{
 
 const HOUR_NS: u64 = 3_600_000_000_000;
 
-/// Publishes to one group on each of `shards`, and returns the time.
+/// Publishes to one group on each of `shards`, and returns the `server_ns` of the publish.
 fn publish_and_get_time(world: &World, shards: &[u32], text: &str) -> u64 {
     let envelopes = shards
         .iter()
@@ -31,7 +31,7 @@ fn restart(world: &World) {
 
 // API-212
 #[test]
-fn publishes_in_one_millisecond_have_times_in_the_order_of_their_ids() {
+fn publishes_within_one_millisecond_get_timestamps_in_sequence_id_order() {
     for (shards, seed) in [(1, 1), (4, 1), (4, 2), (4, 3)] {
         let world = World::with_seed(with_shards(shards), seed);
         let running: Vec<_> = (0..60)
@@ -61,8 +61,8 @@ fn publishes_in_one_millisecond_have_times_in_the_order_of_their_ids() {
 }
 
 #[test]
-fn times_rise_across_restarts_and_a_clock_that_is_set_back() {
-    // Each publish has a shard in common with the one before, but often another coordinator.
+fn timestamps_increase_across_restarts_when_the_clock_is_set_back() {
+    // Each publish shares a shard with the previous one, but often has a different coordinator.
     for (shards, publishes) in [
         (1, [&[0][..]; 5]),
         (4, [&[3][..], &[0, 3], &[3], &[1, 2, 3], &[0, 2]]),
@@ -80,7 +80,7 @@ fn times_rise_across_restarts_and_a_clock_that_is_set_back() {
 }
 
 #[test]
-fn times_rise_across_a_restore_on_a_machine_whose_clock_is_behind() {
+fn timestamps_increase_after_a_restore_on_a_machine_whose_clock_is_behind() {
     for (shards, on) in [(1, &[0][..]), (4, &[1, 3])] {
         let world = World::new(shards);
         let kept = publish_and_get_time(&world, on, "kept");
@@ -92,10 +92,11 @@ fn times_rise_across_a_restore_on_a_machine_whose_clock_is_behind() {
 }
 
 #[test]
-fn a_shard_remembers_a_late_time_that_is_not_on_its_newest_envelope() {
+fn restarted_shard_keeps_its_highest_timestamp_even_if_it_is_on_an_older_envelope() {
     let world = World::new(2);
     let now_ns = world.now_ns();
-    // A publish is decided by a fast clock, and shard 1 does not hear of it yet.
+    // A cross-shard publish commits while the clock is an hour ahead, but its `apply` call to shard 1 is
+    // lost.
     world.set_clock_ns(now_ns + HOUR_NS);
     world.on_method("apply", CallFate::LoseRequest);
     let both = || {
@@ -104,7 +105,7 @@ fn a_shard_remembers_a_late_time_that_is_not_on_its_newest_envelope() {
             .to_vec()
     };
     assert!(world.publish(both()).is_err());
-    // Another topic of shard 1 gets a higher id and an earlier time.
+    // A publish to another topic on shard 1 gets a higher sequence id but an earlier timestamp.
     world.set_clock_ns(now_ns);
     restart(&world);
     world.on_call(|_, method| {
@@ -124,7 +125,7 @@ fn a_shard_remembers_a_late_time_that_is_not_on_its_newest_envelope() {
 }
 
 #[test]
-fn a_clock_that_was_wrong_by_a_year_does_not_date_later_publishes() {
+fn timestamp_a_year_in_the_future_does_not_affect_later_publishes() {
     for (shards, on) in [(1, &[0][..]), (4, &[1, 3])] {
         let world = World::new(shards);
         let now_ns = world.now_ns();

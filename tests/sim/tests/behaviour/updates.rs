@@ -19,7 +19,7 @@ use super::{
 
 // API-230, API-232
 #[test]
-fn an_update_is_judged_against_those_just_confirmed() {
+fn identity_update_is_validated_against_the_updates_stored_just_before_it() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -41,7 +41,7 @@ fn an_update_is_judged_against_those_just_confirmed() {
 
 // API-230, API-223
 #[test]
-fn each_failure_has_its_reason_and_stores_nothing() {
+fn invalid_identity_updates_are_rejected_with_the_right_reason_and_store_nothing() {
     let world = World::new(4);
     let owner = EthereumAccountSigner::new(1);
     let stranger = EthereumAccountSigner::new(2);
@@ -67,7 +67,7 @@ fn each_failure_has_its_reason_and_stores_nothing() {
             changed(&|update| update.actions[0].kind = None),
             Reason::InvalidIdentityUpdate,
         ),
-        // This changes the text that the installation signed.
+        // Changing the timestamp changes the text that the installation signed.
         (
             changed(&|update| update.client_timestamp_ns += 1_000_000_000),
             Reason::InvalidSignature,
@@ -109,7 +109,7 @@ fn each_failure_has_its_reason_and_stores_nothing() {
 
 // API-220
 #[test]
-fn an_update_is_stored_with_everything_beside_it() {
+fn identity_update_is_stored_together_with_the_other_envelopes_of_its_publish() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -134,7 +134,7 @@ fn an_update_is_stored_with_everything_beside_it() {
 
 // API-222, API-224
 #[test]
-fn an_update_published_again_is_the_stored_one_whatever_came_after_it() {
+fn republishing_an_identity_update_is_idempotent_even_after_later_updates() {
     for shards in [1, 4] {
         let limits = Limits {
             max_identity_entries: 3,
@@ -155,7 +155,7 @@ fn an_update_published_again_is_the_stored_one_whatever_came_after_it() {
         world.publish(vec![added]).expect("stored");
         let revoked = inbox.update(3, &[ActionSpec::Revoke(owner.identifier(), &owner)]);
         world.publish(vec![revoked]).expect("stored");
-        // The log is full and the inbox exists; none of that matters to a duplicate.
+        // A duplicate is accepted even though the log is full and the inbox already exists.
         let again = world
             .publish(vec![created.clone(), created, message(&group(1), "more")])
             .expect("stored");
@@ -167,7 +167,7 @@ fn an_update_published_again_is_the_stored_one_whatever_came_after_it() {
 
 // API-233, API-223
 #[test]
-fn a_request_has_one_update_of_an_inbox_and_its_copies() {
+fn publish_rejects_two_different_updates_for_one_inbox_but_accepts_duplicates() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -189,7 +189,8 @@ fn a_request_has_one_update_of_an_inbox_and_its_copies() {
         let rejection = expect_rejection(world.publish(vec![created.clone(), upper_case(&added)]));
         assert_eq!(rejection, (Some(1), Reason::InvalidIdentityUpdate));
         assert!(read_inbox_log(&world, &inbox).is_empty());
-        // An earlier failure is reported instead of the inbox's second update.
+        // If an invalid envelope precedes the inbox's second update, the error reports the index of the
+        // invalid envelope.
         let invalid = Inbox::from_owner(&EthereumAccountSigner::new(2), 0)
             .update(1, &[ActionSpec::Add(&owner, &owner)]);
         let three = vec![created.clone(), invalid, added.clone()];
@@ -206,7 +207,7 @@ fn a_request_has_one_update_of_an_inbox_and_its_copies() {
 
 // API-234
 #[test]
-fn a_full_log_takes_no_more() {
+fn full_identity_log_rejects_updates_until_the_limit_is_raised() {
     for shards in [1, 4] {
         let limits = Limits {
             max_identity_entries: 3,
@@ -239,12 +240,12 @@ fn a_full_log_takes_no_more() {
 
 // API-232
 #[test]
-fn a_log_longer_than_a_page_is_read_whole() {
+fn validation_reads_the_whole_identity_log_when_it_spans_several_pages() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
         let inboxes = [world.open_inbox(&owner, 0), world.open_inbox(&owner, 1)];
-        // A field outside the signed text can be as large as an envelope.
+        // `relying_party` is not part of the signed text, so it can be nearly as large as an envelope.
         let long = |inbox: &Inbox, seconds: u64, seed| {
             let mut envelope = inbox.update(seconds, &[ActionSpec::Add(&Installation::new(seed), &owner)]);
             if let Some(Payload::IdentityUpdate(update)) = &mut envelope.payload

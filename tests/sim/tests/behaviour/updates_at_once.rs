@@ -18,13 +18,13 @@ use super::{
 
 // API-232
 #[test]
-fn a_log_that_grew_while_an_update_was_judged_aborts_it_and_stores_nothing() {
+fn identity_update_is_aborted_and_stores_nothing_if_the_log_grows_during_validation() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
         let inbox = world.open_inbox(&owner, 0);
         let additions = installation_updates(&inbox, &owner, 10..13);
-        // Delay the answer to one update's log read while another update is stored.
+        // Delay the response to one update's log read while another update is stored.
         let is_held = RefCell::new(false);
         world.on_call(
             move |_, method| match method == "page" && !is_held.replace(true) {
@@ -51,7 +51,7 @@ fn a_log_that_grew_while_an_update_was_judged_aborts_it_and_stores_nothing() {
 
 // API-232
 #[test]
-fn of_updates_of_one_inbox_at_once_one_is_stored_and_the_others_start_over() {
+fn concurrent_updates_to_one_inbox_are_stored_or_aborted_and_succeed_on_retry() {
     for shards in [1, 4] {
         for seed in 0..10 {
             let configuration = Configuration {
@@ -92,7 +92,7 @@ fn of_updates_of_one_inbox_at_once_one_is_stored_and_the_others_start_over() {
 
 // API-232
 #[test]
-fn of_updates_that_exclude_each_other_one_is_ever_stored() {
+fn exactly_one_of_several_conflicting_identity_updates_is_stored() {
     for shards in [1, 4] {
         for seed in 0..10 {
             let configuration = Configuration {
@@ -130,7 +130,7 @@ fn of_updates_that_exclude_each_other_one_is_ever_stored() {
 
 // API-222
 #[test]
-fn the_same_update_published_many_times_at_once_is_stored_once() {
+fn identity_update_published_several_times_concurrently_is_stored_once() {
     for shards in [1, 4] {
         for seed in 0..10 {
             let configuration = Configuration {
@@ -166,7 +166,7 @@ fn the_same_update_published_many_times_at_once_is_stored_once() {
 
 // API-224, API-222
 #[test]
-fn an_update_whose_answer_was_lost_is_found_by_a_retry() {
+fn retry_after_a_lost_response_returns_the_stored_identity_update() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let owner = EthereumAccountSigner::new(1);
@@ -189,7 +189,7 @@ fn an_update_whose_answer_was_lost_is_found_by_a_retry() {
 
 // API-232, API-281
 #[test]
-fn a_log_that_cannot_be_read_decides_nothing() {
+fn identity_update_fails_with_unavailable_when_the_log_cannot_be_read() {
     let world = World::new(4);
     let owner = EthereumAccountSigner::new(1);
     let inbox = world.open_inbox(&owner, 0);
@@ -215,7 +215,7 @@ mod thorough {
 
     // API-220, API-270, API-299
     #[test]
-    fn a_crash_at_any_step_leaves_an_update_with_its_lookups_or_none_of_it() {
+    fn identity_updates_and_their_lookup_entries_are_atomic_across_a_crash_at_any_step() {
         let mut steps = 0;
         loop {
             let world = World::new(4);

@@ -1,4 +1,5 @@
-//! Tests what the objects answer to a Worker of a later version, and how they treat data of an earlier one.
+//! Tests how the Durable Objects respond to calls from a newer Worker, and how they handle data from an older
+//! version.
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Status};
@@ -17,7 +18,7 @@ use super::{
     world::{CallFate, World},
 };
 
-/// The field 1,000 with the value 1.
+/// An encoded protobuf field that this version does not know: field number 1,000 with the value 1.
 const LATER_FIELD: [u8; 3] = [0xc0, 0x3e, 1];
 
 fn expect_rejection(world: &World, object: ObjectName, method: &'static str, request: Vec<u8>) -> Status {
@@ -28,7 +29,7 @@ fn expect_rejection(world: &World, object: ObjectName, method: &'static str, req
 }
 
 #[test]
-fn every_object_is_unavailable_for_a_method_or_a_field_that_it_does_not_know() {
+fn every_object_returns_unavailable_for_an_unknown_method_or_field() {
     let world = World::new(4);
     for (object, known) in [
         (ObjectName::Shard(0), "newest"),
@@ -47,7 +48,7 @@ fn every_object_is_unavailable_for_a_method_or_a_field_that_it_does_not_know() {
 }
 
 #[test]
-fn a_publish_that_an_old_shard_understands_only_in_part_is_unavailable_and_stores_nothing() {
+fn shard_returns_unavailable_and_stores_nothing_if_a_request_has_unknown_fields_or_values() {
     let world = World::new(1);
     let topic = Bytes::from(group_topic(&group(1)).to_vec());
     let known = envelope(&topic, "one");
@@ -94,7 +95,7 @@ fn every_object_rejects_the_data_of_an_unpublished_build_and_leaves_it_unchanged
         (ObjectName::Archive { shard: 0, volume: 0 }, "list", 1),
     ] {
         let world = World::new(4);
-        // Even a refused call makes the object create its tables.
+        // The object creates its tables even if it rejects the call.
         expect_rejection(&world, object, method, LATER_FIELD.to_vec());
         world.run_sql(object, "DELETE FROM migration");
         world.run_sql(object, &format!("INSERT INTO migration VALUES ({version})"));
@@ -111,7 +112,7 @@ fn every_object_rejects_the_data_of_an_unpublished_build_and_leaves_it_unchanged
 }
 
 #[test]
-fn a_restore_finishes_although_an_upgrade_comes_between_its_check_and_its_start() {
+fn restore_completes_when_a_shard_is_upgraded_between_the_check_and_start_steps() {
     let world = World::new(2);
     let shard = ObjectName::Shard(1);
     let group = group_on_shard(&world, 1, 0);
@@ -125,7 +126,8 @@ fn a_restore_finishes_although_an_upgrade_comes_between_its_check_and_its_start(
         }
     });
     world.restore(&backup).expect_err("interrupted");
-    // Return the shard to the schema with which release 0.7.0 would have checked it.
+    // Downgrade the shard to the schema of release 0.7.0, as if that release had run the restore's check
+    // step.
     for statement in [
         "ALTER TABLE retention DROP COLUMN after_seq",
         "ALTER TABLE retention DROP COLUMN earliest_ns",

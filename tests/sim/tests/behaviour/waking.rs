@@ -1,4 +1,4 @@
-//! Tests which streams a shard asks for their topics after it has slept.
+//! Tests which streams a shard asks to register their topics again after it wakes from hibernation.
 
 use std::{cell::Cell, rc::Rc};
 
@@ -11,7 +11,8 @@ use super::{
     world::{MessageFate, World},
 };
 
-/// Lets the shard sleep. Returns the count of the streams that it asks afterwards.
+/// Hibernates shard 0, and returns a counter of the `Reintroduce` messages that it sends to streams
+/// afterwards.
 fn sleep(world: &World) -> Rc<Cell<u32>> {
     world.hibernate(ObjectName::Shard(0));
     let asked = Rc::new(Cell::new(0));
@@ -30,7 +31,7 @@ fn assert_arrives(world: &World, stream: &mut Duplex, group: &GroupId, text: &st
 
 // API-254
 #[test]
-fn a_publish_asks_only_the_streams_of_its_topic_and_each_once() {
+fn publish_after_hibernation_re_registers_only_the_streams_of_its_topic_and_only_once() {
     let world = World::new(1);
     let mut streams: Vec<_> = (0..20).map(|n| subscribed_stream(&world, &[group(n)])).collect();
     let asked = sleep(&world);
@@ -42,7 +43,7 @@ fn a_publish_asks_only_the_streams_of_its_topic_and_each_once() {
 
 // API-254
 #[test]
-fn the_filter_follows_updates_and_forgets_removed_topics_when_its_stream_registers_again() {
+fn topic_filter_includes_added_topics_and_drops_removed_ones_on_re_registration() {
     let world = World::new(1);
     let mut stream = subscribed_stream(&world, &[group(1), group(2)]);
     stream.update(
@@ -62,7 +63,7 @@ fn the_filter_follows_updates_and_forgets_removed_topics_when_its_stream_registe
 
 // API-254
 #[test]
-fn a_stream_with_more_topics_than_a_filter_lists_misses_none() {
+fn stream_with_too_many_topics_for_its_filter_still_receives_after_hibernation() {
     let world = World::new(1);
     let mut stream = subscribed_stream(&world, &Vec::from_iter((0..500).map(group)));
     stream.update(2, vec![topic_query(&group_topic(&group(500)), 0)], &[]);

@@ -1,4 +1,4 @@
-//! Tests identity updates signed by smart contract wallets, which are verified on chains.
+//! Tests identity updates signed by smart contract wallets, whose signatures are verified on a blockchain.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -28,7 +28,7 @@ use super::{
     world::World,
 };
 
-/// Fake chains that return a fixed verdict and record the questions.
+/// A fake chain verifier that returns a fixed verdict and records the queries that it receives.
 #[derive(Debug)]
 struct FakeChains {
     verdict: WalletVerdict,
@@ -59,7 +59,7 @@ impl ChainVerifier for FakeChains {
 
 // API-231, API-230
 #[test]
-fn a_wallet_is_judged_by_its_chain_and_an_outage_is_no_verdict() {
+fn wallet_signature_is_verified_on_chain_and_an_outage_returns_unavailable() {
     let world = World::new(4);
     let wallet = Wallet::new(1, 0x11);
     let inbox = Inbox::from_owner(&wallet, 0);
@@ -80,7 +80,7 @@ fn a_wallet_is_judged_by_its_chain_and_an_outage_is_no_verdict() {
         let asked = oracle.asked.take().len();
         (outcome, asked)
     };
-    // First without chains, then with an unreachable chain.
+    // Publish first with no chains configured, then with an unreachable chain.
     assert_eq!(
         expect_error_code(world.publish(vec![opened.clone()])),
         Code::Unavailable
@@ -91,7 +91,8 @@ fn a_wallet_is_judged_by_its_chain_and_an_outage_is_no_verdict() {
         (Code::Unavailable, 1),
         "one signature, used twice, is asked once"
     );
-    // A definite failure is reported, and the unverified signature is not treated as invalid.
+    // The malformed envelope is reported, and the signature that could not be verified is not treated as
+    // invalid.
     let malformed = vec![opened.clone(), ClientEnvelope { payload: None }];
     let (outcome, _) = published(WalletVerdict::Unavailable, malformed);
     assert_eq!(expect_rejection(outcome), (Some(1), Reason::MalformedPayload));
@@ -119,7 +120,7 @@ fn a_wallet_is_judged_by_its_chain_and_an_outage_is_no_verdict() {
     assert!(world.publish(vec![by_installation]).is_ok());
 }
 
-/// A fake chain that waits for the test to supply the verdict.
+/// A fake chain verifier that waits for the test to supply the verdict.
 #[derive(Debug)]
 struct SlowChain {
     verdict_channel: RefCell<Option<oneshot::Receiver<WalletVerdict>>>,
@@ -146,7 +147,7 @@ impl ChainVerifier for SlowChain {
 
 // API-222
 #[test]
-fn an_update_whose_copy_was_stored_while_its_block_grew_old_is_a_duplicate() {
+fn update_with_a_stale_block_succeeds_as_a_duplicate_if_a_concurrent_copy_was_stored() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let wallet = Wallet::new(1, 0x11);
@@ -177,9 +178,9 @@ fn an_update_whose_copy_was_stored_while_its_block_grew_old_is_a_duplicate() {
 
 // API-271, API-281
 #[test]
-fn signatures_to_verify_are_counted_before_they_are_decoded() {
+fn wallet_signature_limit_is_checked_before_the_request_is_decoded() {
     let world = World::new(1);
-    // Each entry is one byte that does not decode.
+    // Each entry is a single byte that fails to decode.
     for (entries, why) in [(101, "max_scw_signatures"), (100, "failed to decode")] {
         let request = Bytes::from([0x0a, 1, 0xff].repeat(entries));
         let client = world.client();
@@ -202,7 +203,7 @@ fn signatures_to_verify_are_counted_before_they_are_decoded() {
 
 // API-223
 #[test]
-fn more_wallet_signatures_than_allowed_are_too_large_and_no_chain_is_asked() {
+fn update_with_too_many_wallet_signatures_is_rejected_without_querying_the_chain() {
     let limits = Limits {
         max_scw_signatures: 2,
         ..Limits::default()

@@ -56,7 +56,7 @@ fn publish_responses(history: &History, number: usize) -> impl Iterator<Item = &
         .filter_map(|attempt| attempt.response.as_ref())
 }
 
-/// Whether any attempt of the publish was permanently rejected.
+/// Returns whether any attempt of the publish was permanently rejected.
 fn is_rejected(history: &History, number: usize) -> bool {
     publish_responses(history, number).any(|came| {
         matches!(

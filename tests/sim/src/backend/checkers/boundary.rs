@@ -1,5 +1,5 @@
-//! Checks that the boundary never falls, and that no id at or below it is hidden or stored later (API-203,
-//! API-291).
+//! Checks that the closed allocation boundary never decreases, and that no envelope with an id at or below it
+//! is omitted from a later query or stored later (API-203, API-291).
 
 use super::{
     Violation,
@@ -8,7 +8,7 @@ use super::{
 };
 use crate::backend::history::{History, Moment, RecordedResponse, meta_id};
 
-/// A boundary as a client learned it.
+/// A closed allocation boundary that a client received in a status response.
 struct ObservedBoundary {
     invoked: Moment,
     returned: Moment,

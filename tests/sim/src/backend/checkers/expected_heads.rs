@@ -61,7 +61,7 @@ fn check_stored(
     }
 }
 
-/// Whether the topic has an envelope above the publish's expected head.
+/// Returns whether the topic has an envelope after the publish's expected head.
 fn has_grown(condition: &Condition, indexes: &HistoryIndexes) -> bool {
     let log = indexes.logs.get(&condition.topic).map_or(&[][..], Vec::as_slice);
     log.last()

@@ -29,17 +29,17 @@ pub(crate) struct ObservedPage<'a> {
 
 #[derive(Debug, Default)]
 pub(crate) struct HistoryIndexes {
-    /// In chronological order.
+    /// Every occasion on which a client received an envelope's metadata, in chronological order.
     pub(crate) sightings: Vec<Sighting>,
     /// When a client first saw each id.
     pub(crate) first_seen: BTreeMap<u64, Moment>,
     /// The complete log of each topic.
     pub(crate) logs: BTreeMap<Bytes, Vec<EnvelopeMeta>>,
-    /// Every envelope that is stored in the end, by its key.
+    /// Every envelope that is stored at the end of the simulation, by key.
     pub(crate) stored: HashMap<EnvelopeKey, EnvelopeMeta>,
-    /// When an envelope was first sent.
+    /// When each envelope was first sent.
     pub(crate) first_sent: HashMap<EnvelopeKey, Moment>,
-    /// How many publishes carry an envelope.
+    /// The number of distinct publishes that contain each envelope.
     pub(crate) publish_counts: HashMap<EnvelopeKey, usize>,
 }
 
@@ -117,7 +117,7 @@ impl HistoryIndexes {
     }
 }
 
-/// Every page that was answered.
+/// Returns every query that succeeded, together with its page.
 pub(crate) fn pages(history: &History) -> impl Iterator<Item = ObservedPage<'_>> {
     history.attempts.iter().filter_map(|attempt| {
         let (RecordedRequest::Query { positions, limit }, Some(RecordedResponse::Page { metas, has_more })) =
@@ -136,13 +136,13 @@ pub(crate) fn pages(history: &History) -> impl Iterator<Item = ObservedPage<'_>>
 }
 
 impl ObservedPage<'_> {
-    /// The ids the page shows of one topic, in its order.
+    /// Returns the ids of this page's envelopes on `topic`, in page order.
     pub(crate) fn topic_ids(&self, topic: &Bytes) -> Vec<u64> {
         let metas = self.metas.iter().filter(|meta| meta_topic(meta) == *topic);
         metas.map(meta_id).collect()
     }
 
-    /// The id up to which the page is complete for `topic`. Unlimited if the page has no `has_more`.
+    /// Returns the id up to which the page is complete for `topic`, or `u64::MAX` if `has_more` is not set.
     pub(crate) fn complete_through(&self, topic: &Bytes, after: u64) -> u64 {
         if !self.has_more {
             return u64::MAX;

@@ -33,7 +33,7 @@ use indexes::HistoryIndexes;
 
 type Checker = fn(&History, &HistoryIndexes) -> Vec<Violation>;
 
-/// Every checker, by the name of its file.
+/// All checkers, each named after its file.
 const CHECKERS: [(&str, Checker); 17] = [
     ("unique_ids", unique_ids::check),
     ("one_copy", one_copy::check),
@@ -54,7 +54,6 @@ const CHECKERS: [(&str, Checker); 17] = [
     ("ends", ends::check),
 ];
 
-/// Runs every checker.
 pub(super) fn check(history: &History) -> Vec<Violation> {
     let facts = HistoryIndexes::from_history(history);
     CHECKERS

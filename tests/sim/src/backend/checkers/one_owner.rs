@@ -1,5 +1,5 @@
-//! Checks that only one inbox gets a handle, even with concurrent claims, and that a claim is rejected only
-//! if the handle is taken or the topic is full (API-296).
+//! Checks that a handle belongs to at most one inbox, even with concurrent claims, and that a claim is
+//! rejected only if the handle is taken or the topic is full (API-296).
 
 use std::collections::{BTreeMap, BTreeSet};
 

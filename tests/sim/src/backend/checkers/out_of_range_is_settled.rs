@@ -1,5 +1,5 @@
-//! Checks that a query after OUT_OF_RANGE settles the publish: it returns the stored envelopes, and the
-//! publish never stores others later (API-290).
+//! Checks that the outcome of a publish is final once it fails with OUT_OF_RANGE: a later query returns the
+//! envelopes that were stored, and no others are stored afterwards (API-290).
 
 use std::collections::BTreeSet;
 

@@ -4,7 +4,7 @@ use super::{Violation, indexes::HistoryIndexes, violation};
 use crate::backend::history::{History, meta_id, short_hex};
 
 pub(super) fn check(_: &History, indexes: &HistoryIndexes) -> Vec<Violation> {
-    // Each moment at which the greatest visible id rose, with that id.
+    // Each moment at which the highest visible id increased, paired with the new id.
     let mut risen: Vec<(u64, u64)> = Vec::new();
     for sighting in &indexes.sightings {
         let id = meta_id(&sighting.meta);

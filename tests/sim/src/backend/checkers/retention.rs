@@ -43,7 +43,7 @@ pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violatio
             ));
         }
         let epoch_of = |meta: &EnvelopeMeta| history.epochs.get(&envelope_key(meta)).copied().unwrap_or(0);
-        // The epoch 0 is never spared.
+        // Envelopes with epoch 0 are never exempt from deletion.
         let highest = published().map(epoch_of).fold(1, u64::max);
         let unspared = published().filter(|meta| epoch_of(meta) == highest && !left.contains(meta));
         let unspared: Vec<u64> = unspared.map(meta_id).collect();
@@ -56,8 +56,8 @@ pub(super) fn check(history: &History, indexes: &HistoryIndexes) -> Vec<Violatio
                 unspared,
             ));
         }
-        // The shard may have deleted before the unexpired envelopes were published, so the envelopes that
-        // were newest or had the highest epoch then may remain.
+        // The shard may have run its deletion before the unexpired envelopes were published. Envelopes that
+        // were the newest or had the highest epoch at that time may therefore remain.
         let expired = || published().filter(|meta| is_expired(meta.expiry_ns));
         let newest_expired = expired().map(meta_id).max().unwrap_or(0);
         let highest_expired = expired().map(epoch_of).fold(1, u64::max);

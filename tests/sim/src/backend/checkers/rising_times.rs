@@ -1,5 +1,5 @@
-//! Checks that sorting a topic by `server_ns` gives its order, as XMTP clients assume. Only envelopes of one
-//! publish may share a time.
+//! Checks that `server_ns` increases in sequence order within each topic, as XMTP clients assume. Only
+//! envelopes of the same publish may share a timestamp.
 
 use super::{Violation, indexes::HistoryIndexes, violation};
 use crate::backend::history::{History, envelope_key, meta_id, short_hex};

@@ -1,5 +1,5 @@
 //! Checks that requests fail only with codes that the status table allows for the simulated faults (API-281).
-//! INTERNAL would mean that a stored value breaks an invariant.
+//! INTERNAL is not allowed, because it would mean that a stored value violates an invariant.
 
 use conclave_grpc_web::Code;
 

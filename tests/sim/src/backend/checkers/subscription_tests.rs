@@ -41,7 +41,8 @@ fn messages(metas: &[(u8, u64)]) -> Event {
     Event::Messages(metas.iter().map(|(n, id)| meta(*n, *id)).collect())
 }
 
-/// A valid stream: topics 1 and 2 catch up in turns, then topic 1 is removed and re-added from the middle.
+/// Returns the events of a valid stream: topics 1 and 2 take turns catching up, then topic 1 is removed and
+/// re-added with a cursor in the middle of its log.
 fn valid_events() -> Vec<Event> {
     vec![
         Event::Started,
@@ -105,21 +106,21 @@ fn violations_removing(index: usize) -> usize {
 }
 
 #[test]
-fn a_sound_stream_passes() {
+fn checker_accepts_a_valid_stream() {
     assert_eq!(count_violations(valid_events()), 0);
     assert_eq!(count_violations_with(valid_events(), Some(Code::Unavailable)), 0);
 }
 
 // API-250
 #[test]
-fn a_stream_that_does_not_start_with_started_is_found() {
+fn checker_detects_a_missing_or_duplicate_started_frame() {
     assert!(violations_removing(0) > 0);
     assert!(violations_replacing(3, Event::Started) > 0);
 }
 
 // API-252
 #[test]
-fn acknowledgements_that_are_missing_or_wrong_are_found() {
+fn checker_detects_missing_or_incorrect_update_acknowledgments() {
     assert!(violations_removing(10) > 0);
     assert!(violations_replacing(10, applied(3, &[])) > 0, "another id");
     assert!(
@@ -143,7 +144,7 @@ fn acknowledgements_that_are_missing_or_wrong_are_found() {
 
 // API-253, API-254
 #[test]
-fn deliveries_that_are_unasked_missing_or_twice_are_found() {
+fn checker_detects_unrequested_missing_duplicate_or_reordered_envelopes() {
     assert!(violations_replacing(11, messages(&[(1, 5)])) > 0, "removed");
     assert!(violations_replacing(3, messages(&[(1, 3)])) > 0, "a gap");
     assert!(violations_replacing(4, messages(&[(1, 1)])) > 0, "a repeat");
@@ -159,7 +160,7 @@ fn deliveries_that_are_unasked_missing_or_twice_are_found() {
 
 // API-261
 #[test]
-fn a_second_frame_of_history_before_another_has_its_first_is_found() {
+fn checker_detects_a_topic_that_catches_up_out_of_turn() {
     let mut events = valid_events();
     events.swap(4, 5);
     assert!(count_violations(events) > 0);
@@ -167,7 +168,7 @@ fn a_second_frame_of_history_before_another_has_its_first_is_found() {
 
 // API-255, API-256, API-257
 #[test]
-fn pings_and_pongs_that_do_not_match_are_found() {
+fn checker_detects_overlapping_pings_and_a_pong_with_the_wrong_nonce() {
     assert!(
         violations_removing(16) > 0,
         "a second Ping while one is unanswered"
@@ -177,7 +178,7 @@ fn pings_and_pongs_that_do_not_match_are_found() {
 
 // API-259
 #[test]
-fn an_end_for_no_reason_is_found() {
+fn checker_detects_a_stream_that_ends_without_a_valid_reason() {
     for code in [
         Code::Ok,
         Code::InvalidArgument,

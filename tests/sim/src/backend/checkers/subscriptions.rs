@@ -52,10 +52,10 @@ pub(in crate::backend) fn describe_undelivered(
 
 struct Registration {
     number: u64,
-    /// Everything up to this id was delivered, or lies below the cursor.
+    /// The id up to which every envelope has been delivered or was skipped by the starting cursor.
     last: u64,
     target: u64,
-    /// Registrations that must get history before this one gets any again.
+    /// The registrations that must receive a catch-up frame before this one receives its next.
     waits_for: BTreeSet<u64>,
 }
 
@@ -168,8 +168,8 @@ impl<'a> StreamReplay<'a> {
         }
     }
 
-    /// Checks that a target is 0 or an envelope of its topic, and that no client saw a later one before the
-    /// update was sent.
+    /// Checks that a catch-up target is 0 or the id of an envelope on its topic, and that no client saw a
+    /// later envelope before the update was sent.
     fn check_target(&mut self, moment: Moment, sent: Moment, topic: &Bytes, target: u64) {
         let log = self.indexes.logs.get(topic).map_or(&[][..], Vec::as_slice);
         let known = log.iter().find(|meta| meta_id(meta) == target);
@@ -235,7 +235,7 @@ impl<'a> StreamReplay<'a> {
     }
 
     fn check_fairness(&mut self, moment: Moment, history_of: &BTreeSet<u64>) {
-        // A registration may already be gone before its removal is acknowledged.
+        // The server may already have removed a registration before it acknowledges the removal.
         let is_leaving = |topic: &Bytes| {
             let mut pending = self.pending.iter();
             pending.any(|(_, asked)| asked.removes.contains(topic))
@@ -270,7 +270,8 @@ impl<'a> StreamReplay<'a> {
             Code::Unavailable => true,
             Code::Ok => self.is_half_closed && (self.pending.is_empty() || subscription.breaks_rules),
             Code::InvalidArgument => subscription.breaks_rules,
-            // A Pong is missing, or a shard waited too long for the Sequencer while reading heads.
+            // Either the client did not answer a Ping, or a shard timed out waiting for the Sequencer while
+            // reading heads.
             Code::DeadlineExceeded => {
                 !self.pending.is_empty()
                     || !subscription.behaviour.responds_to_pings && self.pending_ping.is_some()

@@ -11,7 +11,7 @@ use crate::backend::history::{
 fn meta(topic: u8, id: u64, hash: u8) -> EnvelopeMeta {
     EnvelopeMeta {
         cursor: Some(Cursor { sequence_id: id }),
-        // The envelopes 2 and 3 belong to one publish.
+        // Envelopes 2 and 3 belong to the same publish, so they share a timestamp.
         server_ns: if id == 3 { 2 } else { id },
         message_hash: Some(MessageHash {
             hash: Some(Hash::Sha256(vec![hash; 32].into())),
@@ -23,7 +23,8 @@ fn meta(topic: u8, id: u64, hash: u8) -> EnvelopeMeta {
     }
 }
 
-/// A valid history: three publishes to two topics, the second to both, then a query, a status and a stream.
+/// Returns a valid history: three publishes to two topics (the second publish covers both), followed by a
+/// status request, a query and a stream.
 fn valid_history() -> History {
     let mut history = History::default();
     let envelopes = [
@@ -100,20 +101,20 @@ fn failing_checkers(change: impl FnOnce(&mut History)) -> Vec<&'static str> {
 }
 
 #[test]
-fn a_sound_history_passes_every_checker() {
+fn all_checkers_accept_a_valid_history() {
     assert_eq!(failing_checkers(|_| {}), Vec::<&str>::new());
 }
 
 // API-287, API-288
 #[test]
-fn an_id_of_two_envelopes_and_two_ids_of_one_envelope_are_found() {
+fn unique_ids_checker_detects_an_envelope_returned_with_the_id_of_another() {
     let twice = failing_checkers(|history| add_attempt(history, query(2, 0), page(vec![meta(2, 2, 13)])));
     assert!(twice.contains(&"unique_ids"), "{twice:?}");
 }
 
 // API-221, API-222
 #[test]
-fn changed_metadata_a_second_copy_and_a_receipt_of_another_envelope_are_found() {
+fn one_copy_checker_detects_changed_metadata_duplicates_and_wrong_receipts() {
     let changed = failing_checkers(|history| {
         let other = EnvelopeMeta {
             server_ns: 8,
@@ -140,7 +141,7 @@ fn changed_metadata_a_second_copy_and_a_receipt_of_another_envelope_are_found() 
 
 // API-201
 #[test]
-fn a_page_with_a_gap_is_found() {
+fn prefix_checker_detects_a_page_with_a_gap_and_an_unordered_log() {
     let gap = failing_checkers(|history| add_attempt(history, query(2, 0), page(vec![meta(2, 5, 14)])));
     assert!(gap.contains(&"prefix"), "{gap:?}");
     let backwards = failing_checkers(|history| history.logs[0].1.reverse());
@@ -149,7 +150,7 @@ fn a_page_with_a_gap_is_found() {
 
 // API-240
 #[test]
-fn a_page_that_claims_more_than_there_is_is_found() {
+fn has_more_checker_detects_the_flag_on_a_final_or_partial_page() {
     let full = |has_more| RecordedResponse::Page {
         metas: vec![meta(1, 1, 11), meta(1, 2, 12)],
         has_more,
@@ -176,7 +177,7 @@ fn a_page_that_claims_more_than_there_is_is_found() {
 
 // API-289
 #[test]
-fn a_later_publish_with_a_smaller_id_is_found() {
+fn real_time_order_checker_detects_a_later_publish_with_a_smaller_id() {
     let smaller = failing_checkers(|history| {
         history.publishes.push(Publish {
             keys: vec![crate::backend::history::envelope_key(&meta(1, 4, 15))],
@@ -189,12 +190,13 @@ fn a_later_publish_with_a_smaller_id_is_found() {
         );
         history.logs[0].1.push(meta(1, 4, 15));
     });
-    // The id is below an earlier reported boundary, and a page omitted it.
+    // The boundary checker also fails, because the id is below an earlier reported boundary and a page
+    // omitted it.
     assert_eq!(smaller, ["real_time_order", "boundary"]);
 }
 
 #[test]
-fn a_later_publish_with_the_same_or_an_earlier_time_is_found() {
+fn rising_times_checker_detects_a_timestamp_that_does_not_increase() {
     for server_ns in [2, 1] {
         let found = failing_checkers(|history| history.logs[1].1[1].server_ns = server_ns);
         assert!(found.contains(&"rising_times"), "{found:?}");
@@ -203,7 +205,7 @@ fn a_later_publish_with_the_same_or_an_earlier_time_is_found() {
 
 // API-202
 #[test]
-fn a_query_that_misses_an_answered_publish_is_found() {
+fn read_your_writes_checker_detects_a_missing_acknowledged_envelope() {
     let missed = failing_checkers(|history| add_attempt(history, query(2, 0), page(vec![meta(2, 3, 13)])));
     assert!(missed.contains(&"read_your_writes"), "{missed:?}");
     let gone = failing_checkers(|history| drop(history.logs[1].1.pop()));
@@ -212,7 +214,7 @@ fn a_query_that_misses_an_answered_publish_is_found() {
 
 // API-220
 #[test]
-fn a_publish_stored_in_part_or_at_two_times_or_after_a_rejection_is_found() {
+fn all_or_nothing_checker_detects_non_atomic_or_rejected_but_stored_publishes() {
     let part = failing_checkers(|history| drop(history.logs[0].1.pop()));
     assert!(part.contains(&"all_or_nothing"), "{part:?}");
     let times = failing_checkers(|history| history.logs[0].1[1].server_ns = 8);
@@ -222,7 +224,8 @@ fn a_publish_stored_in_part_or_at_two_times_or_after_a_rejection_is_found() {
     assert_eq!(rejected, ["all_or_nothing"]);
 }
 
-/// Publish #0 expects `expected_head` and claims a handle for topic 1. With `other_claims`, so does topic 2.
+/// Returns a change that makes publish #0 expect `expected_head` and claim a handle for topic 1. If
+/// `other_claims` is set, publish #2 claims the same handle for topic 2.
 fn with_condition(expected_head: u64, entries_max: u32, other_claims: bool) -> impl Fn(&mut History) {
     move |history| {
         let condition = |topic: u8, expected_head| Condition {
@@ -242,7 +245,8 @@ fn rejection(code: Code) -> RecordedResponse {
     RecordedResponse::Failure(code, "refused".to_owned())
 }
 
-/// Adds a rejected publish with the same condition.
+/// Adds a publish to topic 1 that claims the same handle as publish #0, expects `expected_head` and is
+/// rejected with `code`.
 fn add_rejected_publish(history: &mut History, code: Code, expected_head: u64) {
     with_condition(0, 4, false)(history);
     let condition = Condition {
@@ -259,7 +263,7 @@ fn add_rejected_publish(history: &mut History, code: Code, expected_head: u64) {
 
 // API-232, API-234
 #[test]
-fn an_envelope_after_another_than_expected_a_topic_too_full_and_a_false_abort_are_found() {
+fn expected_heads_checker_detects_a_wrong_head_an_overfull_topic_and_a_spurious_abort() {
     assert_eq!(failing_checkers(with_condition(0, 4, false)), [""; 0]);
     assert_eq!(failing_checkers(with_condition(1, 4, false)), ["expected_heads"]);
     assert_eq!(failing_checkers(with_condition(0, 0, false)), ["expected_heads"]);
@@ -275,7 +279,7 @@ fn an_envelope_after_another_than_expected_a_topic_too_full_and_a_false_abort_ar
 
 // API-296
 #[test]
-fn a_handle_of_two_inboxes_and_one_rejected_though_nobody_else_has_it_are_found() {
+fn one_owner_checker_detects_a_shared_handle_and_a_wrongly_rejected_claim() {
     assert_eq!(failing_checkers(with_condition(0, 4, true)), ["one_owner"]);
     assert_eq!(
         failing_checkers(|history| add_rejected_publish(history, Code::InvalidArgument, 2)),
@@ -283,8 +287,8 @@ fn a_handle_of_two_inboxes_and_one_rejected_though_nobody_else_has_it_are_found(
     );
 }
 
-/// Deletes, at time 100, the envelopes that expire at 50. `left` then changes the second topic's remaining
-/// log.
+/// Returns a change that makes the first topic's envelopes expire at time 50 and, at time 100, deletes all
+/// but the newest. `left` can then modify the second topic's remaining log.
 fn with_expired_deleted(left: impl Fn(&mut Vec<EnvelopeMeta>)) -> impl Fn(&mut History) {
     move |history| {
         history.logs[0].1.iter_mut().for_each(|meta| meta.expiry_ns = 50);
@@ -303,7 +307,7 @@ fn with_expired_deleted(left: impl Fn(&mut Vec<EnvelopeMeta>)) -> impl Fn(&mut H
 }
 
 #[test]
-fn deletion_of_the_newest_of_what_does_not_expire_and_none_at_all_is_found() {
+fn retention_checker_detects_wrongly_deleted_modified_or_retained_envelopes() {
     assert_eq!(
         failing_checkers_ignoring_order(with_expired_deleted(|_| {})),
         [""; 0]
@@ -329,8 +333,9 @@ fn deletion_of_the_newest_of_what_does_not_expire_and_none_at_all_is_found() {
 }
 
 #[test]
-fn deletion_of_the_highest_epoch_and_keeping_of_a_lower_one_is_found() {
-    // Gives the first topic's two expired envelopes these epochs, and keeps the older one if `is_kept`.
+fn retention_checker_requires_keeping_the_highest_epoch_and_deleting_lower_ones() {
+    // Assigns `epochs` to the first topic's two expired envelopes, and keeps the older envelope if `is_kept`
+    // is true. Returns the checkers that fail.
     let with_epochs = |epochs: [u64; 2], is_kept: bool| {
         failing_checkers_ignoring_order(|history| {
             with_expired_deleted(|_| {})(history);
@@ -357,7 +362,7 @@ fn failing_checkers_ignoring_order(change: impl Fn(&mut History)) -> Vec<&'stati
 
 // API-203, API-291
 #[test]
-fn a_boundary_that_falls_or_lies_above_what_a_later_query_shows_is_found() {
+fn boundary_checker_detects_a_decreasing_boundary_and_envelopes_hidden_below_it() {
     let status = |boundary| RecordedResponse::Status {
         boundary: Some(boundary),
         last_allocated: 5,
@@ -370,7 +375,7 @@ fn a_boundary_that_falls_or_lies_above_what_a_later_query_shows_is_found() {
 
 // API-290
 #[test]
-fn an_envelope_stored_after_out_of_range_and_a_query_without_it_is_found() {
+fn checker_detects_an_envelope_stored_after_its_publish_failed_with_out_of_range() {
     let late = failing_checkers(|history| {
         let key = crate::backend::history::envelope_key(&meta(1, 9, 19));
         history.publishes.push(Publish {
@@ -387,7 +392,7 @@ fn an_envelope_stored_after_out_of_range_and_a_query_without_it_is_found() {
 
 // API-254
 #[test]
-fn a_stream_that_skips_or_repeats_is_found() {
+fn streams_checker_detects_a_skipped_or_duplicate_envelope() {
     let skipped = failing_checkers(|history| drop(history.streams[0].frames[0].1.remove(0)));
     assert_eq!(skipped, ["streams"]);
     let repeated = failing_checkers(|history| history.streams[0].frames[0].1.push(meta(2, 5, 14)));
@@ -396,7 +401,7 @@ fn a_stream_that_skips_or_repeats_is_found() {
 
 // API-281
 #[test]
-fn an_internal_error_is_found() {
+fn statuses_checker_detects_an_internal_error() {
     let rejection = RecordedResponse::Failure(Code::Internal, "broken".to_owned());
     assert_eq!(
         failing_checkers(|history| add_attempt(history, RecordedRequest::Status, rejection)),
@@ -405,7 +410,7 @@ fn an_internal_error_is_found() {
 }
 
 #[test]
-fn what_does_not_end_is_found() {
+fn checkers_report_a_recorded_liveness_failure() {
     assert_eq!(
         failing_checkers(|history| history.liveness_failures.push("a client waits".to_owned())),
         ["ends"]

@@ -1,4 +1,5 @@
-//! The attacks of Byzantine members: conflicting proposals and votes, replays, false answers and floods.
+//! The attacks of Byzantine members: conflicting proposals and votes, replays, false catch-up responses and
+//! floods.
 
 use crate::conversation::world::World;
 use conclave_conversation::certificates::quorum;
@@ -16,7 +17,8 @@ use conclave_crypto::WIRE_VERSION;
 use std::collections::BTreeMap;
 
 impl World {
-    /// Sends two proposals at the head, each to all or some members. Sometimes they share a post id.
+    /// Sends two conflicting proposals that extend the head, each to all or some members. Sometimes both have
+    /// the same post id.
     pub(super) fn equivocate(&mut self, member: usize, conversation: &ConversationId) {
         let Some((record, anchor)) = self.tips.get(conversation).copied() else {
             return;
@@ -128,7 +130,8 @@ impl World {
         }
     }
 
-    /// Usually picks the latest item, which may still be undecided; otherwise a random item.
+    /// Picks the latest item most of the time, because it may still be undecided, and a random item
+    /// otherwise.
     fn pick_last_or_random<T: Copy>(&self, last: Option<T>, all: &[T]) -> T {
         let any = *self.random.pick(all);
         last.filter(|_| self.random.chance(600)).unwrap_or(any)
@@ -196,7 +199,7 @@ impl World {
         }
     }
 
-    /// Answers a recent catch-up request with a random record or with nothing.
+    /// Responds to a recent catch-up request with a random record or with "incomplete".
     pub(super) fn respond_with_junk(&mut self, member: usize, conversation: &ConversationId) {
         let Some(knowledge) = self.knowledge() else { return };
         let requests = knowledge.requests.clone();
@@ -218,7 +221,7 @@ impl World {
         }
     }
 
-    /// Makes every Byzantine member answer a catch-up request with "incomplete".
+    /// Makes every Byzantine member respond to a catch-up request with "incomplete".
     pub(super) fn deny_catch_up(&mut self, conversation: &ConversationId, request: &CatchUpRequest) {
         for member in self.byzantine_members() {
             if let Some(packet) = self.build_catch_up_response(member, request.clone(), None, false) {
@@ -312,8 +315,8 @@ impl World {
         }
     }
 
-    /// Assembles and sends a record from the known and the Byzantine signatures, with or without votes.
-    /// Prefers an action that has enough signatures but is not known to be certified.
+    /// Assembles a record from the observed signatures and those of the Byzantine members, and sends it with
+    /// or without votes. Prefers an action that has enough signatures but is not known to be certified.
     pub(super) fn reveal_record_late(&mut self, member: usize, conversation: &ConversationId) {
         let colluders = self.byzantine_members();
         let all = self.members.len();

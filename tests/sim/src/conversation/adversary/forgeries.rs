@@ -1,7 +1,9 @@
-//! Publishes false hints and malformed short forms, and checks that no member acts on one.
+//! Publishes messages with false hints and malformed short-form messages, and checks that no member acts on
+//! them.
 //!
-//! That needs only the secret of the topic, so there may be a forger although all members are honest. It sees
-//! a publish on its way, as it would with the operator's help. So a forgery arrives before the true message.
+//! Forging these requires only the topic's secret, so a run can have a forger even if all members are honest.
+//! The forger sees each publish in transit, as it could with the operator's help, so a forgery arrives before
+//! the genuine message.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,21 +18,22 @@ use conclave_conversation::{
 use super::Attack;
 use crate::conversation::world::World;
 
-/// After this many forgeries, no more messages are forged ahead of their senders.
+/// The number of forgeries after which the forger stops publishing ahead of honest senders.
 const FORGED_MAX: usize = 60;
 
-/// What was forged.
+/// The forgeries that have been published in a run.
 #[derive(Default)]
 pub(in crate::conversation) struct Forgeries {
-    /// Whether somebody forges besides the Byzantine members.
+    /// Whether the run has a forger other than the Byzantine members.
     pub(in crate::conversation) has_forger: bool,
     envelopes: BTreeSet<Vec<u8>>,
-    /// The hint under which each form was published.
+    /// The hint that each forged message was published with, keyed by the message's wire form.
     hints: BTreeMap<Vec<u8>, MessageKindHint>,
 }
 
 impl World {
-    /// Publishes forgeries of some messages of an honest member, just before the Router stores the true ones.
+    /// Publishes forgeries of some of an honest member's messages, just before the Router stores the genuine
+    /// ones.
     pub(in crate::conversation) fn publish_forgeries_first(
         &mut self,
         member: usize,
@@ -62,7 +65,8 @@ impl World {
         }
     }
 
-    /// The hints about the head make most members drop the message. The others make them open it.
+    /// Returns a copy of `message` with a random false hint. A hint that refers to the head makes most
+    /// members drop the message, while the other hints make them open it.
     fn with_false_hint(&self, id: &ConversationId, message: &HintedMessage) -> HintedMessage {
         let unknown = RecordHash::from_bytes([0xee; 32]);
         let head = self.tips.get(id).map_or(unknown, |(record, _)| *record);
@@ -76,7 +80,7 @@ impl World {
         HintedMessage::new(*self.random.pick(&hints), message.wire_form().to_vec())
     }
 
-    /// The bytes, cut short, made longer, or with one wrong bit.
+    /// Returns a copy of `bytes` that is truncated, has an extra byte, or has one bit flipped.
     fn corrupt_bytes(&self, bytes: &[u8]) -> Vec<u8> {
         let mut damaged = bytes.to_vec();
         let index = self.random.below(bytes.len());
@@ -88,8 +92,8 @@ impl World {
         damaged
     }
 
-    /// Publishes a short form that every member can decrypt, in any member's name or beyond the membership.
-    /// Its summary is that of a recent message, and may be damaged.
+    /// Publishes an unsigned short-form message that every member can decrypt. The claimed sender is a random
+    /// member or an out-of-range index. The summary is copied from a recent message, and may be corrupted.
     pub(super) fn forge_summary(&mut self, liar: usize, id: &ConversationId) {
         let membership = self.conversations[0].clone();
         let recent = self
@@ -127,10 +131,11 @@ impl World {
         matches!(input, Input::Delivered(delivered) if self.forgeries.envelopes.contains(&delivered.data))
     }
 
-    /// Reports a member whose step for a forgery shows or advances a post.
+    /// Reports a violation if handling a forgery made the member show a post or make progress on one.
     pub(in crate::conversation) fn check_forgery_rejected(&mut self, member: usize, step: &EngineStep) {
         let advances = |effect: &Effect| matches!(effect, Effect::Progress { .. } | Effect::Notice(_));
-        // Any envelope may wake a conversation, which then advances by itself.
+        // Any envelope can wake a conversation, which may then make progress that is unrelated to the
+        // forgery.
         if step.ignored.is_empty() && step.effects.iter().any(advances) {
             self.mark_broken(
                 member,

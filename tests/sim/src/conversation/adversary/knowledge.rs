@@ -1,4 +1,4 @@
-//! The shared knowledge of the Byzantine members, from every message that any of them could open.
+//! The knowledge that Byzantine members share, collected from every message that any of them could decrypt.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,6 @@ use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId};
 
 use crate::conversation::agents::{AGENTS_MAX, agents};
 
-/// Statements by their signers.
 type StatementsBySigner = BTreeMap<AgentId, EncodedSignedMessage>;
 
 /// The maximum number of messages kept for replays.
@@ -35,12 +34,11 @@ pub(super) struct SharedKnowledge {
     pub(super) reanchors: BTreeMap<AnchorHash, ReanchorBody>,
     pub(super) certified: Vec<CertifiedRecord>,
     pub(super) requests: Vec<CatchUpRequest>,
-    /// The action and the record they learned of last.
+    /// The most recently discovered action and record.
     pub(super) last_action: Option<ActionHash>,
     pub(super) last_record: Option<RecordHash>,
-    /// The actions that no engine made, with their authors.
+    /// The actions that the adversary built without an engine, each with its author.
     pub(super) invented: BTreeSet<(usize, ActionHash)>,
-    /// Messages sent so far.
     pub(super) sent_count: usize,
 }
 

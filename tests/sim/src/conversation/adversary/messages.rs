@@ -37,7 +37,7 @@ impl World {
         honest.filter(|_| self.random.chance(500)).collect()
     }
 
-    /// Appends a message to a conversation's topic, under a false epoch.
+    /// Appends a message to a conversation's topic, in an envelope that has a false retention epoch.
     pub(super) fn append_message(&mut self, conversation: &ConversationId, message: HintedMessage) {
         let epoch = self
             .adversary
@@ -101,8 +101,8 @@ impl World {
         Some(wire::hinted_message(signed.encoded(), &membership, &this.agent))
     }
 
-    /// Reseals the messages from the member's engine so that the members in `away` cannot open them. `None`
-    /// if there are none.
+    /// Reseals the messages from the member's engine so that the members in `away` cannot open them. Returns
+    /// `None` if there are no messages or resealing fails.
     pub(super) fn reseal(
         &mut self,
         member: usize,
@@ -126,8 +126,8 @@ impl World {
         self.send_except(member, conversation, plaintext, &away);
     }
 
-    /// Like [`send_to_some`](Self::send_to_some), after a random delay, unless the adversary has stopped by
-    /// then.
+    /// Like [`send_to_some`](Self::send_to_some), but sends after a random delay, unless the adversary has
+    /// been silenced by then.
     pub(super) fn send_to_some_later(
         &mut self,
         member: usize,

@@ -33,24 +33,25 @@ pub(super) use self::forgeries::Forgeries;
 /// An attack that a Byzantine member runs in addition to its engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Attack {
-    /// Two proposals at one head.
+    /// Sends two conflicting proposals that extend the same head.
     Equivocate,
-    /// Two proposals at one head, signed so that one may be certified against the locks of the other.
+    /// Sends two proposals that extend the same head, and signs both, so that one may be certified while some
+    /// members have locked the other.
     SplitLocks,
-    /// Signs every action, votes for every record and for more than one re-anchor.
+    /// Signs any action, votes for any record, and votes for more than one re-anchor.
     SignAll,
     /// Replays any member's earlier messages, unchanged or in a new envelope.
     Replay,
-    /// Answers catch-up requests with nothing, the wrong item, or a false `hasMore`.
+    /// Responds to catch-up requests with no item, the wrong item, or an incorrect `hasMore`.
     RespondWithJunk,
     /// Sends catch-up requests, votes for nonexistent records, and random bytes.
     Flood,
     /// Assembles certificates itself and reveals them late, to chosen members.
     RevealLate,
-    /// Names wrong secrets, and asks for the right one.
+    /// Sends invitations with wrong conversation secrets, and requests the real secret.
     NameSecrets,
-    /// Publishes honest messages ahead of their senders, under false hints or damaged, and short forms that
-    /// nobody signed.
+    /// Publishes honest members' messages before their senders do, either corrupted or with false hints. Also
+    /// publishes unsigned short-form messages.
     Forge,
 }
 
@@ -70,27 +71,28 @@ impl Attack {
 
 /// The plan and the shared state of a seed's Byzantine members.
 pub(super) struct Adversary {
-    /// When the attacks begin. The delay lets conversations start.
+    /// The virtual time at which the attacks start. The delay gives conversations time to start.
     turns_us: u64,
-    /// The share of their engines' messages that they withhold, in thousandths.
+    /// The fraction of their engines' messages that the Byzantine members withhold, in thousandths.
     withheld: u64,
-    /// The share that they seal to only some members, in thousandths.
+    /// The fraction of their engines' messages that the Byzantine members seal to only some members, in
+    /// thousandths.
     sealed_away: u64,
-    /// Whether they withhold every signature and every vote of their engines, to show certificates later.
+    /// Whether the Byzantine members withhold all of their engines' signatures and votes, in order to reveal
+    /// certificates later.
     holds_back: bool,
-    /// Whether they answer every catch-up request with "incomplete".
+    /// Whether the Byzantine members respond to every catch-up request with "incomplete".
     denies: bool,
     attacks: Vec<Attack>,
     is_silent: bool,
     knowledge: SharedKnowledge,
     bridge: Option<TopicBridge>,
-    /// Chooses the epochs of their own envelopes. It is separate from the run's source, so that it changes no
-    /// other draw.
+    /// The random generator for the retention epochs of the adversary's envelopes. It is separate from the
+    /// run's generator, so that using it does not affect any other random choice.
     epochs: Random,
 }
 
 impl Adversary {
-    /// Creates a random plan.
     pub(super) fn generate(random: &Random, seed: u64) -> Self {
         let share = || {
             if random.chance(400) {
@@ -124,16 +126,16 @@ impl Adversary {
 }
 
 impl Adversary {
-    /// Lets their engines' messages through, so that posts are certified while an honest member is away. They
-    /// still lie.
+    /// Stops withholding messages and sending conflicting proposals, so that posts can be certified while an
+    /// honest member is offline. The other attacks continue.
     pub(super) fn cooperate(&mut self) {
         (self.withheld, self.sealed_away, self.holds_back) = (0, 0, false);
         self.attacks
             .retain(|kind| !matches!(kind, Attack::Equivocate | Attack::SplitLocks));
     }
 
-    /// Picks a false epoch: none, that of some nearby post, or one so high that the backend spares nothing
-    /// else.
+    /// Picks a false retention epoch: no epoch, the epoch of one of the first few posts, or an epoch so high
+    /// that the backend lets all other epochs expire.
     fn false_epoch(&self) -> RetentionEpoch {
         match self.epochs.below(4) {
             0 => RetentionEpoch::NONE,
@@ -142,14 +144,14 @@ impl Adversary {
         }
     }
 
-    /// Whether the Byzantine members may still send extra messages.
+    /// Returns whether the Byzantine members may still send extra messages.
     fn may_send(&self) -> bool {
         !self.is_silent && self.knowledge.sent_count <= ATTACK_MESSAGES_MAX
     }
 }
 
-/// The limit on all Byzantine members' extra messages: enough for every attack, few enough for the run to
-/// end.
+/// The limit on the total number of extra messages from Byzantine members. It is high enough for every
+/// attack, and low enough for the run to terminate.
 const ATTACK_MESSAGES_MAX: usize = 150;
 
 impl World {
@@ -211,8 +213,8 @@ impl World {
 
     /// Lets a Byzantine member read an envelope before its engine does.
     ///
-    /// The engine does not get the posts that the adversary made with its key. It would stop for good, and a
-    /// stopped engine is a weaker attacker.
+    /// Posts that the adversary created with the member's key are hidden from the engine. They would make it
+    /// stop permanently, and a stopped engine is a weaker attacker.
     pub(super) fn intercept_incoming(&mut self, member: usize, delivered: &mut DeliveredEnvelope) {
         if self.history.honest[member] {
             return;

@@ -1,5 +1,5 @@
-//! Lies about a conversation's secret. Only one of the first two should be believed, but every Byzantine
-//! member tries.
+//! Attacks that lie about a conversation's secret. Members should accept a secret only from the two members
+//! with the lowest ids, but every Byzantine member tries to send one.
 
 use conclave_conversation::{
     binding::{
@@ -13,11 +13,12 @@ use conclave_conversation::{
 
 use crate::conversation::world::World;
 
-/// How often the victims are told the bridge's secret, so that the run ends.
+/// The maximum number of times that the false secret is sent to the victims, so that the run terminates.
 const LURES_MAX: usize = 20;
 
-/// A second topic for some honest members. The liar copies every envelope between the two topics, so the
-/// conversation seems to work. When the liar goes silent, the victims would be cut off.
+/// An attack that moves some honest members to a second topic. The attacker copies every envelope between the
+/// two topics, so the conversation appears to work. If the attack succeeded, the victims would be cut off as
+/// soon as the attacker went silent.
 pub(super) struct TopicBridge {
     liar: usize,
     victims: Vec<usize>,
@@ -27,7 +28,8 @@ pub(super) struct TopicBridge {
 }
 
 impl World {
-    /// Chooses the liar and its victims, and names the false secret before anybody begins.
+    /// Chooses the attacker and its victims, and sends the false secret before any member starts the
+    /// conversation.
     pub(in crate::conversation) fn build_bridge(&mut self) {
         let id = *self.conversations[0].conversation_id();
         let Some(liar) = self
@@ -44,7 +46,8 @@ impl World {
         }
         self.history
             .add_note(self.now_us, format!("{liar} builds a bridge for {victims:?}"));
-        // The secret of another conversation must not lead to that conversation's topic.
+        // Sometimes reuse another conversation's secret, which must not lead the victim to that
+        // conversation's topic.
         let reused = victims
             .first()
             .and_then(|victim| self.direct_secret(liar, *victim));
@@ -71,7 +74,8 @@ impl World {
             .as_mut()
     }
 
-    /// Names the false secret again, because a member uses the latest one.
+    /// Sends the false secret to the victims again, because a member uses the most recent secret that it has
+    /// received.
     pub(in crate::conversation) fn resend_false_secret(&mut self) {
         let Some(bridge) = self.bridge().filter(|bridge| bridge.lures < LURES_MAX) else {
             return;
@@ -85,7 +89,7 @@ impl World {
         self.sign_topic(&keys);
     }
 
-    /// Copies an envelope of one of the bridge's topics to the other.
+    /// Copies an envelope from either of the bridge's two topics to the other.
     pub(in crate::conversation) fn relay_over_bridge(&mut self, envelope: &OutgoingEnvelope) {
         let Some(TopicBridge {
             true_keys,
@@ -114,7 +118,8 @@ impl World {
         }
     }
 
-    /// Tells some members a random secret, the secret of another conversation, the right one, or none.
+    /// Sends each of a random set of honest members an invitation with a random secret, another
+    /// conversation's secret, the real secret, or no secret.
     pub(super) fn send_misleading_secrets(&mut self, liar: usize, conversation: &ConversationId) {
         for victim in self.random_honest_subset(conversation) {
             let secret = match self.random.below(4) {

@@ -12,7 +12,6 @@ use conclave_crypto::WIRE_VERSION;
 use crate::conversation::world::World;
 
 impl World {
-    /// The honest members of a conversation.
     pub(super) fn honest_members(&self, conversation: &ConversationId) -> Vec<usize> {
         let known = self
             .history
@@ -27,15 +26,15 @@ impl World {
             .collect()
     }
 
-    /// The Byzantine members. They are only in the first conversation.
+    /// Returns the Byzantine members, which take part only in the first conversation.
     pub(super) fn byzantine_members(&self) -> Vec<usize> {
         (0..self.members.len())
             .filter(|member| !self.history.honest[*member])
             .collect()
     }
 
-    /// Sends two proposals at the head. The first goes to enough honest members for a quorum with the
-    /// Byzantine ones.
+    /// Sends two conflicting proposals that extend the head. The first goes to just enough honest members to
+    /// form a quorum with the Byzantine members, and the second goes to the rest.
     pub(super) fn split_locks(&mut self, member: usize, conversation: &ConversationId) {
         let Some((record, anchor)) = self.tips.get(conversation).copied() else {
             return;
@@ -46,7 +45,8 @@ impl World {
         while greater.len() < needed && !lesser.is_empty() {
             greater.push(lesser.swap_remove(self.random.below(lesser.len())));
         }
-        // Only the Byzantine members can complete this certificate, so they can reveal it at any time.
+        // If the Byzantine members withhold their signatures, only they can complete the first proposal's
+        // certificate, and they can reveal it at any time.
         let holds_back = self.random.chance(300);
         let mut actions = Vec::new();
         for (number, away) in [lesser, greater].iter().enumerate() {
@@ -72,7 +72,8 @@ impl World {
         }
     }
 
-    /// Signs an action as a Byzantine member and adds the signature to the pool, without sending it.
+    /// Signs an action as a Byzantine member and adds the signature to the adversary's shared knowledge,
+    /// without sending it.
     pub(super) fn sign_action(
         &mut self,
         member: usize,

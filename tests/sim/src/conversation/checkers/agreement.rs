@@ -1,5 +1,5 @@
-//! Checks that no record has two successors that are certified at honest members, or that have enough votes
-//! to be.
+//! Checks that the history does not fork: no record has two successors that honest members have certified, or
+//! that have enough votes to be certified.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,10 +43,10 @@ pub(super) fn check(history: &History) -> Vec<String> {
     found
 }
 
-/// Finds two successors that could both be certified if every Byzantine member voted for both.
+/// Finds records with two successors that could both be certified if every Byzantine member voted for both.
 ///
-/// Skips GENESIS. An empty conversation restarts under each Router instance, and a GENESIS is unique because
-/// all members must sign it.
+/// GENESIS records are skipped, because an empty conversation restarts under each Router instance, and
+/// because a GENESIS needs every member's signature, which makes it unique.
 fn find_certifiable_forks(history: &History) -> Vec<String> {
     let mut votes: BTreeMap<RecordHash, BTreeSet<usize>> = BTreeMap::new();
     for happened in history

@@ -1,5 +1,5 @@
-//! Checks that an honest author's posts are certified in the order they were bound, despite restarts and lost
-//! proposals.
+//! Checks that an honest author's posts are certified in the order in which they were bound (stored for
+//! sending), despite restarts and lost proposals.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Checks that a feed delivers its messages in order and skips none, except those that the Router has
-//! dropped. After a crash or a load, a feed must resume at its durable cursor, even if later messages were
-//! already delivered. A new topic is read from its start.
+//! dropped. After a crash, or when a conversation is loaded, a feed must resume at its durable cursor, even
+//! if later messages were already delivered. A new topic must be read from the start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use conclave_crypto::RouterInstanceId;
 
 use crate::conversation::history::{Event, History};
 
-/// How far a member read a feed: the instance and a position under it.
+/// Each member's read position in each feed, as a Router instance and a position within that instance.
 type FeedPositions = BTreeMap<(usize, Feed), (RouterInstanceId, u64)>;
 
 pub(super) fn check(history: &History) -> Vec<String> {

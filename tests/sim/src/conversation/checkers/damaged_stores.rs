@@ -1,6 +1,6 @@
-//! Checks that a start which relies on MACs ends exactly as the full check does, that it refuses every forged
-//! record, and that it signs nothing when it refuses. A refused start returns no step, so it cannot commit or
-//! send.
+//! Checks that a normal startup, which relies on the store's MACs, has exactly the same result as a startup
+//! with full verification. It must also reject every forged record, and sign nothing when it rejects the
+//! store. A failed startup returns no step, so it cannot commit or send anything.
 
 use crate::conversation::{
     damage::{StartupTrial, StartupVerdict, StoreCondition},

@@ -1,8 +1,8 @@
-//! Checks that each host receives every post of other members and none of its own.
+//! Checks that each host receives every post from other members and none of its own.
 //!
-//! Deliveries must follow the order of local commits, and so each conversation's order. A lazy engine keeps
-//! only the latter. A post is delivered once per start of the endpoint, with the same token and bytes, until
-//! it is acknowledged.
+//! Deliveries must follow the order of local commits, and therefore the order of each conversation. A lazy
+//! engine guarantees only the order within each conversation. Until a post is acknowledged, it is delivered
+//! once each time the endpoint starts, with the same token and bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,17 +14,16 @@ use conclave_conversation::{
 
 use crate::conversation::history::{Event, History, abbreviate};
 
-/// The deliveries to one host.
 #[derive(Default)]
 struct HostDeliveries {
     /// The first delivery of each record.
     first: BTreeMap<RecordHash, Delivery>,
-    /// Records certified durably.
+    /// The records whose certification is durable.
     certified: BTreeSet<RecordHash>,
     /// The tokens whose acknowledgment is durable.
     accepted: BTreeSet<DeliveryToken>,
-    /// The last sequence number since the endpoint was opened: of each conversation if the engine is lazy, or
-    /// else of all.
+    /// The last delivery sequence number since the endpoint was opened. It is tracked per conversation for a
+    /// lazy engine, and under the single key `None` otherwise.
     last: BTreeMap<Option<ConversationId>, u64>,
 }
 

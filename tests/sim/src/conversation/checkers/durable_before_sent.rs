@@ -1,6 +1,6 @@
-//! Checks that an honest member sends a message only after the envelope and its basis are durable: the
-//! intent, the lock, the staged record, the candidate, or the statement itself. A vote must also follow the
-//! member's own copy.
+//! Checks that an honest member sends a message only after both the envelope and the state that it depends on
+//! are durable. That state is the post intent, the lock, the staged record, the re-anchor candidate, or the
+//! signed statement itself. A member must also send its own copy of a record before voting for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,9 +24,9 @@ struct DurableState {
     certified: BTreeSet<RecordHash>,
     candidates: BTreeSet<AnchorHash>,
     anchors: BTreeSet<AnchorHash>,
-    /// The subjects of the member's own statements. A subject's id also identifies its kind.
+    /// The subjects that the member has signed or voted for. A subject's id also identifies its kind.
     declared: BTreeSet<EvidenceSubjectId>,
-    /// The records whose copy this member has sent.
+    /// The records that this member has sent a copy of.
     shown: BTreeSet<RecordHash>,
 }
 
@@ -79,7 +79,7 @@ impl DurableState {
         }
     }
 
-    /// Names a missing prerequisite of a message, if there is one.
+    /// Returns a description of the message's first missing prerequisite, or `None` if all are met.
     fn missing_prerequisite(
         &self,
         history: &History,

@@ -1,5 +1,5 @@
-//! Checks that a member applies a record early only after an honest member has stored a successor of it.
-//! Without such a successor, the others may still need the vote that it leaves out.
+//! Checks that a member applies a record early, without voting for it, only after an honest member has stored
+//! a successor of that record. Until then, the other members may still need the omitted vote.
 
 use std::collections::BTreeSet;
 

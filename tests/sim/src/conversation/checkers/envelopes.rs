@@ -1,5 +1,6 @@
-//! Checks that on one topic equal content gives an equal envelope, also after a restart, and other content
-//! another nonce. A repeated invitation must be new content, or the Router would not deliver it again.
+//! Checks that on each topic, identical content produces an identical envelope, even after a restart, and
+//! that two envelopes with different content never share a nonce. A resent invitation must have new content,
+//! because the Router would not deliver a duplicate.
 
 use std::collections::BTreeMap;
 

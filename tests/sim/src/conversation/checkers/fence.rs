@@ -1,5 +1,5 @@
-//! Checks that a recovering conversation sends no posts or notices and signs no actions. Only catch-up,
-//! re-anchor and staged-successor messages are allowed.
+//! Checks that a member sends no posts, post notices or action signatures while the conversation is
+//! recovering. Only messages for catch-up, re-anchoring and an already staged successor record are allowed.
 
 use std::collections::BTreeSet;
 

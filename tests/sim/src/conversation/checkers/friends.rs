@@ -1,5 +1,5 @@
-//! Checks that without faults a post among known agents takes its usual virtual time, whatever strangers
-//! send.
+//! Checks that in a run without faults, a post among known agents completes within the usual virtual time,
+//! regardless of what strangers send.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,16 @@ use crate::conversation::{
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    // `trips` has exact limits for a steady link, which may be slow.
+    // Skip runs with a fixed round-trip time, which may be long. The `trips` checker has exact limits for
+    // those.
     if history.trip_us.is_some() || !history.is_exact || !history.are_friends {
         return found;
     }
-    // A first post has four envelopes of each member. Each takes at most one latency of 40 ms to deliver.
+    // A conversation's first post needs four envelopes from each member, and each envelope takes at most 40
+    // ms to deliver.
     let post_us = 500 * MS + 4 * 40 * MS * history.agents.len() as u64;
-    // For each unfinished post: when it was bound, and how many posts it may wait for, itself included.
+    // For each pending post: the time at which it was bound, and the number of posts that it may have to wait
+    // for, including itself.
     let mut open = BTreeMap::new();
     for happened in &history.events {
         match &happened.event {
@@ -28,7 +31,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 let Some((bound_us, posts)) = open.remove(request) else {
                     continue;
                 };
-                // The first two name a secret at most once a second.
+                // Allow an extra second, because the two members that derive the conversation's secret send
+                // it at most once per second.
                 let taken_ms = (happened.at_us - bound_us) / MS;
                 let limit_ms = (SECOND + posts * post_us) / MS;
                 if taken_ms > limit_ms {

@@ -1,5 +1,6 @@
-//! Checks that a bound post is never lost: it is durable when the host is notified, and is certified or still
-//! bound at the end. Also checks that a send succeeds only after its certified record is durable.
+//! Checks that a bound post (one stored for sending) is never lost: it is durable by the time the host is
+//! notified, and it is either certified or still bound at the end of the run. Also checks that a send
+//! succeeds only after its certified record is durable.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Checks that the step that refuses junk or a forged invitation has no commit, no row and no call. A later
-//! step may store the cursor.
+//! Checks that rejecting junk or a forged invitation causes no commit, no stored row and no call. A later
+//! step may still store the cursor.
 
 use conclave_conversation::store::Transition;
 

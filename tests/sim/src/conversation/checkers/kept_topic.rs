@@ -1,5 +1,6 @@
-//! Checks that nobody is cut off. A member that has signed never moves to another topic, and still reads its
-//! topic at the end. No member reads two conversations on one topic: a client has one reader for each topic.
+//! Checks that no member is cut off from a conversation. A member that has signed an action never moves to
+//! another topic, and still reads its topic at the end of the run. Also checks that no member reads two
+//! conversations on the same topic, because a client has only one reader per topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 

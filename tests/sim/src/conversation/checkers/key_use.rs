@@ -1,5 +1,5 @@
-//! Checks that an endpoint stops for good when a copy of its store has posted, and that nothing else makes it
-//! say so.
+//! Checks that an endpoint stops permanently when a copy of its store has been used to post, and that it
+//! never reports this condition otherwise.
 
 use super::honest_events;
 use crate::conversation::history::{Event, History};
@@ -34,7 +34,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
             _ => {}
         }
     }
-    // If both post, the first to stop may do so before its own proposal is sent.
+    // Only one of the two endpoints has to stop. If both the original and the copy post, one may stop before
+    // sending its own proposal, so the other never detects it.
     if retired.is_empty() {
         found.push(format!("none of {:?} notices the copy", copied.outdated));
     }

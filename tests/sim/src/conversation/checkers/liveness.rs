@@ -1,8 +1,9 @@
-//! Checks that honest members make progress by themselves: if all are honest and return with their stores,
-//! every sent post is certified at every member, without a restart of the Router. Endpoints may restart.
+//! Checks that honest members make progress without outside help: if all members are honest and come back
+//! online with their stores intact, every member certifies every sent post without a Router restart.
+//! Endpoints may restart.
 //!
-//! `progress` asks for less. It lets the Router restart at the end, which releases every lock, but the
-//! backend never does that by itself.
+//! The `progress` checker is weaker. It allows a final Router restart, which releases every lock, but the
+//! real backend never does that by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 

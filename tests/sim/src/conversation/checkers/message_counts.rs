@@ -1,5 +1,6 @@
-//! Checks the message counts of a run without faults: `2 + 3n` per post, `1 + 3n` per GENESIS, and 2 for each
-//! further proposal at the same head (1 for a GENESIS). No post has more than one notice.
+//! Checks the message counts of a run without faults. With `n` members, there are `2 + 3n` messages per post,
+//! `1 + 3n` per GENESIS, and 2 for each additional proposal at the same head (1 for a GENESIS). No post has
+//! more than one notice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +8,7 @@ use conclave_conversation::values::ConversationId;
 
 use crate::conversation::history::{Event, History, MessageSummary};
 
-/// The messages of one conversation.
+/// The number of messages of each kind in one conversation.
 #[derive(Default)]
 struct MessageCounts {
     genesis_proposals: usize,
@@ -81,7 +82,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
         require("copies", counted.copies, each);
         require("votes", counted.votes, each);
         require("heads", counted.heads, counted.proposals);
-        // The conversation specification's Router gets none.
+        // No post notices are sent in runs that use the conversation specification's Router.
         if counted.notices > 0 {
             require("notices", counted.notices, records);
         }

@@ -52,7 +52,7 @@ use crate::report::Violation;
 
 type Checker = fn(&History) -> Vec<String>;
 
-/// Checks of each honest member's own behaviour. They apply with any number of Byzantine members.
+/// The checkers of each honest member's own behaviour, which apply with any number of Byzantine members.
 const ALWAYS: [(&str, Checker); 20] = [
     ("unbroken", unbroken::check),
     ("durable_before_sent", durable_before_sent::check),
@@ -76,7 +76,8 @@ const ALWAYS: [(&str, Checker); 20] = [
     ("verified_once", verified_once::check),
 ];
 
-/// Checks that apply only with at most `f` Byzantine members.
+/// The checkers that apply only if at most `f` members are Byzantine, where `f` is the number that the
+/// protocol tolerates.
 const WITHIN_F: [(&str, Checker); 18] = [
     ("agreement", agreement::check),
     ("thresholds", thresholds::check),
@@ -98,7 +99,7 @@ const WITHIN_F: [(&str, Checker); 18] = [
     ("liveness", liveness::check),
 ];
 
-/// Runs every checker that applies.
+/// Runs every checker that applies to `history` and returns the violations.
 pub(super) fn check(history: &History) -> Vec<Violation> {
     let byzantine = history.byzantine_count();
     let within = byzantine <= tolerated_faults(history.honest.len());
@@ -114,8 +115,8 @@ pub(super) fn check(history: &History) -> Vec<Violation> {
         .collect()
 }
 
-/// Names the checkers that fail with more than `f` Byzantine members. Such failures are allowed, but
-/// reported.
+/// Returns the names of the checkers that fail in a run with more Byzantine members than the protocol
+/// tolerates. Such failures are allowed, but are still reported.
 pub(super) fn failing_beyond_f(history: &History) -> Vec<&'static str> {
     if history.byzantine_count() <= tolerated_faults(history.honest.len()) {
         return Vec::new();
@@ -124,7 +125,7 @@ pub(super) fn failing_beyond_f(history: &History) -> Vec<&'static str> {
     failing.map(|(checker, _)| *checker).collect()
 }
 
-/// The events of honest members, in order.
+/// Returns the events of honest members, in order.
 fn honest_events(history: &History) -> impl Iterator<Item = &TimedEvent> {
     history
         .events
@@ -132,7 +133,8 @@ fn honest_events(history: &History) -> impl Iterator<Item = &TimedEvent> {
         .filter(|happened| history.honest[happened.member])
 }
 
-/// The transitions that became durable at honest members, in order: event, member, transition.
+/// Returns the transitions that honest members made durable, in order, as
+/// `(event index, member, transition)`.
 fn durable_transitions(history: &History) -> impl Iterator<Item = (usize, usize, &Transition)> {
     let events = history.events.iter().enumerate();
     events

@@ -1,5 +1,5 @@
-//! Checks that only the first two members can name a secret: if both are honest, nobody reads a wrong topic,
-//! not even for a moment.
+//! Checks that only the two members with the lowest ids can set a conversation's secret: if both are honest,
+//! no honest member reads a wrong topic, even briefly.
 
 use super::honest_events;
 use crate::conversation::history::{Event, History, abbreviate};

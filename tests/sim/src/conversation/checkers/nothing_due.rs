@@ -1,6 +1,6 @@
-//! Checks that a lazy engine overlooks no work. Whenever all members are idle, a whole start that reads every
-//! topic may only repeat messages. Without this check, a restart of the peers at the end would bring such
-//! work back unnoticed.
+//! Checks that a lazy engine does not miss pending work. Whenever all members are idle, a full startup that
+//! reads every topic must do nothing except resend messages. Without this check, restarting the peers at the
+//! end of the run would trigger the missed work and hide the bug.
 
 use crate::conversation::history::{Event, History, abbreviate};
 

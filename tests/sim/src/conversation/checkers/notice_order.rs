@@ -1,6 +1,6 @@
-//! Checks that below four members no post is certified before one that its author had received. A lie or a
-//! lost notice can change that order, so such runs are left out. `progress` checks that nobody waits for
-//! ever.
+//! Checks that in a conversation of fewer than four members, each post is certified after every post that its
+//! author had received before writing it. Byzantine behaviour and false or lost post notices can change that
+//! order, so such runs are skipped. The `progress` checker verifies that no member waits forever.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Checks that among honest members every beginning ends in one GENESIS, however many of them begin. Without
-//! faults, nothing has to restart for that.
+//! Checks that a conversation among honest members ends up with exactly one GENESIS, no matter how many
+//! members start it. In a run without faults, this must not require a restart.
 
 use std::collections::BTreeSet;
 

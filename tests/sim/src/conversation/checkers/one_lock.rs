@@ -1,5 +1,5 @@
-//! Checks that all members sign the same proposal after a record, because all read the proposals in the
-//! Router's order. Only a liar or a recovery can make them differ.
+//! Checks that all members sign the same proposal to extend a given record, because they all read proposals
+//! in the Router's order. Only a Byzantine member or a recovery can make them diverge.
 
 use std::collections::BTreeMap;
 

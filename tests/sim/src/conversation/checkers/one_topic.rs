@@ -1,4 +1,4 @@
-//! Checks that all honest members read one topic whenever one of them votes for a GENESIS.
+//! Checks that all honest members are reading the same topic whenever one of them votes for a GENESIS.
 
 use std::collections::BTreeMap;
 

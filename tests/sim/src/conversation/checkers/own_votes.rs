@@ -1,10 +1,10 @@
 //! Checks that no honest member contradicts itself. A member:
 //!
-//! - signs one action and votes for one record per predecessor and anchor;
-//! - votes for one re-anchor per anchor and Router instance;
-//! - never votes to re-anchor behind its own staged successor;
-//! - stages and votes for nothing under an anchor that it voted to leave;
-//! - votes for one GENESIS across all anchors.
+//! - signs at most one action and votes for at most one record per predecessor and anchor;
+//! - votes for at most one re-anchor per anchor and Router instance;
+//! - never votes to re-anchor at a record for which it has staged a successor;
+//! - never stages or votes for a record under an anchor that it has voted to leave;
+//! - votes for at most one GENESIS across all anchors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,8 +20,8 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 
 use crate::conversation::history::{Event, History, MessageSummary, Slot, abbreviate};
 
-/// The slot in which a member votes once: a predecessor and an anchor, or `None` for GENESIS under any
-/// anchor.
+/// A slot in which a member may vote only once: a conversation id with a (predecessor, anchor) pair. The pair
+/// is `None` for the GENESIS, which has a single slot across all anchors.
 type VoteSlot = (ConversationId, Option<(RecordHash, AnchorHash)>);
 
 fn vote_slot(slot: &Slot) -> VoteSlot {
@@ -37,7 +37,7 @@ struct Commitments {
     signed: BTreeMap<Slot, ActionHash>,
     voted: BTreeMap<VoteSlot, RecordHash>,
     reanchored: BTreeMap<(AnchorHash, RouterInstanceId), AnchorHash>,
-    /// The anchors it voted to leave.
+    /// The anchors that the member has voted to leave.
     leaving: BTreeSet<AnchorHash>,
     /// The member's staged but uncertified records, by predecessor and anchor.
     staged: BTreeMap<(Option<RecordHash>, AnchorHash), RecordHash>,

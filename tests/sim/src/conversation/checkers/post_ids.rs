@@ -1,5 +1,6 @@
-//! Checks that each send has its own PostId, and that each post is certified at most once, with the content
-//! its author bound. No post may be certified in the name of an honest author who did not bind it.
+//! Checks that each send has a unique `PostId`, and that each post is certified at most once, with the
+//! content that its author submitted. No post may be certified in the name of an honest author who did not
+//! submit it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

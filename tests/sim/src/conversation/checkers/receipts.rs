@@ -1,5 +1,5 @@
-//! Checks that an honest member completes a message of its outbox only after the Router has accepted it.
-//! Resends hide most lost messages from `progress`.
+//! Checks that an honest member marks an outbox message as complete only after the Router has accepted it.
+//! The `progress` checker would miss most lost messages, because resends hide them.
 
 use std::collections::BTreeSet;
 

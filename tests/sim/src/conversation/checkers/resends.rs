@@ -1,6 +1,6 @@
-//! Checks that a proposal is resent no more often than the schedule allows per start of the endpoint, and
-//! that each copy follows the certified record of the head it extends. A newly named secret starts the
-//! schedule again on its topic.
+//! Checks that, between endpoint restarts, a proposal is resent no more often than the resend schedule
+//! allows. Also checks that each transmission is preceded by the certified record that the proposal extends.
+//! A new conversation secret restarts the schedule on the new topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
     {
         let member = happened.member;
         let (id, conversation, said) = match &happened.event {
-            // A lazy engine starts each conversation on its own. `rest` checks that such a start has a cause.
+            // A lazy engine starts each conversation separately, so each load restarts the schedule. The
+            // `rest` checker verifies that every load has a cause.
             Event::Loaded(conversation) => {
                 *moves.entry((member, conversation)).or_insert(0) += 1;
                 continue;
@@ -33,8 +34,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 *lives.entry(member).or_default() += 1;
                 continue;
             }
-            // Not `Event::Reads`: while a quota is used up, a member proposes on a topic that it does not
-            // read.
+            // Detect topic changes from the stored secret rather than from `Event::Reads`, because a member
+            // whose quota is exhausted proposes on a topic that it does not read.
             Event::Durable(transitions) => {
                 for transition in transitions {
                     if let Transition::WatchConversation(watch) = transition

@@ -1,5 +1,6 @@
-//! Checks that a load alone sends nothing. A conversation that was evicted with nothing to do stays silent
-//! until it gets an envelope, the owner's post or choice, or a reason to recover. After a day it may also
+//! Checks that merely loading a conversation sends no messages. A conversation that was evicted with no
+//! pending work must stay silent until it receives an envelope, a post or consent choice from the owner, or a
+//! reason to recover. Only the first day is checked, because after that the engine may also send a wake-up
 //! nudge.
 
 use std::collections::BTreeSet;

@@ -1,5 +1,5 @@
-//! Checks that a lazy engine knows what a whole start on the same store would: of each loaded conversation,
-//! of each summary, and of each party's usage.
+//! Checks that a lazy engine agrees with a fully loaded engine opened on the same store. The comparison
+//! covers each loaded conversation, each conversation summary and each party's quota usage.
 
 use crate::conversation::history::{Event, History};
 

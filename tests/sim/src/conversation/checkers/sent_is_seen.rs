@@ -1,6 +1,6 @@
-//! Checks that members who never overlap see every sent post at their next visit. A post is *sent* once its
-//! author has left a conversation in which it could send. That ends when the Router loses the notice: the
-//! author must then come again.
+//! Checks that members who are never online at the same time see every sent post on their next visit. A post
+//! counts as *sent* once its author ends a visit during which it was able to send. It stops counting if the
+//! Router loses the post's notice, because the author then has to come online again.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,15 @@ use crate::conversation::history::{Event, History, RouterLoss, abbreviate};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    // For each post: its author, and whether it is sent.
+    // Maps each post to its author and whether it counts as sent.
     let mut posts: BTreeMap<PostId, (usize, bool)> = BTreeMap::new();
     let mut has_expired = false;
     for (index, happened) in history.events.iter().enumerate() {
         for (_, loss) in history.losses.iter().filter(|(before, _)| *before == index) {
             match loss {
                 RouterLoss::Instance => posts.values_mut().for_each(|(_, is_sent)| *is_sent = false),
-                // An author that had read its own notice does not learn that it has expired.
+                // Stop tracking all posts so far, because an author that has already read its own notice
+                // cannot detect that the notice has expired.
                 RouterLoss::Expiry => (posts, has_expired) = (BTreeMap::new(), true),
             }
         }

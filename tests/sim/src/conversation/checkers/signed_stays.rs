@@ -1,5 +1,6 @@
-//! Checks that no flood makes a member drop a conversation in which it has signed. It could then sign a
-//! second GENESIS under the same anchor, which `own_votes` would find.
+//! Checks that a flood from strangers never makes a member drop a conversation in which it has signed an
+//! action. Otherwise the member could sign a second GENESIS under the same anchor, which the `own_votes`
+//! checker would report.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Checks that programs which sleep finish every post, and then fall silent. Without a lost webhook or
-//! message they need no daily alarm for that.
+//! Checks that programs that sleep between webhooks certify every post and then stop waking each other.
+//! Unless a webhook or message is lost, they must do so without relying on the daily alarm.
 
 use crate::conversation::{
     history::{Event, History, WakeCause, abbreviate},

@@ -1,6 +1,6 @@
-//! Checks the certificates at honest members. A GENESIS needs all members' signatures, and a POST needs a
-//! quorum that includes its author. Each record and each re-anchor needs a quorum of votes. A lock moves only
-//! together with a quorum of signatures.
+//! Checks the certificates that honest members store. A GENESIS needs every member's signature, and a POST
+//! needs a quorum of signatures that includes the author's. Each record and each re-anchor needs a quorum of
+//! votes. A lock may move to another action only if a quorum has signed that action.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,6 @@
-//! Checks what a post costs on a steady link while no other post is under way: its exact number of trips, its
-//! publishes, and its commits (decision 0032). Virtual time has no work in it, so every delay is the
-//! protocol's.
+//! Checks the cost of a post on a constant-latency link while no other post is in flight: the exact number of
+//! round trips, and the number of publishes and commits (decision 0032). Computation takes no virtual time,
+//! so all measured delay comes from the protocol.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,8 @@ use crate::conversation::{
     world::MS,
 };
 
-/// Commits of one member for a later post. The acknowledgment is the sixth.
+/// The maximum number of commits per member for any post after the first, not counting the commit that
+/// acknowledges the delivery.
 const COMMITS_MAX: usize = 5;
 
 struct Post {
@@ -25,7 +26,7 @@ struct Post {
     sent: SentPost,
     bound_us: u64,
     sent_us: u64,
-    /// When the last member has stored the last vote.
+    /// The time by which every member has stored the last vote.
     quiet_us: u64,
 }
 
@@ -85,9 +86,11 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
         (false, _) => (3, 0),
         // The invited members subscribe before they sign.
         (true, 0 | 1) => (4, 0),
-        // The author first asks for the secret, and each of the first two answers.
+        // The author first requests the conversation secret, and the two members with the lowest ids both
+        // respond.
         (true, _) if 2 * trip_us < RESEND_BASE_MS * MS => (5, 3),
-        // A late receipt takes two trips. An author that has measured no trip yet asks again before it comes.
+        // A delayed receipt takes two round trips. An author that has not measured the round-trip time yet
+        // repeats its request before the receipt arrives.
         (true, _) => (5, 6),
     };
     let taken_ms = (post.sent_us - post.bound_us) / MS;
@@ -97,8 +100,8 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
             "takes {taken_ms} ms, and {trips} trips are {expected_ms}"
         ));
     }
-    // A notice shows the text to every member within a trip and a half (decision 0060).
-    // A first post needs another trip, in which the invited members subscribe.
+    // The post's notice must show the text to every member within 1.5 round trips (decision 0060). The first
+    // post is exempt, because the invited members need another round trip to subscribe.
     let has_text = |member: &usize| {
         history.events.iter().any(|happened| {
             let is_notice = |transition: &Transition| {

@@ -1,4 +1,5 @@
-//! Checks that at honest members every store opens, no commit is rejected, and no engine stops.
+//! Checks that honest members have no fatal errors: every store opens, no commit is rejected, and no engine
+//! stops.
 
 use crate::conversation::history::{Event, History};
 

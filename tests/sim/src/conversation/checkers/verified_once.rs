@@ -1,5 +1,6 @@
-//! Checks that a start from an undamaged store verifies only the last few records of each conversation. So
-//! the MAC that the engine extends while it runs must cover all older records, and must match their rows.
+//! Checks that starting from an undamaged store verifies only the last few records of each conversation. This
+//! requires the MAC, which the engine extends as it runs, to cover all older records and to match their
+//! stored rows.
 
 use crate::conversation::{
     damage::{StartupVerdict, StoreCondition},
@@ -19,7 +20,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
         else {
             continue;
         };
-        // A start that falls back verifies more than the full check alone.
+        // This comparison also detects a startup that fell back to full verification, because such a startup
+        // verifies more signatures than one that uses full verification from the beginning.
         let usual = trial.usual.verified;
         let full = trial.full.verified;
         if usual + covered_statements > full {
@@ -27,7 +29,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 "{trial} verifies {usual} signatures of {full}, although MACs cover {covered_statements}"
             ));
         }
-        // A lazy engine resumes no MAC.
+        // A lazy engine does not resume extending the MAC, so it may leave old records uncovered.
         if *uncovered_records > 0 && history.lazy != Some(trial.member) {
             found.push(format!(
                 "{trial} finds {uncovered_records} old records without a MAC"

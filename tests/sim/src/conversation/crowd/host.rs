@@ -1,8 +1,9 @@
-//! Hosts the lazy engine as an `AgentObject` does: passes on webhooks, subscribes to topics, sweeps, unloads
-//! the cache, and sets the alarm. Start at `World::on_host_event`.
+//! Hosts the lazy engine the way an `AgentObject` does: forwards webhooks, subscribes to topics, sweeps
+//! topics for unread envelopes, unloads the cache and sets the alarm. The entry point is
+//! `World::on_host_event`.
 //!
-//! It sweeps only after something that no webhook reports. A regular sweep would hide the work that the
-//! engine forgets.
+//! The host sweeps only after an event that no webhook reports, because periodic sweeps would hide work that
+//! the engine forgets.
 
 use std::collections::BTreeSet;
 
@@ -26,29 +27,29 @@ use crate::conversation::{
     world::{MS, SECOND, ScheduledEvent, World},
 };
 
-/// The chance that a host closes at one look although its engine is busy, in thousandths.
+/// The probability per poll, in thousandths, that the host closes its engine while the engine is still busy.
 const CLOSES_EARLY: u64 = 25;
 
-/// Something that happens to the host.
+/// A scheduled event for the lazy engine's host.
 pub(in crate::conversation) enum HostEvent {
-    /// A webhook, or the owner's choice or question.
+    /// A webhook, or a consent choice or query from the owner.
     Notify(Input),
-    /// The alarm with this number rings.
+    /// The alarm with this sequence number fires.
     Alarm(u64),
-    /// The host looks after the engine of this life.
+    /// The host polls the engine, provided that the member's `life` counter still has this value.
     Poll(u32),
-    /// A sweep becomes due.
+    /// A sweep of all topics for unread envelopes is due.
     Sweep,
 }
 
-/// What a host keeps beside the engine's store. A crash loses none of it.
+/// The state that the host keeps outside the engine's store. All of it survives a crash.
 pub(in crate::conversation) struct Host {
     webhooks: WebhookFaults,
-    /// The inputs whose steps may not be committed yet.
+    /// Inputs whose effects may not have been committed yet. They are replayed when the engine reopens.
     inbox: Vec<Input>,
-    /// The topics that were subscribed at the last look. The engine hears of them at the next.
+    /// The topics subscribed to during the last poll. The next poll confirms them to the engine.
     subscribing: Vec<Topic>,
-    /// The number of the alarm that is set.
+    /// The sequence number of the current alarm. Alarms with an older number are ignored.
     alarm: u64,
     must_sweep: bool,
 }
@@ -65,7 +66,7 @@ impl Host {
     }
 }
 
-/// The readers that have delivered all but the envelopes that are still on their way.
+/// The ids of the readers that have delivered every envelope except those still in flight.
 struct CaughtUpReaders(BTreeSet<u64>);
 
 impl ShellState for CaughtUpReaders {
@@ -101,7 +102,8 @@ impl World {
                 if self.has_bug(Bug::WebhookDroppedWhileOpen) && self.members[AGENT].engine.is_some() => {}
             HostEvent::Notify(input) => {
                 if let Input::Choice(_) = input {
-                    // A choice can release conversations of the same party that are not loaded.
+                    // A consent choice can also unblock conversations with the same party that are not
+                    // loaded.
                     self.schedule_sweep();
                 }
                 self.open(AGENT);
@@ -123,7 +125,8 @@ impl World {
         }
     }
 
-    /// Tells a new engine what the last one may not have committed.
+    /// Starts polling a newly opened engine and replays the inputs that the previous engine may not have
+    /// committed.
     pub(in crate::conversation) fn on_lazy_opened(&mut self) {
         self.schedule_host_event(POLL_INTERVAL_US, HostEvent::Poll(self.members[AGENT].life));
         for input in self.host().inbox.clone() {
@@ -185,7 +188,8 @@ impl World {
         self.host().subscribing = topics;
     }
 
-    /// Subscribes to every topic, and compares its newest envelope with how far the engine has read.
+    /// Subscribes to every topic, and notifies the engine of each topic whose newest envelope is past its
+    /// read position.
     fn sweep(&mut self) {
         self.history.add_note(self.now_us, "the host sweeps");
         let listed = self.lazy_engine().summaries(&Key::single("topic"), u32::MAX);
@@ -232,7 +236,8 @@ impl World {
         }
     }
 
-    /// Makes a step for which the engine asks which topics are read to their end.
+    /// Calls `act` on the lazy engine with a `ShellState` that reports which readers have caught up with
+    /// their topics.
     pub(in crate::conversation) fn step_with_heads(
         &mut self,
         act: fn(&mut Engine, &dyn ShellState, StepContext<'_>) -> EngineStep,
@@ -244,7 +249,8 @@ impl World {
                 .router
                 .log(&reader.topic)
                 .and_then(|log| log.first_after(reader.last));
-            // A stream does not know of an envelope that came after it was opened, and is still on its way.
+            // A reader still counts as caught up if the next envelope was stored after its stream opened and
+            // is still in flight.
             this.is_online
                 && reader.instance == self.router.instance()
                 && reader.since_us + 50 * MS <= now_us
@@ -279,7 +285,7 @@ impl World {
         }
     }
 
-    /// The agent's committed summary of a conversation.
+    /// Returns the lazy agent's committed summary of a conversation.
     pub(in crate::conversation) fn summary(&self, id: &ConversationId) -> Option<ConversationSummaryRow> {
         let key = ConversationSummaryRow::key_for(*id);
         let rows = StoreReader::read(

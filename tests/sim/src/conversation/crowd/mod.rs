@@ -1,8 +1,9 @@
-//! Gives one lazy program that sleeps a crowd of peers, and far fewer cache slots than conversations
-//! (decision 0063). Start at `run`.
+//! Simulates one sleeping program with a lazy engine, many peers, and far fewer cache slots than
+//! conversations (decision 0063). The entry point is `run`.
 //!
-//! - `host`: does what an `AgentObject` does around the lazy engine;
-//! - `reference_engine`: opens a whole engine on a copy of the store, for the checkers to compare.
+//! - `host`: hosts the lazy engine the way an `AgentObject` does;
+//! - `reference_engine`: opens a fully loaded engine on a copy of the store, for the checkers to compare
+//!   against.
 
 mod host;
 mod reference_engine;
@@ -29,23 +30,24 @@ use super::{
 };
 use crate::random::Random;
 
-/// The number of the lazy member.
+/// The index of the member that runs the lazy engine.
 pub(super) const AGENT: usize = 0;
 
-/// The user of each peer that is a device. The other peers are programs.
+/// The user that owns each peer device, in peer order. The remaining peers are programs.
 const USERS: [u8; 7] = [1, 1, 1, 2, 2, 3, 4];
 
-/// How long posts, choices and faults go on. That is long enough for the agent to sleep several times.
+/// The duration of the phase with posts, consent choices and faults. It is long enough for the agent to sleep
+/// several times.
 const BUSY_US: u64 = 400 * SECOND;
 
-/// The most inputs in that time. A normal seed uses a tenth.
+/// The maximum number of engine inputs during [`BUSY_US`]. A typical seed uses a tenth of this.
 const INPUTS_MAX: u64 = 60_000;
 
-/// Builds the world of a seed. Only [`AGENT`] is in every conversation.
+/// Builds the simulated world for a seed. Only [`AGENT`] is a member of every conversation.
 pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates, bug: Option<Bug>) -> World {
-    // A sweep compares the agent's clock with the Router's.
+    // Clock jumps are disabled because a sweep compares the agent's clock with the Router's.
     rates.remove(Fault::Clock);
-    // Few of the loads would find their conversation idle, if the Router lost everything every few seconds.
+    // If the Router lost its data every few seconds, few conversations would be idle when they are loaded.
     rates.divide(Fault::Restart, 10);
     rates.divide(Fault::Forget, 10);
     let mut agents = agents(members);
@@ -63,7 +65,7 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
         agents: agents.iter().map(|agent| agent.id()).collect(),
         honest: vec![true; members],
         lazy: Some(AGENT),
-        // A block drops notices as a small quota does.
+        // Set this flag because blocking a member causes notices to be dropped, just as a small quota does.
         has_small_quotas: true,
         ..History::default()
     };
@@ -86,8 +88,8 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
         })
         .collect();
     members[AGENT].policy = random_policy(&random);
-    // A peer's resends would bring back most work that the agent forgets. So the peers often suppress resends
-    // like programs that sleep, unless something may take their messages from the topic.
+    // A peer's resends would mask most of the work that the agent forgets. The peers therefore often suppress
+    // resends, as sleeping programs do, unless a fault could remove their messages from the topic.
     let keeps_all = rates.get(Fault::Restart) == 0 && rates.get(Fault::Forget) == 0;
     if keeps_all && random.chance(700) {
         members.iter_mut().for_each(|member| member.policy.sleeps = true);
@@ -115,7 +117,7 @@ fn random_policy(random: &Random) -> ResourcePolicy {
     policy
 }
 
-/// Runs the time of posts, choices and faults. Returns false if the members take too many inputs.
+/// Runs the phase with posts, consent choices and faults. Returns false if the run exceeds its input limit.
 pub(super) fn run(world: &mut World) -> bool {
     world.record_true_topics();
     for member in 0..world.members.len() {
@@ -130,14 +132,15 @@ pub(super) fn run(world: &mut World) -> bool {
         world.schedule_host_event(world.random.between(SECOND, BUSY_US), HostEvent::Notify(question));
     }
     for _ in 0..world.random.between(0, 2) {
-        // It stays away until the faults stop.
+        // This peer stays offline until the faults stop.
         let member = 1 + world.random.below(world.members.len() - 1);
         world.schedule(
             world.random.between(0, BUSY_US),
             ScheduledEvent::Offline { member },
         );
     }
-    // A peer that suppresses resends would not repeat the invitation that a block has refused.
+    // Only block a peer if the peers resend messages. Otherwise the peer would never repeat an invitation
+    // that was rejected while it was blocked.
     if !world.members[1].policy.sleeps && world.random.chance(600) {
         let card = world.members[1 + world.random.below(world.members.len() - 1)]
             .agent
@@ -156,7 +159,7 @@ pub(super) fn run(world: &mut World) -> bool {
     world.run(BUSY_US, INPUTS_MAX)
 }
 
-/// Plans a few posts at nearly the same time, so that their conversations compete for the cache slots.
+/// Schedules a few posts at nearly the same time, so that their conversations compete for the cache slots.
 fn schedule_burst(world: &mut World) {
     let from_us = world.random.between(2 * SECOND, BUSY_US - 10 * SECOND);
     for _ in 0..world.random.between(1, 6) {

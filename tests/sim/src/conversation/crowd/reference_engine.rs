@@ -1,5 +1,5 @@
-//! Opens a *twin*, which is a whole engine on a copy of the lazy member's store, and records how the two
-//! differ.
+//! Opens a *reference engine*, which is a fully loaded engine on a copy of the lazy member's store, and
+//! records where the two engines differ.
 
 use std::collections::VecDeque;
 
@@ -23,15 +23,16 @@ use crate::conversation::{
     world::World,
 };
 
-/// A whole start verifies every record, so only this many of a thousand loads are compared.
+/// The share of loads that are compared, in thousandths. Loads are sampled because opening the reference
+/// engine verifies every record.
 const COMPARED: u64 = 150;
 
 impl World {
-    /// `None` if the store does not open, which breaks the run.
+    /// Opens the reference engine. If the store fails to open, marks the run as broken and returns `None`.
     pub(in crate::conversation) fn open_reference_engine(&mut self) -> Option<(Engine, EngineStep)> {
         let this = &self.members[AGENT];
         let mut local = this.local();
-        // The twin's clock stands still.
+        // Disable rate limiting, because the reference engine's clock does not advance.
         local.policy.is_rate_limited = false;
         let context = StepContext {
             now_ms: this.clock_now_ms(self.now_us),
@@ -48,7 +49,8 @@ impl World {
         opened.map_err(failed).ok()
     }
 
-    /// Sometimes compares the lazy engine with its twin, after the commit of a load.
+    /// Compares the lazy engine with the reference engine after a load has been committed, for a random
+    /// sample of loads.
     pub(in crate::conversation) fn compare_after_load(&mut self, effects: &[Effect]) {
         let has_loaded = effects.iter().any(|effect| matches!(effect, Effect::Cache(_)));
         if !has_loaded || !self.random.chance(COMPARED) {
@@ -60,8 +62,8 @@ impl World {
         let lazy = self.lazy_engine();
         let summaries = self.summaries();
         let mut pairs = Vec::new();
-        // An entry keeps its charges until its next load, even if its beginner has become known or blocked.
-        // In a known agent's group, the same goes for each author.
+        // A summary keeps its quota charges until the conversation is next loaded, even if the initiator has
+        // since become known or been blocked. In a known agent's group, the same applies to each author.
         let is_of_known = |charge: &PartyUsageRow| {
             let mut known = reference
                 .contacts()
@@ -112,8 +114,9 @@ impl World {
         }
     }
 
-    /// Lets the twin read every topic once all members are idle, and records the work that it finds. Then
-    /// waits for the conversations that are quarantined. Returns false if they never come to rest.
+    /// Makes the reference engine read every topic once all members are idle, and records any work that the
+    /// lazy engine missed. If any conversation is quarantined, then runs for up to two more days, and returns
+    /// false if that exceeds `inputs_max`.
     pub(in crate::conversation) fn record_overlooked_work(&mut self, inputs_max: u64) -> bool {
         let summaries = self.summaries();
         let is_quarantined =
@@ -182,7 +185,7 @@ impl World {
         Some(found)
     }
 
-    /// The topic of a conversation that the agent reads when it is loaded.
+    /// Returns the topic that the agent reads while the conversation is loaded, if any.
     pub(in crate::conversation) fn read_topic(&self, id: &ConversationId) -> Option<Topic> {
         summary_topic(&self.summary(id).filter(|summary| summary.is_read)?)
     }
@@ -193,7 +196,8 @@ impl World {
     }
 }
 
-/// All that an engine would sign, propose or show in a conversation.
+/// Formats, for comparison, all the state that determines what an engine would sign, propose or display in a
+/// conversation.
 fn describe(engine: &Engine, id: &ConversationId) -> String {
     let members = engine
         .membership(id)
@@ -215,7 +219,8 @@ fn describe(engine: &Engine, id: &ConversationId) -> String {
     format!("{standings:?}, {records:?} records, locked {locked:?}, unfinished {unfinished:?}, open {open:?}")
 }
 
-/// The step of the protocol that a transition takes. Repeating a message is none.
+/// Returns the protocol step that a transition performs, if any. Resending a message does not count as a
+/// step.
 fn protocol_step(transition: &Transition) -> Option<(ConversationId, &'static str)> {
     Some(match transition {
         Transition::LockProposal(locked) => (locked.lock.conversation_id, "sign"),

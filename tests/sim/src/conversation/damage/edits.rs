@@ -1,4 +1,4 @@
-//! The ways in which somebody without a key can change a store. Start at `StoreEditor::damage`.
+//! Edits that an attacker without any key can make to a store. The entry point is `StoreEditor::damage`.
 
 use conclave_conversation::store::{
     Key, Row, Snapshot, Table,
@@ -11,27 +11,27 @@ use conclave_conversation::store::{
 use super::{StoreCondition, StoreTamperer};
 use crate::random::Random;
 
-/// A change of one record's row.
+/// An edit to the stored row of one record.
 #[derive(Clone, Copy, Debug)]
 enum RecordEdit {
     FlipSignature,
     FlipVote,
     FlipContent,
-    /// The hashes are the first bytes of the row.
+    /// Flips a bit in the hashes, which are the first bytes of the row.
     FlipHash,
     FlipAnywhere,
-    /// The record stays valid if it has a quorum without that statement.
+    /// Removes one signature. The record remains valid if it still has a quorum.
     DropSignature,
     DropVote,
     Delete,
-    /// With any other record, also of another conversation.
+    /// Swaps the record with a random record, possibly from another conversation.
     Swap,
-    /// Over any other record, or behind the last.
+    /// Copies the record over another record, or appends the copy after the last one.
     Duplicate,
-    /// Another member's row of the record may have other signers.
+    /// Replaces the row with another member's row for the same record, which may have different signers.
     TakeOthersRow,
     TakeOthersStatements,
-    /// The record stays, but a row that it depends on changes.
+    /// Leaves the record intact but flips a bit in a membership, anchor or conversation state row.
     FlipFoundation,
 }
 
@@ -54,18 +54,18 @@ const RECORD_EDITS: [RecordEdit; 13] = {
     ]
 };
 
-/// A change of a conversation's MAC.
+/// An edit to a conversation's stored MAC.
 #[derive(Clone, Copy, Debug)]
 enum MacEdit {
     FlipTag,
     Remove,
-    /// It claims the edited record, and perhaps more records than exist.
+    /// Raises the MAC's record count to include the edited record, and possibly more records than exist.
     Raise,
-    /// To one that this member had for this conversation.
+    /// Restores a MAC that this member stored earlier for this conversation.
     RollBack,
-    /// To the one that ends just before the edited record.
+    /// Restores the earlier MAC that ends just before the edited record.
     RollBackToRecord,
-    /// To one of any member and conversation.
+    /// Substitutes a MAC from any member and any conversation.
     Replace,
 }
 
@@ -78,20 +78,20 @@ const MAC_EDITS: [MacEdit; 6] = [
     MacEdit::Replace,
 ];
 
-/// Damages copies of one store.
+/// An editor that damages copies of one member's store.
 pub(super) struct StoreEditor<'a> {
     pub(super) tamperer: &'a StoreTamperer,
     pub(super) member: usize,
-    /// The store's true records, at least one.
+    /// The store's original records. There is at least one.
     pub(super) records: &'a [CertifiedRecordRow],
-    /// Those that a MAC covers.
+    /// The records that are covered by a MAC.
     pub(super) covered: &'a [&'a CertifiedRecordRow],
     /// The records of another member.
     pub(super) others: &'a [CertifiedRecordRow],
 }
 
 impl StoreEditor<'_> {
-    /// Changes a record, its conversation's MAC or both. Sometimes does that twice.
+    /// Edits a random record, its conversation's MAC, or both. Occasionally applies a second round of edits.
     pub(super) fn damage(&self, mut rows: Snapshot) -> (Snapshot, StoreCondition) {
         let random = &self.tamperer.random;
         let mut edits = Vec::new();
@@ -134,8 +134,8 @@ impl StoreEditor<'_> {
             RecordEdit::FlipVote => flip_statement(&mut packed.votes, random),
             RecordEdit::FlipContent => {
                 let (PackedAction::Post(bytes) | PackedAction::Text(bytes)) = &mut packed.action;
-                // Most other bits would break the encoding or the chain, which a start checks without any
-                // MAC.
+                // Prefer a bit in the post's text. Most other bits would break the encoding or the hash
+                // chain, which startup checks even without a MAC.
                 let text = bytes.windows(5).position(|bytes| bytes == b"post ");
                 match text.filter(|_| random.chance(700)) {
                     Some(index) => bytes[index] ^= 1,
@@ -178,7 +178,8 @@ impl StoreEditor<'_> {
         rows.apply(&[record.put()]);
     }
 
-    /// Returns how many records the new MAC claims, or `None` if an earlier edit has spoilt its row.
+    /// Applies `edit` to the MAC of the record's conversation. Returns the number of records that the new MAC
+    /// claims to cover, or `None` if an earlier edit corrupted its row.
     fn edit_mac(&self, edit: MacEdit, record: &CertifiedRecordRow, rows: &mut Snapshot) -> Option<u64> {
         let random = &self.tamperer.random;
         let id = record.conversation_id;
@@ -210,8 +211,8 @@ impl StoreEditor<'_> {
         Some(state.mac.records)
     }
 
-    /// Compares the damaged records with the true ones. This verifies nothing, so it shares no mistake with
-    /// the engine.
+    /// Returns whether the damaged rows contain a missing or forged record. It compares them with the
+    /// originals instead of verifying signatures, so it cannot share a bug with the engine.
     fn is_forged(&self, rows: &Snapshot) -> bool {
         let Ok(found) = rows.rows::<CertifiedRecordRow>() else {
             return true;

@@ -1,8 +1,8 @@
-//! Damages copies of a member's store before it starts, and opens each copy twice: as usual, and with the
-//! full check (decision 0085). Start at `World::run_startup_trials`.
+//! Damages copies of a member's store before the member starts, and opens each copy twice: once normally and
+//! once with full verification (decision 0085). The entry point is `World::run_startup_trials`.
 //!
-//! The member itself starts from its undamaged store, and this module has its own random numbers. So damage
-//! changes nothing else in a run.
+//! The member itself starts from its undamaged store, and this module has its own random number generator, so
+//! these trials do not affect the rest of the run.
 
 mod edits;
 
@@ -22,19 +22,19 @@ use self::edits::StoreEditor;
 use super::{member::RandomBytes, world::World};
 use crate::random::Random;
 
-/// How many damaged copies precede a start, if a MAC covers any record. Any other store with records gets
-/// one.
+/// The number of damaged copies to try before each startup. Only one copy is tried if none of the store's
+/// records is covered by a MAC.
 const COPIES: usize = 6;
 
-/// The most starts that one member tries with the same records. A program that sleeps starts hundreds of
-/// times.
+/// The maximum number of startups that run trials for the same member with the same records. A sleeping
+/// program starts hundreds of times.
 const REPEATS_MAX: usize = 2;
 
-/// How a start ended.
+/// The outcome of opening an engine on a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum StartupVerdict {
     Opened {
-        /// Each conversation with its number of records and of unfinished posts.
+        /// The id, record count and number of unfinished posts of each conversation.
         conversations: Vec<(ConversationId, u64, usize)>,
         transitions: Vec<Transition>,
         effects: Vec<Effect>,
@@ -42,7 +42,7 @@ pub(super) enum StartupVerdict {
     Rejected(OpenError),
 }
 
-/// One start, and how many signatures it verified and made.
+/// The outcome of one startup, with the number of signatures that it verified and created.
 #[derive(Clone, Debug)]
 pub(super) struct StartupResult {
     pub(super) verdict: StartupVerdict,
@@ -50,34 +50,34 @@ pub(super) struct StartupResult {
     pub(super) signed: u64,
 }
 
-/// What a store was like when it was tried.
+/// The condition of the store used in a startup trial.
 #[derive(Clone, Debug)]
 pub(super) enum StoreCondition {
-    /// As its engine left it.
+    /// The store is exactly as its engine left it.
     Sound {
-        /// The signatures and votes of the records that a MAC covers.
+        /// The number of signatures and votes in the records that a MAC covers.
         covered_statements: u64,
-        /// The records that no MAC covers, although they are not among their conversation's last few.
+        /// The number of records that lack MAC coverage, excluding the last few records of each conversation.
         uncovered_records: u64,
     },
     Damaged {
-        /// What was done to it, for the report.
+        /// Descriptions of the edits, for the failure report.
         edits: Vec<String>,
-        /// Whether a record is missing, is out of place, or has bytes that nobody signed.
+        /// Whether a record is missing, is out of place, or contains bytes that nobody signed.
         is_forged: bool,
-        /// Whether a record has changed that the true MAC covers.
+        /// Whether a record covered by the original MAC was modified.
         is_under_mac: bool,
     },
 }
 
-/// Two starts from the same rows.
+/// The results of a normal startup and a fully verified startup from the same rows.
 #[derive(Clone, Debug)]
 pub(super) struct StartupTrial {
     pub(super) at_us: u64,
     pub(super) member: usize,
     pub(super) condition: StoreCondition,
     pub(super) usual: StartupResult,
-    /// With [`LocalAgent::verify_all`].
+    /// The result of starting with [`LocalAgent::verify_all`] enabled.
     pub(super) full: StartupResult,
 }
 
@@ -87,12 +87,12 @@ impl fmt::Display for StartupTrial {
     }
 }
 
-/// Somebody who can read and write every member's store, but has no key.
+/// An attacker who can read and write every member's store but has no keys.
 pub(super) struct StoreTamperer {
     random: Random,
-    /// Every MAC that he has seen, with the member that stored it.
+    /// Every MAC observed so far, with the member that stored it and its conversation.
     macs: Vec<(usize, ConversationId, ChainMac)>,
-    /// For each tried start: the member, and how many records it had.
+    /// The member and its record count for each startup that has run trials.
     tried: Vec<(usize, usize)>,
 }
 
@@ -105,7 +105,7 @@ impl StoreTamperer {
         }
     }
 
-    /// Remembers the MACs of a commit.
+    /// Records the MACs written by a commit, so that later edits can reuse them.
     pub(super) fn remember_macs(&mut self, member: usize, transitions: &[Transition]) {
         for transition in transitions {
             if let Transition::PutChainMac(keep) = transition {
@@ -116,7 +116,7 @@ impl StoreTamperer {
 }
 
 impl World {
-    /// Tries starts from an honest member's store, and from damaged copies of it.
+    /// Opens trial engines on an honest member's store and on damaged copies of it, and records the results.
     pub(super) fn run_startup_trials(&mut self, member: usize) {
         let Some(tamperer) = self.tamperer.as_mut().filter(|_| self.history.honest[member]) else {
             return;
@@ -141,8 +141,8 @@ impl World {
         let at_us = self.now_us;
         let now_ms = self.members[member].clock_now_ms(self.now_us);
         let mut try_with = |rows: &Snapshot, condition| {
-            // The cache of decoded messages spares the second start a few verifications. That must not be the
-            // full check.
+            // Run full verification first. The cache of decoded messages saves the second startup a few
+            // verifications, which must not lower the baseline count.
             let [full, usual] = [true, false].map(|verify_all| {
                 let local = local.clone();
                 run_startup(LocalAgent { verify_all, ..local }, rows, now_ms)
@@ -207,7 +207,7 @@ fn run_startup(local: LocalAgent, rows: &Snapshot, now_ms: u64) -> StartupResult
     }
 }
 
-/// Counts the trials of each kind, so that a run shows whether it met any MAC.
+/// Counts the trials of each kind, so that a run's statistics show whether it exercised any MAC.
 pub(super) fn count_trials(trials: &[StartupTrial]) -> Vec<(String, u64)> {
     let names = [
         "starts that rely on a MAC",

@@ -1,11 +1,12 @@
-//! Tests the checkers of the look-ahead.
+//! Tests the checkers for look-ahead, where an engine applies records early from envelopes it has not
+//! processed yet.
 
 use conclave_conversation::store::{rows::DisseminationObligationRow, transition::StageRecord};
 
 use super::*;
 
 #[test]
-fn a_record_is_applied_early_only_after_its_successor_was_stored() {
+fn early_records_rejects_a_record_applied_before_its_successor_is_stored() {
     let mut history = empty_history(4);
     let successor = StageRecord {
         record: StagedRecordRow {
@@ -34,7 +35,7 @@ fn a_record_is_applied_early_only_after_its_successor_was_stored() {
 }
 
 #[test]
-fn members_sign_different_proposals_only_with_a_liar() {
+fn one_lock_rejects_conflicting_signatures_unless_a_member_is_byzantine() {
     let mut history = empty_history(4);
     for (member, number) in [(0, 11), (3, 12)] {
         history.add_record(number, member, Some(10));

@@ -1,9 +1,9 @@
-//! Tests the checkers of a lazy engine.
+//! Tests the checkers for the lazy engine, which loads conversations on demand.
 
 use super::*;
 
 #[test]
-fn an_idle_conversation_sends_only_after_an_envelope() {
+fn rest_checker_rejects_a_send_from_an_idle_conversation_unless_an_envelope_arrived() {
     for is_written_to in [false, true] {
         let mut history = empty_history(2);
         history.lazy = Some(0);
@@ -37,7 +37,7 @@ fn an_idle_conversation_sends_only_after_an_envelope() {
 }
 
 #[test]
-fn whatever_a_whole_start_finds_is_reported() {
+fn checkers_report_state_mismatches_and_work_missed_by_the_lazy_engine() {
     let mut history = empty_history(2);
     let what = "a lock".into();
     let lazy = "absent".into();

@@ -1,4 +1,4 @@
-//! Tests the checkers of starts from copies of a store.
+//! Tests the checkers for startup trials, which open damaged and undamaged copies of a store.
 
 use conclave_conversation::engine::OpenError;
 
@@ -38,7 +38,7 @@ fn history_with_trial(condition: StoreCondition, usual: StartupResult, full: Sta
 }
 
 #[test]
-fn a_start_ends_as_the_full_check_does_and_never_opens_a_forged_store() {
+fn damaged_stores_rejects_a_startup_that_accepts_a_forgery_or_differs_from_a_full_check() {
     for (is_forged, usual, full, is_wrong) in [
         (false, opened_startup(6, 0), opened_startup(6, 0), false),
         (
@@ -70,7 +70,7 @@ fn a_start_ends_as_the_full_check_does_and_never_opens_a_forged_store() {
 }
 
 #[test]
-fn a_start_from_a_sound_store_verifies_no_old_record() {
+fn verified_once_rejects_reverified_signatures_and_old_records_without_a_mac() {
     for (verified, uncovered_records, is_wrong) in [(16, 0, false), (17, 0, true), (16, 1, true)] {
         let condition = StoreCondition::Sound {
             covered_statements: 8,

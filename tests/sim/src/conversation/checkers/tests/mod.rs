@@ -53,7 +53,7 @@ fn slot(previous: Option<u8>) -> Slot {
     }
 }
 
-/// An empty history with this many members.
+/// Returns an empty history with the given number of honest members.
 fn empty_history(members: usize) -> History {
     let mut history = History {
         agents: agents(members).iter().map(|agent| agent.id()).collect(),
@@ -69,7 +69,8 @@ fn empty_history(members: usize) -> History {
 }
 
 impl History {
-    /// Adds the action and record `number`, by `author`, following the record `previous`.
+    /// Adds an action and a record, both identified by `number`, that `author` wrote after the record
+    /// `previous`.
     fn add_record(&mut self, number: u8, author: usize, previous: Option<u8>) {
         let slot = slot(previous);
         let author = self.agents[author];
@@ -181,7 +182,7 @@ fn rejects(checker: Checker, history: &History) -> bool {
     !checker(history).is_empty()
 }
 
-/// A valid history: two posts by member 0, delivered to member 1.
+/// Returns a valid history in which member 0 writes two posts and both are delivered to member 1.
 fn valid_history() -> History {
     let mut history = empty_history(2);
     history.add_record(10, 0, None);
@@ -194,7 +195,7 @@ fn valid_history() -> History {
 }
 
 #[test]
-fn a_good_history_is_accepted_by_all_that_ask_for_no_binding() {
+fn valid_history_passes_the_safety_checkers_other_than_post_ids() {
     let history = valid_history();
     let asked = ["post_ids"];
     for (name, checker) in ALWAYS.iter().chain(&WITHIN_F) {
@@ -205,7 +206,7 @@ fn a_good_history_is_accepted_by_all_that_ask_for_no_binding() {
 }
 
 #[test]
-fn two_certified_successors_are_rejected() {
+fn checkers_reject_two_certified_successors_of_the_same_record() {
     let mut history = valid_history();
     history.add_record(12, 1, Some(10));
     assert!(!rejects(agreement::check, &history));
@@ -215,7 +216,7 @@ fn two_certified_successors_are_rejected() {
 }
 
 #[test]
-fn two_successors_that_enough_members_voted_for_are_rejected() {
+fn agreement_rejects_two_successors_that_each_have_a_quorum_of_votes() {
     let mut history = valid_history();
     history.add_record(12, 1, Some(10));
     for member in 0..2 {
@@ -234,7 +235,7 @@ fn two_successors_that_enough_members_voted_for_are_rejected() {
 }
 
 #[test]
-fn a_record_with_too_few_votes_or_without_its_author_is_rejected() {
+fn thresholds_rejects_a_record_without_a_quorum_or_the_author_signature() {
     let mut history = empty_history(4);
     history.add_record(10, 0, None);
     history.add_certified(1, 10, 0, &[0, 1, 2, 3]);
@@ -252,7 +253,7 @@ fn a_record_with_too_few_votes_or_without_its_author_is_rejected() {
 }
 
 #[test]
-fn what_is_sent_before_it_is_durable_is_rejected() {
+fn durable_before_sent_rejects_a_signature_sent_before_it_is_persisted() {
     let mut history = empty_history(2);
     history.add_record(10, 0, None);
     let signer = history.agents[1];
@@ -267,7 +268,7 @@ fn what_is_sent_before_it_is_durable_is_rejected() {
 }
 
 #[test]
-fn two_signatures_at_one_slot_are_rejected() {
+fn own_votes_rejects_a_member_signing_two_actions_for_the_same_slot() {
     let mut history = empty_history(2);
     history.add_record(10, 0, None);
     history.add_record(11, 1, None);
@@ -291,7 +292,7 @@ fn two_signatures_at_one_slot_are_rejected() {
 }
 
 #[test]
-fn a_vote_under_an_anchor_that_was_voted_away_is_rejected() {
+fn own_votes_rejects_a_vote_under_the_old_anchor_after_voting_to_reanchor() {
     let mut history = empty_history(2);
     history.add_record(11, 0, Some(10));
     let candidate = ReanchorRow {
@@ -322,7 +323,7 @@ fn a_vote_under_an_anchor_that_was_voted_away_is_rejected() {
 }
 
 #[test]
-fn a_proposal_behind_the_fence_is_rejected() {
+fn fence_checker_rejects_a_proposal_sent_during_recovery() {
     let mut history = empty_history(2);
     let conversation = CONVERSATION;
     let fence = |is_fenced| Event::Fenced {
@@ -339,7 +340,7 @@ fn a_proposal_behind_the_fence_is_rejected() {
 }
 
 #[test]
-fn a_delivery_that_is_missing_repeated_or_of_another_token_is_rejected() {
+fn deliveries_rejects_a_missing_or_duplicate_delivery_and_a_changed_token() {
     let mut missing = valid_history();
     missing
         .events
@@ -358,7 +359,7 @@ fn a_delivery_that_is_missing_repeated_or_of_another_token_is_rejected() {
 }
 
 #[test]
-fn a_send_that_succeeds_without_its_record_is_rejected() {
+fn intents_rejects_a_successful_send_whose_record_the_sender_has_not_certified() {
     let mut history = valid_history();
     let sent = |number| SentPost {
         conversation_id: CONVERSATION,
@@ -387,12 +388,12 @@ fn a_send_that_succeeds_without_its_record_is_rejected() {
 }
 
 #[test]
-fn a_post_that_nobody_bound_is_rejected() {
+fn post_ids_rejects_a_certified_post_that_its_author_never_submitted() {
     assert!(rejects(post_ids::check, &valid_history()));
 }
 
 #[test]
-fn a_message_too_many_is_rejected_where_counts_are_exact() {
+fn message_counts_rejects_an_extra_message_in_a_fault_free_run() {
     let mut history = valid_history();
     for member in 0..2 {
         let signer = history.agents[member];
@@ -426,7 +427,7 @@ fn a_message_too_many_is_rejected_where_counts_are_exact() {
 }
 
 #[test]
-fn a_proposal_without_its_head_or_too_often_is_rejected() {
+fn resends_rejects_a_proposal_sent_without_the_head_record_or_too_many_times() {
     let mut headless = valid_history();
     headless.add_message(0, MessageSummary::Proposal(action(11)));
     assert!(rejects(resends::check, &headless));
@@ -440,7 +441,7 @@ fn a_proposal_without_its_head_or_too_often_is_rejected() {
 }
 
 #[test]
-fn what_is_unfinished_and_what_is_broken_is_rejected() {
+fn checkers_report_unfinished_conversations_and_fatal_errors() {
     let mut history = valid_history();
     history
         .end
@@ -454,7 +455,7 @@ fn what_is_unfinished_and_what_is_broken_is_rejected() {
 }
 
 #[test]
-fn a_message_that_is_passed_over_is_rejected() {
+fn cursors_rejects_a_feed_that_skips_a_message_after_a_restart() {
     let feed = Feed::Conversation(CONVERSATION);
     let handed = |history: &mut History, position| {
         let instance = router_instance(0);
@@ -490,7 +491,7 @@ fn a_message_that_is_passed_over_is_rejected() {
 }
 
 #[test]
-fn posts_certified_in_another_order_than_they_were_bound_are_rejected() {
+fn author_order_rejects_posts_certified_out_of_submission_order() {
     for (bound, is_rejected) in [([10, 11], false), ([11, 10], true)] {
         let mut history = valid_history();
         for number in bound {

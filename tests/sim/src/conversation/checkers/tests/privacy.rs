@@ -1,4 +1,4 @@
-//! Tests the checkers of topics, envelopes, strangers and copied stores.
+//! Tests the checkers for topics, envelopes, attacks by strangers and copied stores.
 
 use conclave_conversation::{
     binding::ConversationSecret,
@@ -23,7 +23,7 @@ impl History {
     }
 }
 
-/// Both members read topic 1, and member 1 has signed there.
+/// Returns a valid history in which both members read topic 1 and member 1 has sent a signature.
 fn signed_history() -> History {
     let mut history = valid_history();
     history.add_topic_read(0, 1);
@@ -34,7 +34,7 @@ fn signed_history() -> History {
     history
 }
 
-/// Asserts that `checker` accepts [`signed_history`], and refuses it after `change`.
+/// Asserts that `checker` accepts [`signed_history`] and rejects it once `change` has been applied.
 #[track_caller]
 fn assert_finds(checker: Checker, change: impl FnOnce(&mut History)) {
     let mut history = signed_history();
@@ -44,7 +44,7 @@ fn assert_finds(checker: Checker, change: impl FnOnce(&mut History)) {
 }
 
 #[test]
-fn a_vote_for_a_genesis_is_rejected_while_a_member_reads_another_topic() {
+fn one_topic_rejects_a_genesis_vote_while_members_read_different_topics() {
     for topic in [1, 2] {
         let mut history = signed_history();
         history.add_topic_read(0, topic);
@@ -56,7 +56,7 @@ fn a_vote_for_a_genesis_is_rejected_while_a_member_reads_another_topic() {
 }
 
 #[test]
-fn a_topic_that_is_changed_left_or_shared_after_signing_is_rejected() {
+fn kept_topic_rejects_changing_dropping_or_reusing_a_topic_after_signing() {
     assert_finds(kept_topic::check, |history| history.add_topic_read(1, 2));
     assert_finds(kept_topic::check, |history| history.end.topics.clear());
     let conversation = ConversationId::from_bytes([9; 32]);
@@ -67,7 +67,7 @@ fn a_topic_that_is_changed_left_or_shared_after_signing_is_rejected() {
 }
 
 #[test]
-fn a_topic_that_is_wrong_or_known_to_strangers_is_rejected() {
+fn checkers_reject_reading_a_wrong_topic_or_one_that_strangers_guessed() {
     assert_finds(named_secrets::check, |history| {
         history.true_topics = [(CONVERSATION, vec![2])].into()
     });
@@ -77,7 +77,7 @@ fn a_topic_that_is_wrong_or_known_to_strangers_is_rejected() {
 }
 
 #[test]
-fn two_first_posts_or_a_stall_without_faults_are_rejected() {
+fn one_genesis_rejects_two_genesis_records_or_a_stall_in_a_fault_free_run() {
     assert_finds(one_genesis::check, |history| {
         history.add_record(12, 1, None);
         history.add_certified(0, 12, 0, &[0, 1]);
@@ -88,7 +88,7 @@ fn two_first_posts_or_a_stall_without_faults_are_rejected() {
 }
 
 #[test]
-fn a_changed_envelope_a_shared_nonce_and_an_unchanged_invitation_are_rejected() {
+fn envelopes_checker_rejects_changed_retries_nonce_reuse_and_identical_invitations() {
     let envelope = |[id, nonce, content, frame]: [u8; 4]| Envelope {
         id: MessageId::from_bytes([id; 16]),
         topic: vec![1],
@@ -111,7 +111,7 @@ fn a_changed_envelope_a_shared_nonce_and_an_unchanged_invitation_are_rejected() 
 }
 
 #[test]
-fn dropping_a_signed_conversation_is_rejected() {
+fn signed_stays_rejects_dropping_a_conversation_after_signing_in_it() {
     let dropped = UnwatchConversation {
         conversation_id: CONVERSATION,
     };
@@ -121,7 +121,7 @@ fn dropping_a_signed_conversation_is_rejected() {
 }
 
 #[test]
-fn junk_that_causes_a_commit_or_a_call_is_rejected() {
+fn junk_checker_rejects_junk_input_that_causes_a_commit_or_an_io_call() {
     for (transitions, calls) in [(1, 0), (0, 1)] {
         assert_finds(junk::check, |history| {
             history.push(0, 0, Event::Junk { transitions, calls })
@@ -130,7 +130,7 @@ fn junk_that_causes_a_commit_or_a_call_is_rejected() {
 }
 
 #[test]
-fn a_slow_post_among_friends_is_rejected() {
+fn friends_checker_rejects_a_slow_post_between_known_members() {
     for seconds in [1, 2] {
         let mut history = empty_history(2);
         (history.is_exact, history.are_friends) = (true, true);
@@ -149,7 +149,7 @@ fn a_slow_post_among_friends_is_rejected() {
 }
 
 #[test]
-fn only_the_outdated_twin_gives_up_its_key_and_it_does_so_for_good() {
+fn key_use_requires_only_the_outdated_store_copy_to_stop_and_stay_stopped() {
     assert_finds(key_use::check, |history| history.push(0, 0, Event::Retired));
     for (events, is_rejected) in [
         (vec![(0, Event::Retired), (0, Event::StaysRetired)], false),
@@ -169,7 +169,7 @@ fn only_the_outdated_twin_gives_up_its_key_and_it_does_so_for_good() {
 }
 
 #[test]
-fn only_another_secret_allows_more_proposals_even_on_a_topic_that_is_not_read() {
+fn resends_resets_the_proposal_limit_only_when_the_conversation_secret_changes() {
     for (second, is_rejected) in [(1, true), (2, false)] {
         let mut history = valid_history();
         for secret in [1, second] {

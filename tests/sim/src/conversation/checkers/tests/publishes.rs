@@ -1,4 +1,4 @@
-//! Tests the checkers of receipts and trips.
+//! Tests the checkers for publish receipts and round-trip counts.
 
 use conclave_conversation::store::{
     rows::NoticeRow,
@@ -9,7 +9,7 @@ use super::*;
 use crate::conversation::world::SECOND;
 
 #[test]
-fn a_message_is_completed_only_after_the_router_accepted_it() {
+fn receipts_rejects_completing_a_message_before_the_router_accepts_it() {
     let mut history = empty_history(2);
     let outbound_id = MessageId::from_bytes([1; 16]);
     history.push(0, 0, Event::Ordered(outbound_id));
@@ -28,7 +28,7 @@ fn a_message_is_completed_only_after_the_router_accepted_it() {
 }
 
 #[test]
-fn a_later_post_may_not_take_another_trip_publish_or_commit_and_is_shown_after_one_trip() {
+fn trips_rejects_a_post_with_extra_round_trips_publishes_or_commits_or_a_late_notice() {
     let is_rejected = |trips: u64, publishes, commits, shown_trips: u64| {
         let mut history = empty_history(2);
         let request = RequestId(1);
