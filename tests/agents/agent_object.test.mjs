@@ -1,5 +1,5 @@
-// Tests `AgentObject` in workerd, with the deployment's real webhooks. An agent stays open for ten seconds, so the
-// tests run side by side.
+// Tests `AgentObject` in workerd, using real webhooks from the deployment. The tests run concurrently because an agent
+// stays open for ten seconds before it sleeps.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -18,13 +18,13 @@ import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 const EXAMPLE = "examples/cloudflare-agent";
 const HOUR_MS = 3_600_000;
 
-/** Waits through at least one quiet time of an agent. */
+/** Polls `probe` until it succeeds, with a timeout long enough for an idle agent to go to sleep at least once. */
 const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 250);
 const hasText = (endpoint, name, text) =>
   eventually(`"${text}" of ${name}`, async () => (await texts(endpoint, name)).includes(text));
 
 describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
-  /** Three runtimes: one for most tests, one that is killed, and one for the example. */
+  /** The runtime for most tests. The test that kills its runtime and the test of the example each have their own. */
   const objects = new AgentObjects();
   const killed = new AgentObjects();
   const example = new AgentObjects();
@@ -46,11 +46,11 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     return endpoint;
   }
 
-  /** Waits until the agent has closed with nothing left to do. */
+  /** Waits until the agent has closed with no pending work, so that its next alarm is the daily one. */
   const asleep = (name) =>
     eventually(`${name} to sleep`, async () => (await objects.call(name, "stored")).alarm > Date.now() + 20 * HOUR_MS);
 
-  test("sleeps with one alarm a day, and wakes for a first post and for a later one", async (t) => {
+  test("a sleeping agent has only a daily alarm and wakes to reply to each new post", async (t) => {
     const alice = await person(t, "alice");
     assert.equal(await objects.call("sleeper", "start"), "agent:sleeper");
     for (const text of ["first", "later"]) {
@@ -64,12 +64,12 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     assert.equal(readContent(reply.content).context?.after, message.hash, "a reply says what it follows");
   });
 
-  test("at rest has no alarm, keeps its history, and answers the posts that waited when it is started", async (t) => {
+  test("a paused agent has no alarm, keeps its history and replies to waiting posts after start()", async (t) => {
     const rita = await person(t, "rita");
     const alarm = async () => (await objects.call("rester", "stored")).alarm;
     await objects.call("rester", "start");
     await rita.send("agent:rester", "quiet");
-    // Rita can certify her post before her own vote has reached the agent.
+    // Rita can certify her post before her vote reaches the agent, so wait until the agent has stored the post.
     await eventually(
       "the agent's record",
       async () => (await objects.call("rester", "texts", "agent:rita")).length > 0,
@@ -86,13 +86,13 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     assert.deepEqual((await objects.call("rester", "log")).errors, []);
   });
 
-  test("comes to rest only when its running handler has returned", async (t) => {
+  test("pause() waits for the running handler to return before closing the agent", async (t) => {
     const ivan = await person(t, "ivan");
     await objects.call("busy", "start");
     await ivan.send("agent:busy", "stuck");
     await eventually("the handler", async () => (await objects.call("busy", "log")).handled.length > 0);
     await objects.call("busy", "beginRest");
-    // Only an open agent signs this post.
+    // This send completes only if the agent is still open to sign the post.
     await ivan.send("agent:busy", "quiet");
     await objects.call("busy", "release");
     await eventually("its rest", async () => (await objects.call("busy", "stored")).alarm === null);
@@ -100,33 +100,35 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     assert.deepEqual({ handled, errors }, { handled: ["stuck"], errors: [] });
   });
 
-  test("is opened by a second instance of its object only when the first has closed it", async (t) => {
+  test("a second instance of the object opens the agent only after the first has closed it", async (t) => {
     assert.equal(await objects.call("saved", "reload"), true);
     await objects.call("saved", "start");
     await sendAndAwaitReply(await person(t, "judy"), "saved", "still there?");
     assert.deepEqual((await objects.call("saved", "log")).errors, []);
   });
 
-  test("is closed by a second instance that does not open it", { timeout: 4 * DEFAULT_DEADLINE_MS }, async (t) => {
+  test("creating a second instance of the object closes the endpoint of the first", {
+    timeout: 4 * DEFAULT_DEADLINE_MS,
+  }, async (t) => {
     await objects.call("edited", "start");
     await objects.call("edited", "reloadWhileBusy");
     await sendAndAwaitReply(await person(t, "edith"), "edited", "still there?");
     assert.deepEqual((await objects.call("edited", "log")).errors, []);
   });
 
-  test("lets its timers run while a loop yields", async () => {
+  test("timers fire while a loop yields with nextTask()", async () => {
     assert.equal(await objects.call("yielding", "yields"), true);
   });
 
-  test("leaves memory while it sleeps", async () => {
+  test("a sleeping agent is evicted from memory", async () => {
     await objects.call("evicted", "start");
-    // The runtime evicts an object after ten idle seconds. Each look begins them again, so the looks are rare.
+    // The runtime evicts an object after ten idle seconds. Each check resets that timer, so poll less often than that.
     const isNewInstance = async () =>
       (await objects.call("evicted", "stored")) && (await objects.call("evicted", "log")).instances > 1;
     await until("the object to be evicted", isNewInstance, 4 * DEFAULT_DEADLINE_MS, 13_000);
   });
 
-  test("is woken only by a recent request with the deployment's signature", async () => {
+  test("the webhook wakes the agent only for a recent request signed by the deployment", async () => {
     const post = (name, headers, body = "{}") =>
       fetch(`${objects.url}/${name}/webhook`, { method: "POST", headers, body }).then(({ status }) => status);
     assert.equal(await post("nobody", {}), 404);
@@ -157,17 +159,18 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     await eventually("an opening", async () => (await objects.call("guarded", "log")).openings > openings);
   });
 
-  test("replies once to each post, whichever commit a reset follows", async (t) => {
+  test("the agent replies exactly once to each post even if its object is reset after a commit", async (t) => {
     const bob = await person(t, "bob");
     const expected = [];
     await objects.call("fragile", "start");
-    // A reset in a slice of maintenance sets the alarm ten minutes ahead, and `asleep` waits for the daily one.
+    // Wait for maintenance to finish first. A reset during maintenance would set the alarm ten minutes ahead, whereas
+    // `asleep` waits for the daily alarm.
     await eventually("its first maintenance", async () => (await objects.call("fragile", "stored")).scrubbedAt > 0);
     const resets = async () => (await objects.call("fragile", "log")).resets;
     for (let round = 0; round < 6; round += 1) {
       await objects.call("fragile", "resetAfter", 1 + round, round % 2 === 0);
-      // Both post at once. If the object's proposal left before its store had the post, it would end with
-      // `key-used-elsewhere`.
+      // Bob and the agent post concurrently. If the agent sent its proposal before storing the post, a reset would make
+      // it fail with `key-used-elsewhere`.
       for (let turn = 0; (await resets()) === round; turn += 1) {
         const own = `own ${round}.${turn}`;
         const theirs = `post ${round}.${turn}`;
@@ -190,7 +193,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     assert.equal((await verify(await bob.export("agent:fragile"), await bob.registryKey())).signaturesValid, true);
   });
 
-  test("is not held up by a neighbour that is reset inside a commit", async (t) => {
+  test("resetting one object during a commit does not block other agents in the same runtime", async (t) => {
     const carol = await person(t, "carol");
     const names = ["left", "middle", "right"];
     for (const name of names) await objects.call(name, "start");
@@ -204,7 +207,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     );
   });
 
-  test("is opened by its alarm alone after the process is killed, and finishes its post; a sleeping one wakes for a post", async (t) => {
+  test("after a process kill, an alarm resumes a pending post and a new post wakes a sleeping agent", async (t) => {
     await killed.call("dormant", "start");
     await eventually("its sleep", async () => (await killed.call("dormant", "stored")).unclosed === 0);
     await (await person(t, "dave")).close();
@@ -213,16 +216,17 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     await killed.call("phoenix", "hold");
     await killed.call("phoenix", "say", "agent:dave", "are you there?");
     await killed.restart();
-    // Reading the log does not touch the object.
+    // Reading the log does not wake the object.
     await eventually("the alarm", async () => (await killed.call("phoenix", "log")).openings > 0);
-    // Without webhooks, nothing would open it again if Dave took ten seconds.
+    // Keep the agent open. Its webhooks are being dropped, so nothing would reopen it if Dave took more than ten
+    // seconds.
     await killed.call("phoenix", "hold");
     const dave = await person(t, "dave");
     await hasText(dave, "phoenix", "are you there?");
     await sendAndAwaitReply(dave, "dormant", "wake up");
   });
 
-  test("keeps a message whose handler fails, goes on with other conversations, and tries again by itself", async (t) => {
+  test("a message whose handler fails is retried automatically without blocking other conversations", async (t) => {
     const erin = await person(t, "erin");
     const frank = await person(t, "frank");
     await objects.call("picky", "start");
@@ -239,7 +243,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     assert.deepEqual((await texts(erin, "picky")).slice(2), ["re: refused", "re: behind it"]);
   });
 
-  test("reports a reply that is too long or no content once, and handles the next message", async (t) => {
+  test("an oversized or invalid reply is reported once and the next message is still handled", async (t) => {
     const heidi = await person(t, "heidi");
     await objects.call("clumsy", "start");
     const sent = ["bad: long", "bad: null", "next"];
@@ -252,7 +256,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     assert.deepEqual(replies, ["Sorry, my reply could not be sent.", "re: next"]);
   });
 
-  test("finds the post of another object at its daily sweep if the webhook was lost", async () => {
+  test("the daily sweep finds a post from another agent whose webhook was lost", async () => {
     for (const name of ["caller", "callee"]) await objects.call(name, "start");
     await objects.call("caller", "say", "agent:callee", "hello");
     await eventually("the reply", async () => (await objects.call("caller", "log")).handled.includes("re: hello"));
@@ -266,7 +270,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
     await eventually("the reply", async () => (await objects.call("caller", "log")).handled.includes("re: again"));
   });
 
-  test("of the example counts words", async (t) => {
+  test("the example agent replies with a word count", async (t) => {
     const started = await fetch(`${example.url}/counter/start`, { method: "POST" });
     const grace = await person(t, "grace");
     await grace.send(await started.text(), "count these words");
@@ -274,9 +278,9 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
   });
 });
 
-// Not beside the others: the compiler blocks this process, and after ten such seconds their sends end with
-// `delivery-pending`.
-test("the example has the right types", (t) => {
+// This test must not run concurrently with the others. The compiler blocks this process, and their sends would fail
+// with `delivery-pending` if it were blocked for ten seconds.
+test("the Cloudflare agent example passes type checking", (t) => {
   const read = (file) => fs.readFileSync(path.join(root, EXAMPLE, file));
   const files = ["worker.ts", "tsconfig.json", "../tsconfig.json"];
   const project = makeProject(Object.fromEntries(files.map((file) => [`agent/${file}`, read(file)])));

@@ -1,5 +1,6 @@
-// A reply to posts that were only announced, with real endpoints and a real liar (decision 0090). Ann's view and her
-// own export must mark it if it stands below other posts than she was shown, and only then.
+// Tests replies to posts that were announced but not yet certified, using real endpoints and a dishonest member
+// (decision 0090). Ann's view and her export must mark her reply if, and only if, the posts that precede it differ from
+// those that she was shown.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -23,12 +24,15 @@ after(() => machine.stop());
 const placeOf = (name) => ({ url: machine.url, name, store: machine.file(`${name}.db`) });
 const kindsOf = ({ marks }) => marks.map(({ kind }) => kind);
 
-/** A post of an author who has seen nothing of the others. Without a context, every reply would get a note. */
+/**
+ * Builds a post whose context says that its author has seen no posts from other members. Without a context, every reply
+ * to it would get a note.
+ */
 const post = (text) => withContext(text, { at: Date.now(), after: null });
 
-/** A person's page with one open conversation. */
+/** A simulated browser page in which a user has one conversation open. */
 class Page {
-  /** The kinds of all marks that it has ever shown, and `changed` if it has had `changedRows`. */
+  /** The kinds of all marks that the page has ever shown, plus `changed` if `changedRows` was ever non-empty. */
   everMarked = new Set();
 
   constructor(t, name, address) {
@@ -73,7 +77,7 @@ class Page {
     await this.row(text, "sent");
   }
 
-  /** The verdict on her export, and the marks of her yes in it and in her view. */
+  /** Returns the verdict on the user's export, and the marks on the `YES` reply in both the report and the view. */
   async outcome(confirm = true) {
     const { endpoint, address } = this;
     await this.row(YES, "certified");
@@ -90,7 +94,7 @@ const warned = (...kinds) => ({ verdict: "has-warnings", report: kinds, view: ki
 
 let meetings = 0;
 
-/** Ben begins a conversation with Ann and these other people. */
+/** Starts a group conversation between Ben (who can act dishonestly), Ann and `others`. */
 async function meet(t, ...others) {
   meetings += 1;
   const names = ["ben", "ann", ...others].map((name) => `${name}-${meetings}`);
@@ -103,7 +107,7 @@ async function meet(t, ...others) {
   return { group, ben, ann: pages[0], others: pages.slice(1) };
 }
 
-test("a yes is marked if another offer is certified under the id of the one that she was shown", async (t) => {
+test("a reply is marked if a different offer is certified under the id of the announced offer", async (t) => {
   const { group, ben, ann } = await meet(t);
   const [offer, question] = await ben.announce(group, [OFFER, QUESTION].map(post));
   await ann.reply(QUESTION, YES);
@@ -115,18 +119,18 @@ test("a yes is marked if another offer is certified under the id of the one that
   assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["missing"]);
 });
 
-test("a yes is marked if a post that she was not shown is certified before those that she was", async (t) => {
+test("a reply is marked if an unseen post is certified ahead of the announced posts", async (t) => {
   const { group, ben, ann } = await meet(t);
   const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
   await ann.reply(QUESTION, YES);
   await ben.certify(group, [{ content: post("All prices are in cents") }, ...announced]);
   await ann.row(QUESTION, "certified");
-  // Her post no longer waits for his, so it may stand between them, and have a second mark.
+  // Ann's reply no longer waits for Ben's posts, so it may be certified between them and get a second mark.
   const { verdict, report, view } = await ann.outcome();
   assert.deepEqual([verdict, report.includes("crossed"), view], ["verified", true, report]);
 });
 
-test("a yes is marked although the replaced offer is more than a page above it", async (t) => {
+test("a reply is marked even if the replaced offer is more than a page above it", async (t) => {
   const { group, ben, ann } = await meet(t);
   const clauses = Array.from({ length: ann.endpoint.limits.rowsPerPage }, (_, at) => `Clause ${at}`);
   const [offer, ...rest] = await ben.announce(group, [OFFER, ...clauses, QUESTION].map(post));
@@ -137,7 +141,7 @@ test("a yes is marked although the replaced offer is more than a page above it",
   assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["missing"]);
 });
 
-test("a yes is never marked if the posts are certified as announced, also if she reopens before she replies", async (t) => {
+test("a reply is never marked if the posts are certified as announced, even across a reopen", async (t) => {
   const { group, ben, ann } = await meet(t);
   const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
   await ann.read(QUESTION, "sent");
@@ -153,7 +157,7 @@ for (const [act, change] of Object.entries({
   replaced: ([offer, question]) => [{ ...offer, content: post(LOWER_OFFER) }, question],
   reordered: (posts) => posts.toReversed(),
 }))
-  test(`posts that she had read are ${act} between two visits: she is warned until she answers, and her yes is marked`, async (t) => {
+  test(`the view warns and the reply is marked if posts already read are ${act} between visits`, async (t) => {
     const { group, ben, ann } = await meet(t);
     const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
     await ann.read(QUESTION, "sent");
@@ -163,7 +167,7 @@ for (const [act, change] of Object.entries({
     await ben.certify(group, [...change(announced), ...below.map((text) => ({ content: post(text) }))]);
     await ann.open();
     await ann.read("Well?", "certified");
-    // Reading a further announced post must not make her page forget.
+    // Reading another announced post must not clear the warning about the changed posts.
     const reminder = await ben.announce(group, [post("I am waiting")]);
     await ann.read("I am waiting", "sent");
     await ben.certify(group, reminder);
@@ -176,7 +180,7 @@ for (const [act, change] of Object.entries({
     assert.deepEqual((await ann.view.load()).changedRows, []);
   });
 
-test("among three, a yes to the announced posts of two honest members is never marked", async (t) => {
+test("in a group of three, a reply to announced posts from two honest members is never marked", async (t) => {
   const { group, ben, ann, others } = await meet(t, "cem");
   const [cem] = others;
   const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
@@ -188,7 +192,7 @@ test("among three, a yes to the announced posts of two honest members is never m
   assert.deepEqual([await ann.outcome(), ...ann.everMarked, ...cem.everMarked], [GREEN]);
 });
 
-test("among four, a yes that overtakes the announced posts is marked before and after they are certified", async (t) => {
+test("in a group of four, a reply certified before the announced posts stays marked as overtaking", async (t) => {
   const { group, ben, ann } = await meet(t, "cem", "dora");
   const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
   await ann.row(QUESTION, "sent");
@@ -199,17 +203,17 @@ test("among four, a yes that overtakes the announced posts is marked before and 
   assert.deepEqual(await ann.outcome(), noted("overtaking"));
 });
 
-test("among four, a yes to an offer that its author then withholds gets a warning", async (t) => {
+test("in a group of four, a reply gets a warning if the announced offer is never certified", async (t) => {
   const { group, ben, ann, others } = await meet(t, "cem", "dora");
   await ben.announce(group, [post(OFFER)]);
   await ann.row(OFFER, "sent");
   await ann.view.send(YES);
-  // Ben stays away. Ann's view still has the announced offer below her yes, but the file does not.
+  // Ben never certifies the offer. Ann's view still shows it below her reply, but the export does not contain it.
   const outcome = await ann.outcome(others.map(({ endpoint }) => endpoint.address));
   assert.deepEqual(outcome, { ...warned("missing"), view: ["overtaking"] });
 });
 
-test("among four, a yes is marked if a better offer was announced while she typed, and is never certified", async (t) => {
+test("in a group of four, a reply is marked if an offer announced during typing is never certified", async (t) => {
   const { group, ben, ann } = await meet(t, "cem", "dora");
   await ben.endpoint.send(group, post(LOWER_OFFER));
   await ann.row(LOWER_OFFER, "certified");
@@ -223,7 +227,7 @@ test("among four, a yes is marked if a better offer was announced while she type
   assert.deepEqual(await ann.outcome(), warned("missing"));
 });
 
-/** Among four, Ben has 40 posts certified while Ann is away. */
+/** Starts a group of four, in which Ben sends 40 certified posts while Ann is offline. */
 async function fallBehind(t) {
   const meeting = await meet(t, "cem", "dora");
   const { group, ben, ann } = meeting;
@@ -233,17 +237,20 @@ async function fallBehind(t) {
   return meeting;
 }
 
-/** Opens a page so that it has only a preview of the newest posts. Returns the function that lets it catch up. */
+/**
+ * Opens `page` with catch-up stalled, so that it has only a preview of the newest posts. Returns a function that lets
+ * catch-up continue.
+ */
 async function openWithPreview(t, page) {
   const link = await Relay.start(machine.url);
   t.after(() => link.stop());
-  // The stream's first frame passes, and its second does not.
+  // Let the stream's first frame through, but hold back the second.
   const release = link.holdSubscriptionsAfter(250_000);
   await page.open({ url: link.url, confirmAddress: true });
   return release;
 }
 
-test("a yes that she writes below the gap of a preview is marked", async (t) => {
+test("a reply is marked if it is sent from a preview that omits earlier posts", async (t) => {
   const { group, ben, ann } = await fallBehind(t);
   await ben.endpoint.send(group, post(QUESTION));
   const release = await openWithPreview(t, ann);
@@ -255,7 +262,7 @@ test("a yes that she writes below the gap of a preview is marked", async (t) => 
   assert.equal(shown.filter(({ followsGap }) => followsGap).length, 1);
 });
 
-test("a yes is marked if an offer that she has read in a preview is replaced before her next visit", async (t) => {
+test("a reply is marked if an offer read in a preview is replaced before the next visit", async (t) => {
   const { group, ben, ann } = await fallBehind(t);
   const [offer, question] = await ben.announce(group, [OFFER, QUESTION].map(post));
   const release = await openWithPreview(t, ann);
@@ -270,7 +277,7 @@ test("a yes is marked if an offer that she has read in a preview is replaced bef
   assert.deepEqual(await ann.outcome(), warned("other-posts"));
 });
 
-test("a yes is marked if an offer is replaced before her first key, also in an app that marks nothing as read", async (t) => {
+test("a reply is marked if an offer is replaced before typing starts, even without markRead()", async (t) => {
   const { group, ben, ann } = await meet(t);
   await ann.row("Hello", "certified");
   const [offer] = await ben.announce(group, [post(OFFER)]);
@@ -283,7 +290,7 @@ test("a yes is marked if an offer is replaced before her first key, also in an a
 });
 
 for (const loadsIt of [false, true])
-  test(`a correction is buried above her page: ${loadsIt ? "she loads it, and her yes has no note" : "she is warned, and the note on her yes starts at it"}`, async (t) => {
+  test(`a reply ${loadsIt ? "has no note if the user loads" : "gets a note if the user does not load"} an unread correction on an earlier page`, async (t) => {
     const { group, ben, ann } = await meet(t);
     await ben.endpoint.send(group, post(OFFER));
     await ann.read(OFFER, "certified");
@@ -297,12 +304,12 @@ for (const loadsIt of [false, true])
     await ann.view.send(YES, { shown: ann.view.get().rows });
     assert.deepEqual(await ann.outcome(), loadsIt ? GREEN : noted("crossed"));
     assert.deepEqual([before.gap, before.rows[0].followsGap], ["unread", true]);
-    // The correction is post 3, below the greeting and the offer.
+    // The correction is post 3, after the greeting and the offer.
     const { marks } = await ann.row(YES, "certified");
     assert.deepEqual(marks, loadsIt ? [] : [{ kind: "crossed", isWarning: false, first: 3, last: 6 }]);
   });
 
-test("a correction stays buried below a post of her own, so each of her replies gets a note", async (t) => {
+test("a reply still gets a note about unloaded, unread posts after the user has posted once", async (t) => {
   const { group, ben, ann } = await meet(t);
   for (const text of [OFFER, LOWER_OFFER, "A clause", QUESTION]) await ben.endpoint.send(group, post(text));
   await ann.close();
@@ -315,7 +322,7 @@ test("a correction stays buried below a post of her own, so each of her replies 
   assert.equal(ann.view.get().gap, "unread");
 });
 
-test("a correction stays buried although a tab that nobody looks at has loaded it", async (t) => {
+test("posts loaded by a background tab stay unread in other tabs until markRead() is called", async (t) => {
   const { group, ben, ann: hidden } = await meet(t);
   await ben.endpoint.send(group, post(OFFER));
   await hidden.read(OFFER, "certified");
@@ -330,7 +337,7 @@ test("a correction stays buried although a tab that nobody looks at has loaded i
   await until("the gap to close", async () => !(await showsGap(ann)));
 });
 
-test("a post whose file was on its way during a change does not use up the warning", async (t) => {
+test("a post whose upload began before an offer was replaced does not clear the warning", async (t) => {
   const { group, ben, ann } = await meet(t);
   await ann.row("Hello", "certified");
   const upload = Promise.withResolvers();
@@ -347,13 +354,14 @@ test("a post whose file was on its way during a change does not use up the warni
 });
 
 for (const first of [OFFER, LOWER_OFFER])
-  test(`an invitation shows "${OFFER}", and its first post is "${first}"`, async (t) => {
+  test(`a reply is marked only if the invitation preview (${OFFER}) differs from the first post (${first})`, async (t) => {
     meetings += 1;
     const ben = await Liar.open(t, placeOf(`ben-${meetings}`));
     const ann = new Page(t, `ann-${meetings}`, ben.endpoint.address);
     await ann.open({ accept: () => false });
     const invitations = ann.endpoint.invitations.bind(ann.endpoint);
-    // A preview also shows a proposal that the engine will refuse. No endpoint writes one, so this stands in for it.
+    // A preview can show a proposal that the engine will later reject. No endpoint writes such a proposal, so this
+    // forged preview simulates one.
     const forge = (invitation) => ({ ...invitation, preview: async () => post(OFFER) });
     if (first !== OFFER) t.mock.method(ann.endpoint, "invitations", async () => (await invitations()).map(forge));
     await ben.endpoint.send(ann.endpoint.address, post(first), { until: "stored" });
@@ -375,7 +383,7 @@ async function meetTwoLiars(t, ...honest) {
   return { group, ben, cem, ann, hello };
 }
 
-test("a yes is marked if two liars announce their offers in one order, and have them certified in the other", async (t) => {
+test("a reply is marked if two dishonest members announce and certify offers in opposite orders", async (t) => {
   const { group, ben, cem, ann, hello } = await meetTwoLiars(t);
   const better = await cem.prepare(group, below(hello, OFFER));
   const lower = await ben.announce(group, [below(better, LOWER_OFFER)]);
@@ -389,11 +397,11 @@ test("a yes is marked if two liars announce their offers in one order, and have 
   assert.deepEqual(await ann.outcome(), noted("reordered"));
 });
 
-test("among four, a yes gets a note if a member moves his offer below someone else's while she types", async (t) => {
+test("in a group of four, a reply gets a note if two offers are reordered while it is being typed", async (t) => {
   const { group, ben, cem, ann, hello } = await meetTwoLiars(t, "dora");
   const lower = await ben.announce(group, [below(hello, LOWER_OFFER)]);
   await ann.row(LOWER_OFFER, "sent");
-  // Cem keeps his word. He is a `Liar` only so that the test decides when his post is certified.
+  // Cem behaves honestly. He is a `Liar` only so that the test can control when his post is certified.
   const better = await cem.announce(group, [below(hello, OFFER)]);
   await ann.row(OFFER, "sent");
   const shown = ann.view.get().rows;

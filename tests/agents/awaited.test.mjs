@@ -1,5 +1,6 @@
-// The backend's time of a post, and whom a conversation awaits since when: in a view and in an `AgentObject`, against a
-// real liar. The link is not delayed, because no test depends on what is in flight.
+// Tests `receivedAt` (when the backend received a post) and `waitingFor` (which members a conversation is waiting for,
+// and since when) in a view and in an `AgentObject`, against a dishonest member (`Liar`). No network delay is
+// simulated, because no test depends on messages in flight.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -31,7 +32,10 @@ async function open(t, name) {
   return endpoint;
 }
 
-/** Ann, the liar Ben, Cem and a witness in an object, with one certified post. */
+/**
+ * Creates a group with one certified post. Its members are Ann, Ben (a `Liar`), Cem and a witness that runs in an
+ * `AgentObject`.
+ */
 async function groupOfFour(t, id) {
   const witness = `witness-${id}`;
   const address = `group:${witness},cem-${id},ben-${id},ann-${id}`;
@@ -46,8 +50,8 @@ async function groupOfFour(t, id) {
 
 const awaitedIn = ({ members }) => members.flatMap(({ agent, isAwaited }) => (isAwaited ? agent : []));
 
-describe("the backend's times", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, () => {
-  test("an object that reads late has the backend's time of each post, and a replaced text has a later one", async (t) => {
+describe("backend receive times and wait status", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, () => {
+  test("an `AgentObject` that catches up later reports backend receive times, even for a replaced post", async (t) => {
     const { address, ann, ben, cem, witness } = await groupOfFour(t, "late");
     await objects.call(witness, "pause");
     const [announced] = await ben.announce(address, ["quiet 5 million"]);
@@ -65,7 +69,7 @@ describe("the backend's times", { concurrency: true, timeout: 10 * DEFAULT_DEADL
     assert.ok(times[0] < times[1], times.join());
   });
 
-  test("an object that forgets a conversation deletes its times", async (t) => {
+  test("an `AgentObject` deletes a conversation's receive times when it forgets the conversation", async (t) => {
     const ann = await open(t, "ann-gone");
     const { hash } = await ann.send(await objects.call("clerk", "start"), "quiet hello");
     assert.ok((await objects.call("clerk", "receivedAt", ann.address, [hash]))[0] > 0);
@@ -73,14 +77,14 @@ describe("the backend's times", { concurrency: true, timeout: 10 * DEFAULT_DEADL
     assert.deepEqual(await objects.call("clerk", "keys", "local", hash), []);
   });
 
-  test("a view and an object name only the author who proposes and never signs, also after a reload and a wake", async (t) => {
+  test("views and `AgentObject`s list only the author who never signs as awaited, even after a restart", async (t) => {
     const { address, ann, ben, cem, witness } = await groupOfFour(t, "stall");
     await cem.close();
     const view = conversation(ann, address);
     view.subscribe(() => undefined);
     const postdated = withContext("quiet offer", { at: Date.now() + 3_600_000, after: null });
     const { hash } = await ben.proposeUnsigned(address, postdated);
-    // Otherwise her view could first wait for the signatures of her own post.
+    // Wait for Ben's proposal first. Otherwise Ann's view could start by waiting for signatures on her own post.
     await eventually("his proposal", () => ann.state.posts.some(({ stage }) => stage === "proposed"));
     await view.send("quiet I cancel");
     await eventually("the view's wait", () => awaitedIn(view.get()).length > 0);
@@ -101,12 +105,12 @@ describe("the backend's times", { concurrency: true, timeout: 10 * DEFAULT_DEADL
     assert.deepEqual(await objects.call(witness, "waitingFor", address), { members, for: "signatures", since });
   });
 
-  test("a wait begins with the conversation's last step, and not with an old notice, also for an own post", async (t) => {
+  test("`waitingFor().since` is the time of the latest protocol step, not of the post's announcement", async (t) => {
     const ann = await open(t, "ann-step");
     const ben = await Liar.open(t, optionsOf("ben-step"));
     const { address } = ben.endpoint;
     await ben.endpoint.send(ann.address, "hello");
-    // An own post has no time until it has come back from the backend.
+    // Also wait until `since` is set. An endpoint's own post has no receive time until the backend has echoed it.
     const waitFor = (step, endpoint, other) =>
       eventually(step, () => endpoint.waitingFor(other).then((wait) => wait?.for === step && wait.since && wait));
 

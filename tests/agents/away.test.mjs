@@ -1,4 +1,4 @@
-// Members that are never online together, with real endpoints (docs/away.md).
+// Tests members that are never online at the same time, using real endpoints. See docs/away.md.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -18,13 +18,15 @@ async function open(t, name, options = {}) {
   return endpoint;
 }
 
-/** No quiet time: whatever these tests expect must follow from the conditions alone. */
+/** Calls `settled` without a quiet period, so that the tests depend on its conditions alone and not on timing. */
 const settled = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) });
 const shown = (endpoint) => endpoint.state.posts.map(({ content }) => contentText(content));
 const certified = async (endpoint, address) =>
   (await endpoint.history(address)).entries.map(({ content }) => contentText(content));
 
-/** Registers two agents that know each other. `settled` waits only a limited time for a stranger. */
+/**
+ * Registers two agents and makes them accept each other, because `settled` waits only a limited time for a stranger.
+ */
 async function introduce(t, ...names) {
   const [one, other] = await Promise.all(names.map((name) => open(t, name)));
   await Promise.all([one.accept(other.address), other.accept(one.address)]);
@@ -35,7 +37,7 @@ function write(endpoint, to, texts) {
   for (const text of texts) endpoint.send(to, text).catch(() => undefined);
 }
 
-test("five posts are read at the second visit and the reply at the third, and nothing acts on them before", async (t) => {
+test("members online at different times see posts that stay uncertified until both are online", async (t) => {
   const five = ["a1", "a2", "a3", "a4", "a5"];
   await introduce(t, "ann", "ben");
 
@@ -67,7 +69,7 @@ test("five posts are read at the second visit and the reply at the third, and no
   assert.deepEqual(await certified(ben, "agent:ann"), [...five, "b1"]);
 });
 
-test("an attached endpoint learns from the owner when it may leave, and the notices outlast a reopening", async (t) => {
+test("`settled` works on an attached endpoint, and announced posts persist across a reopen", async (t) => {
   await introduce(t, "carl", "dora");
   const owner = await open(t, "carl");
   const attached = await open(t, "carl");
@@ -85,7 +87,7 @@ test("an attached endpoint learns from the owner when it may leave, and the noti
   assert.deepEqual([shown(again), again.state.posts[1].stage], [["c1", "c2"], "sent"]);
 });
 
-test("a post leaves although its author closes before it has connected", async (t) => {
+test("a stored post is still sent when its author calls `close` while connecting", async (t) => {
   const hal = await open(t, "hal");
   const ida = await open(t, "ida");
   await hal.send("agent:ida", "first");
@@ -108,7 +110,7 @@ test("a post leaves although its author closes before it has connected", async (
   assert.deepEqual(shown(back), ["second"]);
 });
 
-test("a post is read although its author is killed as soon as its stage is `sent`", async (t) => {
+test("a post is delivered even if its author is killed as soon as its stage is `sent`", async (t) => {
   await introduce(t, "mortal", "heir");
   const author = await machine.member("mortal", { store: machine.file("mortal.db") });
   void author.run(async (endpoint) => {
@@ -122,7 +124,7 @@ test("a post is read although its author is killed as soon as its stage is `sent
   assert.deepEqual(shown(heir), ["first", "last"]);
 });
 
-test("`settled` ends with its signal or with the endpoint, and refuses a wrong time", async (t) => {
+test("`settled` rejects when aborted, when the endpoint closes, or for an invalid `quietMs`", async (t) => {
   const eve = await open(t, "eve");
   for (const quietMs of [-1, Number.NaN, "1000"])
     await assert.rejects(eve.settled({ quietMs }), { code: "invalid-options" });
@@ -135,7 +137,7 @@ test("`settled` ends with its signal or with the endpoint, and refuses a wrong t
   await closed;
 });
 
-test("two members that are always on certify a post while the receiver is away", async (t) => {
+test("two always-online members let a post be certified while its recipient is offline", async (t) => {
   const names = ["fay", "gil", "witness-a", "witness-b"];
   const [fay, gil] = await Promise.all(names.map((name) => open(t, name)));
   const group = `group:${names}`;
@@ -147,12 +149,13 @@ test("two members that are always on certify a post while the receiver is away",
   await until("the missed post", async () => (await certified(back, group)).includes("Certified without Gil"));
 });
 
-// The stream's first frame has 128 envelopes. `bytes` lets that one pass, and not the second.
+// The stream's first frame contains 128 envelopes. `bytes` is chosen so that the relay passes the first frame and holds
+// back the second.
 for (const { kind, names, posts, bytes } of [
   { kind: "a pair", names: ["kim", "lou"], posts: 200, bytes: 140_000 },
   { kind: "a group of four", names: ["mia", "ned", "oli", "pam"], posts: 40, bytes: 250_000 },
 ]) {
-  test(`a member of ${kind} sees the newest posts before it has read the others, and they all end in order`, async (t) => {
+  test(`a member of ${kind} sees the newest posts first during catch-up, and then all posts in order`, async (t) => {
     const [away, author] = await Promise.all(names.map((name) => open(t, name)));
     const group = `group:${names}`;
     await author.send(group, "first");

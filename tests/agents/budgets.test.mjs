@@ -1,11 +1,11 @@
-// Tests what the owner of an endpoint hears when the deployment refuses its posts for a budget.
+// Tests how an endpoint reports that the deployment has rejected its posts because a budget is exhausted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 
-test("every process of an agent is told which budget its post waits for", async (t) => {
+test("every process of an agent reports the exhausted budget that is blocking its post", async (t) => {
   const machine = new Machine();
   t.after(() => machine.stop());
   await machine.start({ CONCLAVE_BUDGET_MIB: "1" });
@@ -14,7 +14,7 @@ test("every process of an agent is told which budget its post waits for", async 
   void owner.run(async (endpoint) => {
     for (;;) await endpoint.send("agent:bob", "x".repeat(32_000));
   });
-  // Both agents have one address. If Bob is refused first, Alice is refused when she proposes her post again.
+  // Both agents share one IP address. If Bob hits the limit first, Alice hits it when she proposes her post again.
   const limit = await until("a limit", () => attached.run((endpoint) => endpoint.state.limits[0]));
   assert.match(limit.category, /storage$/);
   assert.ok(limit.retryAt > Date.now());

@@ -1,4 +1,4 @@
-// Every function that posts takes its place when it is called, not when it has finished some preparation.
+// Tests that posts are ordered by when the sending function was called, not by when it finished preparing the post.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -10,7 +10,7 @@ const machine = new Machine();
 before(() => machine.start());
 after(() => machine.stop());
 
-test("calls of `send` and `sendOnce` without `await` are certified in their order, also by an attached endpoint", async () => {
+test("unawaited `send` and `sendOnce` calls are certified in call order, even on an attached endpoint", async () => {
   const open = (name) => Endpoint.open({ url: machine.url, name, store: machine.file(`${name}.db`) });
   await using bob = await open("bob");
   await using owner = await open("alice");

@@ -1,4 +1,4 @@
-// An app's own cards and titles in `<Chat>` and `<ConversationList>`, with real endpoints and without a browser.
+// Tests custom chat cards and titles in `<Chat>` and `<ConversationList>`, using real endpoints but no browser.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -35,7 +35,10 @@ const data = (value) => ({ type: "data", value });
 const optionsOf = (name) => ({ url: deployment.url, name, store: path.join(folder.path, name) });
 const describeData = ({ price }, from) => price && `${price} francs, says ${from}`;
 
-/** Draws Ann's list and her chat. `cards` has every argument that `renderData` got. */
+/**
+ * Renders a conversation list and a chat, by default for Ann. The returned `cards` records every argument passed to
+ * `renderData`.
+ */
 function draw(t, address, { endpoint = ann, ...props } = {}) {
   const page = document.createElement("div");
   const app = createRoot(page, { onCaughtError() {} });
@@ -59,7 +62,7 @@ function draw(t, address, { endpoint = ann, ...props } = {}) {
   return { cards, cardOf, whenOpen, texts, find, update };
 }
 
-test("a card keeps its post's other parts and its JSON, takes one reply, and knows that in a new page", async (t) => {
+test("a chat card renders with its post's other parts and accepts one reply, even after a reload", async (t) => {
   await using ben = await Endpoint.open(optionsOf("ben"));
   const offer = await ben.send(ann.address, [{ type: "text", text: "Chairs" }, data({ price: 5 }), data({ vat: 8 })]);
   const page = draw(t, ben.address);
@@ -86,7 +89,7 @@ test("a card keeps its post's other parts and its JSON, takes one reply, and kno
     posts.map(({ text }) => text),
     ["Yes", "That is all"],
   );
-  // This page is on no screen, so she has seen nothing.
+  // The page is never visible, so Ann has seen no post and `after` is `null`.
   assert.partialDeepStrictEqual(posts[0].context, { replyTo: offer.hash, after: null });
 
   await ben.send(ann.address, [data({ price: 6 })]);
@@ -97,7 +100,7 @@ test("a card keeps its post's other parts and its JSON, takes one reply, and kno
   await until("the ended chat's card", () => !next.cardOf(6).canReply);
 });
 
-test("the chat takes no reply to an invitation's preview, says why, and opens once it is accepted", async (t) => {
+test("`<Chat>` disables replies to an invitation, with an explanation, until it is accepted", async (t) => {
   await using endpoint = await Endpoint.open({ ...optionsOf("cautious"), accept: "none" });
   await using seller = await Endpoint.open(optionsOf("seller"));
   await seller.send(endpoint.address, [data({ price: 7 })], { until: "stored" });
@@ -110,7 +113,7 @@ test("the chat takes no reply to an invitation's preview, says why, and opens on
   await page.find("textarea");
 });
 
-test("a reply that fails is shown in the app's words, and the card takes another when she removes it", async (t) => {
+test("a failed card reply is shown using `describeData`, and removing it re-enables the card", async (t) => {
   await using cem = await Endpoint.open(optionsOf("cem"));
   await cem.send(ann.address, [data({ price: 5 })]);
   const page = draw(t, cem.address);
@@ -122,7 +125,7 @@ test("a reply that fails is shown in the app's words, and the card takes another
   assert.equal((await page.find("textarea")).value, "");
 });
 
-test("a card that a liar has swapped takes no reply", async (t) => {
+test("a chat card accepts no reply after its author replaces the announced content", async (t) => {
   const liar = await Liar.open(t, optionsOf("liar"));
   await liar.endpoint.send(ann.address, "Hello");
   const [{ postId }] = await liar.announce(ann.address, [[data({ price: 5 })]]);
@@ -131,7 +134,8 @@ test("a card that a liar has swapped takes no reply", async (t) => {
   await liar.certify(ann.address, [{ postId, content: [data({ price: 50 })] }]);
   await page.find("[data-kind=postsChanged]");
   await page.find("output", "50");
-  // When a later card takes replies, the first half second of this one is over too.
+  // A card ignores replies for its first half second. Once a card rendered later accepts replies, that delay has passed
+  // for this card too.
   await using dora = await Endpoint.open(optionsOf("dora"));
   await dora.send(ann.address, [data({ price: 1 })]);
   await draw(t, dora.address).whenOpen(1);
@@ -143,7 +147,7 @@ test("a card that a liar has swapped takes no reply", async (t) => {
   assert.equal(page.texts("[data-mine], .conclave-unsent").length, 1);
 });
 
-test("hostile data is shown as JSON, and no callback that throws removes the app", async (t) => {
+test("malicious data falls back to JSON, and a render callback that throws does not unmount the app", async (t) => {
   await using eve = await Endpoint.open(optionsOf("eve"));
   await eve.send(ann.address, [data(null), data({ price: { secret: 1 } })]);
   const fail = () => assert.fail("secret");
@@ -169,7 +173,7 @@ test("hostile data is shown as JSON, and no callback that throws removes the app
   assert.equal(page.texts("output").length, 12);
 });
 
-test("a formatted text keeps its marks and its signed text, and one that the app cannot format stays plain", async (t) => {
+test("`renderText` keeps a post's marks and signed text, and falls back to plain text on failure", async (t) => {
   await using gil = await Endpoint.open(optionsOf("gil"));
   const hiding = "**Free**\n\n[a]: # (Plus 500 a month.)";
   const stray = `pit_${"A".repeat(43)}`;
@@ -192,7 +196,7 @@ test("a formatted text keeps its marks and its signed text, and one that the app
   await until("the warning", () => warnings.some((line) => line.includes("renderText")));
 });
 
-test("a title stands beside the members' names in both components", async (t) => {
+test("`<Chat>` and `<ConversationList>` show a custom title next to the members' names", async (t) => {
   await using fay = await Endpoint.open(optionsOf("fay"));
   await fay.send(ann.address, "Hello");
   const title = "Oak\u200b table";

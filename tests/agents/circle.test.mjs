@@ -1,4 +1,5 @@
-// `--accept none` holds for the process that has it, whatever other processes of the agent have admitted.
+// Tests that `--accept none` restricts the process it is passed to, regardless of which senders the agent's other
+// processes have admitted.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -20,7 +21,7 @@ const handed = (file) =>
     .split("\n")
     .map((line) => JSON.parse(line).text);
 
-test("a program and a model get only the listed agents, also beside a process that admits and answers everybody", async (t) => {
+test("`--accept none` limits `serve` and `mcp` to known agents even if another process accepts anyone", async (t) => {
   const [open, bob, mallory, answered] = await members("guarded", "bob", "mallory", "answered");
   await mallory.run(send, ["agent:guarded", "before the start"]);
   await answered.run(send, ["agent:guarded", "known by a reply"]);
@@ -55,7 +56,7 @@ test("a program and a model get only the listed agents, also beside a process th
   assert.deepEqual(known, ["agent:answered", "agent:bob"]);
 });
 
-test("without a list, a stranger's messages wait until the owner accepts it, and keep their order", async () => {
+test("`--accept none` holds back a stranger's messages until accepted, then delivers them in order", async () => {
   const [open, friend, carol] = await members("choosy", "friend", "carol");
   await open.run((endpoint) => endpoint.accept("agent:friend"));
   for (const text of ["one", "two"]) await carol.run(send, ["agent:choosy", text]);
@@ -70,7 +71,7 @@ test("without a list, a stranger's messages wait until the owner accepts it, and
   assert.deepEqual(handed("choosy"), ["friendly", "one", "two", "three"]);
 });
 
-test("a known sender is served before the strangers who wrote earlier", async () => {
+test("`wait` returns a known sender's message before earlier messages from strangers", async () => {
   const names = ["early", "later", "dear"];
   const [open, ...senders] = await members("busy", ...names);
   await open.run((endpoint) => endpoint.accept("agent:dear"));
@@ -79,7 +80,7 @@ test("a known sender is served before the strangers who wrote earlier", async ()
   assert.equal((await machine.command("busy", "wait")).text, "dear");
 });
 
-test("the status lists a known agent's conversation before those of strangers", async () => {
+test("`status` lists a known agent's conversation before those of strangers", async () => {
   const [open, ...senders] = await members("popular", "fan-a", "fan-b", "fan-c");
   for (const sender of senders) await sender.run(send, ["agent:popular", "hello"]);
   const friend = await open.run(async (endpoint) => {

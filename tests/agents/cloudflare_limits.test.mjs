@@ -1,4 +1,5 @@
-// Tests that the harness notices each limit of Cloudflare, and that agents beside their backend stay within them.
+// Tests that the harness detects violations of Cloudflare's limits, and that agents running in the same Worker as their
+// backend stay within those limits.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -9,7 +10,7 @@ import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const MIB = 1 << 20;
 
-/** More messages than Cloudflare allows invocations in one chain, which is 16. */
+/** A message count above Cloudflare's limit of 16 invocations in one call chain. */
 const LONG_TALK = scaled(40);
 
 const VARIABLES = {
@@ -26,33 +27,34 @@ async function start() {
   return objects;
 }
 
-describe("the harness", () => {
+describe("the harness that checks Cloudflare's limits", () => {
   let objects;
   before(async () => (objects = await start()));
   const check = () => objects.limits.check(async () => {});
   const fails = (pattern) => assert.rejects(check(), pattern);
 
-  test("counts an event's CPU time, also after an await, and not its waiting", {
+  test("the CPU limit counts computation after an `await`, but not time spent waiting", {
     skip: process.platform !== "linux" && "only Linux shows a thread's CPU time",
   }, async () => {
     const own = await start();
-    // The count is coarse: a slow machine has charged the wait 186 ms. The computation takes seconds there.
+    // The limit leaves a wide margin because the measurement is coarse: on a slow machine, the wait has been counted as
+    // 186 ms of CPU time. The computation takes seconds on such a machine.
     own.limits.lower("cpuMs", 600);
     await own.call("patient", "wait", 1_000);
     await own.call("busy", "compute", 2e8);
-    // Only the first event over a limit is named.
+    // The error names only the first event that exceeded a limit.
     await assert.rejects(own.stop(), /cpuMs is \d+ in compute of Agent busy, and may be 600/);
   });
 
-  test("fails a chain of 17 invocations", async () => {
-    // The request to the Worker and its call are the first two.
+  test("the limit check fails for a chain of 17 invocations", async () => {
+    // The request to the Worker and the Worker's call to the object count as the first two invocations.
     await objects.call("top", "descend", 14);
     await check();
     await objects.call("top", "descend", 15);
     await fails(/depth is 17 in descend of Agent level 1, and may be 16/);
   });
 
-  test("counts the subrequests of each event apart", async () => {
+  test("the subrequest limit is counted separately for each event", async () => {
     objects.limits.lower("subrequests", 20);
     for (let round = 0; round < 2; round += 1) await objects.call("caller", "callOthers", 20);
     await check();
@@ -60,7 +62,7 @@ describe("the harness", () => {
     await fails(/subrequests is 21 in callOthers of Agent caller/);
   });
 
-  test("fails a row of over 2 MB, and counts written rows", async () => {
+  test("the limit check fails for a row over 2 MB, and written rows are counted", async () => {
     await objects.call("writer", "writeRow", 1e6, 1e6);
     await objects.limits.take();
     await objects.call("writer", "writeRow", 1, 1);
@@ -70,7 +72,7 @@ describe("the harness", () => {
     await fails(/rowBytes is 2000001 in writeRow of Agent writer/);
   });
 
-  test("lets V8 end a Worker whose heap passes 128 MB for a moment", async () => {
+  test("V8 terminates a Worker whose heap briefly exceeds 128 MB", async () => {
     const own = await start();
     try {
       assert.equal(await own.call("modest", "spike", 100e6), 100);
@@ -80,7 +82,7 @@ describe("the harness", () => {
     }
   });
 
-  test("fails an isolate that keeps over 128 MB, but not for its garbage, and does so in `stop`", async () => {
+  test("`stop` fails if an isolate retains over 128 MB, and garbage does not count toward the limit", async () => {
     await objects.call("wasteful", "allocate", 200e6, false);
     await objects.limits.take();
     await check();
@@ -90,7 +92,7 @@ describe("the harness", () => {
   });
 });
 
-describe("agents in the Worker of their backend", () => {
+describe("agents that run in the same Worker as their backend", () => {
   let objects, alice;
   before(async () => {
     objects = await start();
@@ -102,13 +104,13 @@ describe("agents in the Worker of their backend", () => {
   });
   const eventually = (what, probe) => until(what, probe, 10 * DEFAULT_DEADLINE_MS, 250);
 
-  test(`a talk of two agents is no deeper after ${LONG_TALK} messages than after 10`, async (t) => {
+  test(`the invocation depth between two agents is no greater after ${LONG_TALK} messages than after 10`, async (t) => {
     for (const name of ["ping", "pong"]) await objects.call(name, "start");
     const depths = [];
     for (const [round, messages] of [10, LONG_TALK].entries()) {
       await objects.limits.take();
       await objects.call("ping", "say", "agent:pong", String(messages));
-      // Both numbers are even, so `ping` gets the last message.
+      // The agents take turns counting down to 1. Both starting numbers are even, so `ping` receives the last message.
       const ends = async () => (await objects.call("ping", "log")).handled.filter((text) => text === "1").length;
       await eventually("the last message", async () => (await ends()) > round);
       const counts = await objects.limits.take();
@@ -119,7 +121,7 @@ describe("agents in the Worker of their backend", () => {
     assert.ok(depths[1] <= depths[0], `depths ${depths}`);
   });
 
-  test("an object transfers a file of 8 MiB within the isolate's memory, and names its limit for a larger one", async (t) => {
+  test("an `AgentObject` transfers an 8 MiB file within the memory limit, and rejects a larger one", async (t) => {
     await objects.limits.take();
     assert.deepEqual(await objects.call("clerk", "transfer", [8 * MIB, MIB]), [8 * MIB, MIB]);
     t.diagnostic(`${(await objects.limits.take()).memoryBytes} bytes`);
@@ -129,7 +131,7 @@ describe("agents in the Worker of their backend", () => {
     await assert.rejects(objects.call("clerk", "download", { ...file, size: 8 * MIB + 1 }), rejection);
   });
 
-  test("an invocation that is ended inside WebAssembly costs its instance, and every post is still answered once", async () => {
+  test("each post is answered once even if the runtime terminates an invocation inside WebAssembly", async () => {
     const cut = async (who = "") => (await fetch(`${objects.url}/cut?${who}`)).json();
     const texts = () => Array.fromAsync(alice.history("agent:steady"), ({ content }) => contentText(content));
     const victims = ["steady", "shard-0"];
@@ -141,7 +143,7 @@ describe("agents in the Worker of their backend", () => {
     }
     assert.deepEqual(await cut(), victims);
     assert.deepEqual(await texts(), ["steady", "re: steady", "shard-0", "re: shard-0"]);
-    // The agent has an instance of its own, so only the second cut costs the backend's.
+    // The agent has its own WebAssembly instance, so only the second termination destroys the backend's instance.
     assert.deepEqual(objects.log.match(/instance is lost: .*/g), [
       "instance is lost: the runtime terminated an invocation that was running in it",
     ]);

@@ -1,4 +1,4 @@
-// The commands of `conclave-agent` for people, scripts, programs and webhooks.
+// Tests the `conclave-agent` commands as used by people, scripts, programs and webhooks.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -16,7 +16,7 @@ before(() => machine.start(OPERATOR));
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-test("a script sends, waits, acknowledges, reads, exports and verifies", async () => {
+test("a script can run `send`, `wait`, `acknowledge`, `history`, `export` and `verify`", async () => {
   const alice = (...args) => machine.command("alice", ...args);
   await machine.command("bob", "status");
   assert.partialDeepStrictEqual(await alice("send", "bob", "one", "--data", "[1]", "--timeout", "0"), {
@@ -60,7 +60,7 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
   assert.partialDeepStrictEqual(await alice("verify", "bob.jsonl"), { exit: 1, verified: false, verdict: "failed" });
 });
 
-test("invitations are listed, accepted and blocked", async () => {
+test("the CLI lists, accepts and blocks invitations", async () => {
   const carol = (...args) => machine.command("carol", ...args);
   await carol("status");
   for (const name of ["welcome", "unwelcome"])
@@ -75,7 +75,7 @@ test("invitations are listed, accepted and blocked", async () => {
   assert.partialDeepStrictEqual(await carol("wait", "--acknowledge"), { text: "I am welcome", known: true });
 });
 
-test("wrong usage is an error in JSON too", async () => {
+test("invalid arguments are reported as a `usage` error in JSON output", async () => {
   for (const args of [
     ["sned"],
     ["wait", "--timeout", "soon"],
@@ -89,13 +89,13 @@ test("wrong usage is an error in JSON too", async () => {
   }
 });
 
-test("an id that begins with a hyphen is not read as an option, and an option's value stays with its option", async () => {
+test("an id or option value that starts with a hyphen is not parsed as an option", async () => {
   const id = `-V${"a".repeat(41)}`;
   const { error } = await machine.command("hyphen", "acknowledge", "--store", `-${"b".repeat(42)}`, id);
   assert.match(error.message, new RegExp(`^no unacknowledged message has the id ${id}:`));
 });
 
-test("a program gets a message again until it succeeds, and holds up no other conversation meanwhile", async () => {
+test("`serve --exec` retries a message until the program succeeds, without blocking other senders", async () => {
   const program = 'cat >> handed; test -e mended -o "$CONCLAVE_MESSAGE_SENDER" = agent:lucky && echo 42';
   const start = () => machine.startCommand("worker", ["serve", "--reply", "--exec", program]);
   const server = start();
@@ -131,7 +131,7 @@ test("a program gets a message again until it succeeds, and holds up no other co
 
 const DYING = { NODE_OPTIONS: `--import=${new URL("../support/die_at_acknowledgment.mjs", import.meta.url)}` };
 
-test("a server that is killed between its reply and the acknowledgment signs no second reply", async () => {
+test("`serve` sends no duplicate reply after being killed between replying and acknowledging", async () => {
   const start = (program, env) => machine.startCommand("fickle", ["serve", "--reply", "--exec", program], env);
   const first = start("echo yes", DYING);
   await first.line(/ready/);
@@ -144,7 +144,7 @@ test("a server that is killed between its reply and the acknowledgment signs no 
   assert.equal(fs.readFileSync(machine.file("fickle"), "utf8"), "next\n");
 });
 
-test("a program that hangs is stopped, and its message stays until its sender is blocked", async () => {
+test("`serve` kills a program that times out, and keeps the message unless its sender is blocked", async () => {
   const server = machine.startCommand("stuck", ["serve", "--timeout", "1", "--exec", "tail -f /dev/null | cat"]);
   await server.line(/ready/);
   await machine.command("erin", "send", "stuck", "hello");
@@ -158,7 +158,7 @@ test("a program that hangs is stopped, and its message stays until its sender is
   assert.equal((await machine.command("stuck", "status")).unacknowledged, 1);
 });
 
-test("a webhook is signed as Standard Webhooks says, and only a 2xx status acknowledges it", async (t) => {
+test("`serve --webhook` signs requests per Standard Webhooks, and retries until it gets a 2xx status", async (t) => {
   const secret = `whsec_${Buffer.alloc(32, 7).toString("base64")}`;
   const statuses = [500, 307, 202];
   const calls = [];
@@ -181,7 +181,7 @@ test("a webhook is signed as Standard Webhooks says, and only a 2xx status ackno
   assert.equal((await machine.command("hooked", "status")).unacknowledged, 0);
 });
 
-test("a program does not get the messages of somebody who took a contact's name after a restore", async () => {
+test("`serve` holds back messages from an impostor who took a contact's name after a restore", async () => {
   const server = machine.startCommand("trusting", ["serve", "--exec", "cat >> trusted"]);
   await server.line(/ready/);
   await operate(machine.url, "backup", machine.file("backup"));
@@ -193,7 +193,7 @@ test("a program does not get the messages of somebody who took a contact's name 
   assert.doesNotMatch(fs.readFileSync(machine.file("trusted"), "utf8"), /stolen/);
 });
 
-test("--verbose follows a post on standard error, without its text or the credential", async () => {
+test("`--verbose` logs a post's progress to standard error, without its text or the credential", async () => {
   await machine.member("log-reader");
   const send = async (...flags) => {
     const env = { CONCLAVE_CREDENTIAL: "planted-credential" };
@@ -211,14 +211,14 @@ test("--verbose follows a post on standard error, without its text or the creden
   assert.match(ofPost.join("\n"), /own post proposed[^]*own post certified/);
 });
 
-test("a command finishes although nobody reads its log any more", async () => {
+test("a `--verbose` command succeeds even if its standard error is closed", async () => {
   await machine.member("pipe-reader");
   const child = machine.startCommand("pipe-author", ["send", "pipe-reader", "hello", "--verbose"]);
   child.process.stderr.destroy();
   assert.equal(await child.ended, 0);
 });
 
-test("mcp --verbose keeps its log off standard output", async () => {
+test("`mcp --verbose` logs to standard error and writes nothing to standard output", async () => {
   const server = machine.spawn([process.execPath, AGENT, "mcp", "--verbose", "--name", "log-model"]);
   await until("a line of the log", () => server.stderr.includes("info: conclave[log-model]"));
   server.process.stdin.end();

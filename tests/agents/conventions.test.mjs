@@ -1,4 +1,5 @@
-// Runs the conventions that the guides promise with the real libraries. React and pino have their tests elsewhere.
+// Tests the integrations that the guides promise against the real third-party libraries. React and pino are tested
+// elsewhere.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -30,7 +31,7 @@ async function component(t, source) {
   return (props) => render(compiled, { props }).body.replace(/<!--.*?-->/g, "");
 }
 
-test("a conversation and the list of conversations are stores of Svelte", async (t) => {
+test("`conversation()` and `conversations()` work as Svelte stores", async (t) => {
   const shop = await program(t, "shop");
   const dana = await device(t, "dana");
   const stores = { talk: conversation(dana, shop.address), list: conversations(dana) };
@@ -40,7 +41,7 @@ test("a conversation and the list of conversations are stores of Svelte", async 
   );
   assert.equal(textOf(stores), "|");
 
-  // A component on a server reads once. `derived` stays subscribed, as a component in a page does.
+  // A server-rendered component reads a store only once. `derived` stays subscribed, like a component in a browser.
   const texts = derived(Object.values(stores), ([talk, list]) =>
     [talk.rows[0]?.text, list.conversations[0]?.address].join("|"),
   );
@@ -51,7 +52,7 @@ test("a conversation and the list of conversations are stores of Svelte", async 
   assert.equal(textOf(stores), shown);
 });
 
-test("a conversation's states drive a `shallowRef` of Vue", async (t) => {
+test("subscribing to a conversation keeps a Vue `shallowRef` up to date", async (t) => {
   const ann = await program(t, "ann");
   const ben = await program(t, "ben");
   const state = shallowRef();
@@ -62,7 +63,7 @@ test("a conversation's states drive a `shallowRef` of Vue", async (t) => {
   await until("the message", () => texts.value === "Hello");
 });
 
-test("winston is a logger as it is, and its own level decides", async (t) => {
+test("a winston logger works without an adapter, and its log level is respected", async (t) => {
   const lines = [];
   const stream = new Writable({ write: (json, _, done) => done(void lines.push(JSON.parse(json))) });
   const logger = createLogger({ level: "info", transports: [new transports.Stream({ stream })] });

@@ -1,4 +1,4 @@
-// Tests views whose members are users' devices: which device is chosen, new devices, and retired ones.
+// Tests views whose members are users' devices: device selection, new devices and retired devices.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,12 +11,12 @@ const MINUTE_MS = 60_000;
 
 const { open, device, url } = viewSuite();
 
-/** Stands for the minute after which a list of devices is looked up again. */
+/** Refreshes a user's device list immediately, instead of waiting a minute for the cached list to expire. */
 const lookUp = (endpoint, user) => listDevices(endpoint, user, { maxAgeMs: 0 });
 
 /**
- * Holds back an endpoint's timers of a minute or more. The result skips to the end of one, and resolves with its
- * length.
+ * Intercepts an endpoint's timers of a minute or more. Returns a function that advances the clock, fires one such timer
+ * and resolves with its duration in milliseconds.
  */
 function holdLongTimers(t, { clock }) {
   const { now, startTimer } = clock;
@@ -43,7 +43,7 @@ function holdLongTimers(t, { clock }) {
 const withoutLookups = async (url, init) =>
   url.endsWith("/LookupUser") ? new Response(null, { status: 503 }) : fetch(url, init);
 
-test("`addressWith` takes the device that a user has used last, and gives every member the same address", async () => {
+test("`addressWith` picks a user's most recently used device, and gives every member the same address", async () => {
   const dana = await device("dana", "pc");
   const desk = await device("lee", "desk");
   const tablet = await device("lee", "tablet");
@@ -68,7 +68,7 @@ test("`addressWith` takes the device that a user has used last, and gives every 
   assert.deepEqual(await loadSummaries(tablet), []);
 });
 
-test("a new conversation goes to the laptop on which she has written since a glance at her phone", async (t) => {
+test("`addressWith` switches back to a device that posts after the user opened another one", async (t) => {
   const ben = await device("ben", "pc");
   const laptop = await device("ann", "laptop");
   await laptop.send(ben.address, "good morning");
@@ -84,7 +84,7 @@ test("a new conversation goes to the laptop on which she has written since a gla
   await chooses(laptop);
 });
 
-test("`addressWith` names a user without a device, and refuses too few and too many members", async () => {
+test("`addressWith` rejects a user without an active device, and too few or too many members", async () => {
   const kim = await device("kim", "pc");
   const phone = await device("kim", "phone");
   const gone = await device("gone", "pc");
@@ -101,7 +101,7 @@ test("`addressWith` names a user without a device, and refuses too few and too m
     await assert.rejects(addressWith(kim, members), { name: "ConclaveError", code, message });
 });
 
-test("a phone that opens its laptop's link is no member, and begins no group", async () => {
+test("a view rejects with `not-a-member` for the address of a conversation on the user's other device", async () => {
   const laptop = await device("sam", "laptop");
   const other = await device("tom", "pc");
   const link = await addressWith(laptop, ["user:tom"]);
@@ -117,13 +117,13 @@ test("a phone that opens its laptop's link is no member, and begins no group", a
   await assert.rejects(conversation(phone, laptop.address).send("to myself"), { code: "invalid-address" });
   assert.deepEqual([await phone.conversations(), await phone.contacts()], [[], []]);
 
-  // `Endpoint.send` keeps the specification's rule.
+  // Unlike a view, `Endpoint.send` follows the specification and adds the sender to the group.
   await phone.send(link, "all three");
   await watchView(conversation(phone, groupAddress(laptop, other, phone))).shows("all three certified");
   assert.equal((await view.load()).error.code, "not-a-member");
 });
 
-test("a device knows its user's other devices by their cards, while no user can be looked up", async () => {
+test("a device recognizes its user's other devices from their agent cards when user lookups fail", async () => {
   const laptop = await device("val", "laptop");
   const other = await device("wes", "pc");
   const phone = await device("val", "phone", { fetch: withoutLookups });
@@ -132,7 +132,7 @@ test("a device knows its user's other devices by their cards, while no user can 
   assert.deepEqual(await phone.conversations(), []);
 });
 
-test("a new device's posts are held until it is accepted, and a retired device's later post is marked", async () => {
+test("a new device's posts are hidden until it is accepted, and a retired device's new post is marked", async () => {
   const bank = await open("bank", { newDevices: "ask" });
   const laptop = await device("max", "laptop");
   await conversation(laptop, "agent:bank").send("first");
@@ -147,7 +147,8 @@ test("a new device's posts are held until it is accepted, and a retired device's
   assert.equal((await reader.shows("it is me certified")).unread, 1);
   await bank.close();
 
-  // Nobody looks at the conversation while this post comes, so it is not known to be from before the retirement.
+  // No view is open when the next post arrives, so nothing records that the post was sent before its device was
+  // retired.
   const back = await open("bank", { newDevices: "ask" });
   await laptop.send("agent:bank", "later");
   await retireDevice(phone, laptop.address);
@@ -168,7 +169,7 @@ test("with `newDevices: ask`, a device's post in a group stays hidden while its 
   assert.deepEqual([rows.map(({ text }) => text), unread], [["welcome"], 1]);
 });
 
-test("a view names the member that it waits for, and fails the post when that device is retired", async () => {
+test("a view reports which member it is waiting for, and fails the post when that device is retired", async () => {
   const nia = await device("nia", "pc");
   const ola = await device("ola", "pc");
   const lost = await device("pat", "lost");
@@ -192,7 +193,7 @@ test("a view names the member that it waits for, and fails the post when that de
   assert.equal(await addressWith(nia, ["user:ola", "user:pat"]), groupAddress(nia, ola, next));
 });
 
-test("an open view learns of a retirement by itself: ever later while it is quiet, and a minute after a post", async (t) => {
+test("an open view polls for retired devices with exponential backoff, which a new post resets", async (t) => {
   const tess = await device("tess", "pc");
   const skip = holdLongTimers(t, tess);
   const [first, second] = await Promise.all([device("ugo", "first"), device("ugo", "second")]);
@@ -202,7 +203,7 @@ test("an open view learns of a retirement by itself: ever later while it is quie
   const minutes = [];
   while (minutes.length < 14) minutes.push((await skip()) / MINUTE_MS);
   assert.deepEqual(minutes, [1, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 1440, 1440]);
-  // The view's last lookup must not see the retirement, so another one queues behind it.
+  // Queue another lookup behind the view's last one, so that the view's lookup finishes before the retirement.
   await lookUp(tess, first.user);
   await retireDevice(first);
   await skip();
@@ -220,7 +221,7 @@ test("an open view learns of a retirement by itself: ever later while it is quie
   assert.equal((await talk.shows("one certified", "two failed")).isEnded, true);
 });
 
-test("a post to a group whose quorum is retired is refused straight after the view opens", async () => {
+test("a newly opened view rejects a post if a retired device makes a quorum impossible", async () => {
   const quinn = await device("quinn", "pc");
   const ray = await device("ray", "pc");
   const sue = await device("sue", "pc");
@@ -235,7 +236,7 @@ test("a post to a group whose quorum is retired is refused straight after the vi
   for (const member of [quinn, ray]) assert.equal((await member.conversations())[0].unfinished, 0);
 });
 
-test("a view that was opened offline looks its members up before its first post on the next connection", async (t) => {
+test("a view opened offline checks for retired members before its first post after connecting", async (t) => {
   const link = await Relay.start(url());
   t.after(() => link.stop());
   const first = await device("abe", "pc", { url: link.url });
@@ -257,7 +258,7 @@ test("a view that was opened offline looks its members up before its first post 
   await assert.rejects(view.send("still there?"), { code: "certification-unavailable" });
 });
 
-test("a sign-out waits until the stored posts have left, and the other member sees that they have failed", async () => {
+test("`retireDevice` first sends the stored posts, which the other member then sees as failed", async () => {
   let unsent;
   const watchingFetch = (url, init) => {
     if (url.endsWith("/RetireDevice")) unsent = leaver.state.posts.filter(({ stage }) => stage === "recorded");
@@ -273,7 +274,7 @@ test("a sign-out waits until the stored posts have left, and the other member se
   await reader.when("the last post", ({ rows }) => rows[1]?.text === "goodbye" && rows[1].status === "failed");
 });
 
-test("a reply is marked if a held device's post lies above the loaded page", async () => {
+test("a reply is marked as crossed if an unaccepted device's hidden post precedes the loaded page", async () => {
   const fund = await open("fund", { newDevices: "ask" });
   Object.defineProperty(fund, "limits", { value: { ...fund.limits, rowsPerPage: 2 } });
   const laptop = await device("ivo", "laptop");
@@ -287,7 +288,7 @@ test("a reply is marked if a held device's post lies above the loaded page", asy
   const { rows } = await reader.shows("I offer 500 certified", "Do you accept? certified");
   await reader.send("Yes");
   const answered = await reader.when("her yes", ({ rows }) => rows.at(-1).mine);
-  // The mark names only loaded posts, and the held one is not among them.
+  // The mark refers only to loaded posts, which do not include the hidden one.
   assert.deepEqual(
     [rows[0].followsGap, answered.rows.at(-1).marks],
     [true, [{ kind: "crossed", isWarning: false, first: 2, last: 3 }]],

@@ -1,4 +1,4 @@
-// Tests the list of conversations, and strangers' invitations.
+// Tests the conversation list and invitations from strangers.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { groupAddress, loadSummaries, viewSuite, watchView, watchList } from "..
 
 const { open } = viewSuite();
 
-test("the list is newest first, whatever is marked as read and whatever time a post claims", async () => {
+test("the conversation list is sorted newest first, regardless of read state and claimed post times", async () => {
   const nora = await open("nora");
   const vera = await open("vera");
   const tina = await open("tina");
@@ -57,7 +57,7 @@ test("a stranger's invitation can be previewed, accepted and blocked", async () 
   await list.when("the line", ({ length }) => length === 1);
 });
 
-test("blocking in a group blocks the stranger who has invited, and nobody else", async () => {
+test("`block()` in a group blocks only the stranger who sent the invitation", async () => {
   const pushy = await open("pushy");
   const picky = await open("picky", { accept: "none" });
   await open("third");
@@ -74,7 +74,7 @@ test("blocking in a group blocks the stranger who has invited, and nobody else",
   await view.when("the end of the invitation", ({ invitation }) => !invitation);
 });
 
-test("a view says that a stranger's quota is used up, and reads on when it is accepted", async () => {
+test("a view reports `isFull` when a stranger exceeds the quota, and resumes after `accept()`", async () => {
   const verbose = await open("verbose");
   const thrifty = await open("thrifty", { quotaBytes: { stranger: 60_000 } });
   const reader = watchView(conversation(thrifty, "agent:verbose"));
@@ -84,10 +84,10 @@ test("a view says that a stranger's quota is used up, and reads on when it is ac
   await reader.when("all posts", ({ isFull, rows }) => !isFull && rows.filter(({ entry }) => entry).length === 4);
 });
 
-test("an open list shows an invitation that was admitted at once, although no post follows", async () => {
+test("an open conversation list shows an automatically admitted invitation that has no post yet", async () => {
   const [clerk, ...agents] = await Promise.all(["v", "w", "x", "y", "z"].map((name) => open(`unposted-${name}`)));
-  // No post leaves without the topic's secret, which only the first two members can make. A certificate shows their
-  // order.
+  // A post cannot be sent without the topic's secret, which only the two members with the lowest ids can create. The
+  // signers of a certificate reveal the order of the ids.
   await clerk.send(groupAddress(clerk, ...agents), "line up");
   const [{ actionSigners }] = (await clerk.history(groupAddress(clerk, ...agents))).entries;
   const [first, second, author, reader] = actionSigners.flatMap(({ agent }) =>
@@ -102,7 +102,7 @@ test("an open list shows an invitation that was admitted at once, although no po
   assert.deepEqual([isInvitation, last], [true, undefined]);
 });
 
-test("a stranger's group with a known member stays below the known lines, also after a block, until she writes there", async () => {
+test("a stranger's group sorts below known conversations, even after a block, until the user posts", async () => {
   const [ann, ben, eve] = await Promise.all(["ann", "ben", "eve"].map((name) => open(name)));
   const group = groupAddress(ann, ben, eve);
   await conversation(ann, ben.address).send("hello");

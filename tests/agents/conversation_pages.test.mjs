@@ -1,5 +1,5 @@
-// Tests long conversations, long lists, and how much a view reads. There is no delayed link, because the store does the
-// work.
+// Tests paging in long conversations and long lists, and how much a view reads from the store. No network delay is
+// simulated, because the store does the work under test.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -17,7 +17,10 @@ after(() => deployment?.stop());
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-/** `reads` has each page that the endpoint has read of a history: its address, and the positions in it. */
+/**
+ * Opens an endpoint with a small page size. Its `reads` array records the address and the positions of every history
+ * page that it reads.
+ */
 async function open(t, name) {
   const endpoint = await Endpoint.open({ url: deployment.url, name, store: ":memory:" });
   t.after(endpoint.close);
@@ -45,7 +48,10 @@ async function fill(author, reader, count) {
   await until("all posts", async () => (await reader.conversations()).some(isComplete));
 }
 
-/** A `Liar` who keeps his word lets a test choose when each post is certified. */
+/**
+ * Announces a post without certifying it. The author is a `Liar`, even where it behaves honestly, so that a test can
+ * choose when each post is certified.
+ */
 async function announce(author, reader, text) {
   const [post] = await author.announce(reader.address, [text]);
   await until("the notice", () => reader.state.posts.length > 0);
@@ -57,7 +63,7 @@ async function certify(author, reader, post) {
   await until("the certificate", () => reader.state.posts.length === 0);
 }
 
-test("a view opens at a post, loads in both directions, and returns to its end with a send", async (t) => {
+test("a view opens at a given post, pages in both directions, and jumps to the end on `send()`", async (t) => {
   const ann = await open(t, "ann");
   const tab = await open(t, "ann");
   const leftBehind = conversation(tab, "agent:ben");
@@ -96,7 +102,7 @@ test("a view opens at a post, loads in both directions, and returns to its end w
   assert.equal((await view.load()).unread, 0, "the pages before the shown rows are read too");
 });
 
-test("a post reaches its view and its line without a read, and touches no other view or line", async (t) => {
+test("a new post updates only its own view and list entry, without reading the history", async (t) => {
   const cem = await open(t, "cem");
   const busy = await open(t, "busy");
   for (const author of [await open(t, "quiet"), busy]) {
@@ -123,7 +129,7 @@ test("a post reaches its view and its line without a read, and touches no other 
   assert.equal(list.get().conversations[1], quietLine);
 });
 
-test("a list with a limit reads only its own lines after a restart, and a longer one begins with them", async (t) => {
+test("a list with a `limit` reads only the listed conversations, and a longer list reuses them", async (t) => {
   const first = await open(t, "dora");
   for (const name of ["one", "two", "three"]) {
     await fill(await open(t, name), first, 1);
@@ -142,8 +148,8 @@ test("a list with a limit reads only its own lines after a restart, and a longer
   assert.throws(() => conversations(dora, { limit: 0 }), { code: "invalid-options" });
 });
 
-test("each post is acknowledged once, although a page marks its rows as read at every snapshot", async (t) => {
-  // More than one page of the inbox.
+test("each post is acknowledged once even if `markRead()` is called on every snapshot", async (t) => {
+  // Enough posts to fill more than one page of the inbox.
   const posts = 70;
   const eve = await open(t, "eve");
   await fill(await open(t, "fred"), eve, posts);
@@ -158,7 +164,7 @@ test("each post is acknowledged once, although a page marks its rows as read at 
   assert.equal(acknowledged.length, posts);
 });
 
-test("a view without a subscriber warns of nothing if posts are certified while it jumps to the end", async (t) => {
+test("an unsubscribed view reports no changed rows if a post is certified while it jumps to the end", async (t) => {
   const gus = await open(t, "gus");
   const hal = await Liar.open(t, { url: deployment.url, name: "hal", store: `${folder.path}/hal.db` });
   const view = conversation(gus, "agent:hal");
@@ -181,7 +187,7 @@ test("a view without a subscriber warns of nothing if posts are certified while 
   assert.deepEqual([texts.slice(-2), (await view.load()).changedRows], [["first", "second"], []]);
 });
 
-test("marking unread posts above her own post as read marks no further post of hers", async (t) => {
+test("the user's next post is not marked crossed once the earlier unread posts are marked as read", async (t) => {
   const ida = await open(t, "ida");
   await fill(await open(t, "jon"), ida, PAGE + 1);
   const view = conversation(ida, "agent:jon");
@@ -197,7 +203,7 @@ test("marking unread posts above her own post as read marks no further post of h
   );
 });
 
-test("a view stores an announced post that it shows, without `markRead` and without delay", async (t) => {
+test("a view immediately records that it showed an announced post, without `markRead()`", async (t) => {
   const kim = await open(t, "kim");
   const leo = await Liar.open(t, { url: deployment.url, name: "leo", store: `${folder.path}/leo.db` });
   await fill(leo.endpoint, kim, 1);
@@ -207,7 +213,7 @@ test("a view stores an announced post that it shows, without `markRead` and with
   await until("the note", async () => (await kim.values.list("conversations/shown/")).length === 1);
 });
 
-test("her post ends a warning, also if that cannot be stored", async (t) => {
+test("sending a post clears the changed-post warning, even if the dismissal cannot be stored", async (t) => {
   const mia = await open(t, "mia");
   const ned = await Liar.open(t, { url: deployment.url, name: "ned", store: `${folder.path}/ned.db` });
   await fill(ned.endpoint, mia, 1);

@@ -1,4 +1,4 @@
-// Tests the rows of a view: sends, reads, times and the export.
+// Tests the rows of a view: sending, read state, timestamps and export.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -14,7 +14,7 @@ const HOUR_MS = 3_600_000;
 
 const { open, device, folder } = viewSuite();
 
-test("a post has one row from its send to its certificate, and is read once for all tabs", async () => {
+test("a post keeps the same row from sending to certification, and read state is shared across tabs", async () => {
   const alice = await open("alice");
   const bob = await open("bob");
   const bobsTab = await open("bob");
@@ -41,16 +41,16 @@ test("a post has one row from its send to its certificate, and is read once for 
   await list.when("the end of the invitation", ([{ isInvitation }]) => !isInvitation);
 });
 
-test("a row has the time at which the backend got its post, whatever its date, and whenever it is read or certified", async () => {
+test("`receivedAt` is when the backend received a post, even if it is backdated or certified later", async () => {
   const store = path.join(folder.path, "ida.db");
   const ben = await open("ben");
   const ida = await open("ida", { store });
   const backdated = (text) => withContext(text, { at: Date.now() - 3 * 86_400_000, after: null });
-  /** Returns the clock's times before and after. The deployment runs on the same clock. */
+  /** Runs `work` and returns its start and end times. The deployment uses the same clock as the test. */
   const during = async (work) => [Date.now(), await work().then(Date.now)];
   const first = await during(() => ben.send(ida.address, backdated("one")));
   await ida.close();
-  // "three" leaves only as a notice now, and is proposed when Ida is back.
+  // "three" is only announced for now, and is proposed once Ida is back online.
   const later = await during(async () => {
     for (const text of ["two", "three"]) await ben.send(ida.address, backdated(text), { until: "stored" });
     await until("the notices", () => ben.state.posts.filter(({ stage }) => stage !== "recorded").length === 2);
@@ -76,7 +76,7 @@ test("a row has the time at which the backend got its post, whatever its date, a
   assert.deepEqual(await again.receivedAt(ben.address, [rows[0].hash]), [undefined]);
 });
 
-test("a notice that was read stays read when it is certified", async () => {
+test("an announced post that was marked read stays read when it is certified", async () => {
   const carol = await open("carol");
   const dave = await open("dave");
   await carol.send("agent:dave", "hello");
@@ -98,7 +98,7 @@ test("a notice that was read stays read when it is certified", async () => {
   await until("the acknowledgment", async () => (await Array.fromAsync(back.inbox())).length === 0);
 });
 
-test("a file is sent under the name that its author is shown, so a colon or a long name costs no mark", async () => {
+test("a file name gets a spoofing mark for a deceptive extension, but not for a colon or its length", async () => {
   const clerk = await open("clerk");
   const notary = await open("notary");
   const view = watchView(conversation(clerk, notary.address));
@@ -112,7 +112,7 @@ test("a file is sent under the name that its author is shown, so a colon or a lo
   );
 });
 
-test("a post that is invalid, or for nobody, is refused and leaves no row", async () => {
+test("`send()` rejects an invalid post or an unknown recipient without adding a row", async () => {
   const erin = await open("erin");
   const nobody = conversation(erin, "agent:nobody");
   for (const content of ["x".repeat(32_768), [], [{ type: "text" }]])
@@ -124,7 +124,7 @@ test("a post that is invalid, or for nobody, is refused and leaves no row", asyn
   assert.deepEqual(await loadSummaries(erin), []);
 });
 
-test("a row gets the signature of a member who comes late, and the view reads nothing for it or for the post", async (t) => {
+test("a view adds a new post, and later a late member's signature, without reading the store", async (t) => {
   const store = path.join(folder.path, "late.db");
   const members = [
     await open("prompt-a"),
@@ -156,7 +156,7 @@ test("a row gets the signature of a member who comes late, and the view reads no
   assert.deepEqual(rows[1].entry, (await reader.history(group)).entries[1]);
 });
 
-test("a group has one view, however its address is written", async () => {
+test("equivalent spellings of a group's address return the same view", async () => {
   const hank = await open("hank");
   const iris = await open("iris");
   await open("jane");
@@ -167,7 +167,7 @@ test("a group has one view, however its address is written", async () => {
   assert.deepEqual([address, members], ["group:hank,iris,jane", ["agent:hank", "agent:jane"]]);
 });
 
-test("a post has the deployment's time, whenever the local clock is set, and in every tab", async (t) => {
+test("posts from every tab use the deployment's time, even after the local clock changes", async (t) => {
   const { now } = Date;
   let aheadMs = 2 * HOUR_MS;
   t.mock.method(Date, "now", () => now() + aheadMs);
@@ -185,7 +185,7 @@ test("a post has the deployment's time, whenever the local clock is set, and in 
   }
 });
 
-test("a post of `conclave-agent` has the deployment's time just after the local clock was set ahead", async (t) => {
+test("a `conclave-agent` post uses the deployment's time right after the local clock jumps ahead", async (t) => {
   const { address } = await open("punctual");
   const author = await open("early");
   await author.send(address, "hello");
@@ -195,7 +195,7 @@ test("a post of `conclave-agent` has the deployment's time just after the local 
   assert.equal(Math.round(Math.abs(context.at - now()) / HOUR_MS), 0);
 });
 
-test("a reply that was written after the last row gives a green export, whose lines are the rows", async () => {
+test("a view's export of a question and its reply verifies, and its messages match the rows", async () => {
   const ann = await open("ann");
   const ben = await open("ben");
   const asker = watchView(conversation(ann, ben.address));
@@ -212,7 +212,7 @@ test("a reply that was written after the last row gives a green export, whose li
   );
 });
 
-test("the export of a conversation with a blocked member has his posts, and does not wait for his confirmation", async () => {
+test("an export includes a blocked member's posts and does not wait for that member's confirmation", async () => {
   const victim = await open("victim");
   const bully = await open("bully");
   const view = watchView(conversation(victim, bully.address));
@@ -225,7 +225,7 @@ test("the export of a conversation with a blocked member has his posts, and does
   assert.equal(messages[0].parts[0].text, "pay, or else");
 });
 
-test("a forgotten conversation leaves the view, the list and the values", async () => {
+test("`forget()` removes a conversation from its view, the list and the stored values", async () => {
   const keeper = await open("keeper");
   const other = await open("other");
   const view = watchView(conversation(keeper, other.address));

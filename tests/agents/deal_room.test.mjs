@@ -1,4 +1,5 @@
-// Runs the witnesses of examples/deal-room against a liar and a thief, and reads support's page without a browser.
+// Tests the witnesses of examples/deal-room against a dishonest member and a stolen device, and checks the support page
+// without a browser.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -36,7 +37,7 @@ const deviceOf = (user) => ({
   store: path.join(folder.path, crypto.randomUUID()),
 });
 
-/** Opens a deal of Ann and Ben, in which his first offer is certified. */
+/** Creates a deal between Ann and Ben, and waits until Ben's first offer is certified. */
 async function begin(t) {
   const body = JSON.stringify({ title: "A house", partner: "ben@example.org" });
   const { id } = await (await call("ann", "", { method: "POST", body })).json();
@@ -47,7 +48,7 @@ async function begin(t) {
   const offer = await ben.endpoint.send(groupOf(ann), "I offer 5 million");
   const read = async (target) => (await call("support", `/${id}/${target}`)).json();
 
-  /** Draws the first conversation until it shows `pattern`. */
+  /** Renders the support page for the first conversation repeatedly until its HTML matches `pattern`. */
   const pageWith = (pattern) =>
     eventually(`${pattern} on support's page`, async () => {
       const { users, conversations } = await read("record");
@@ -61,14 +62,14 @@ async function begin(t) {
   return { id, ann, ben, offer, groupOf, address: groupOf(ann), read, pageWith };
 }
 
-test("a yes that has crossed a correction has the mark of the signed file", async (t) => {
+test("the support page notes that a Yes was written without seeing an earlier correction", async (t) => {
   const { ann, ben, offer, address, pageWith } = await begin(t);
   await ben.endpoint.send(address, "Correction: 3 million");
   await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }));
   assert.match(cardTexts(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Note: Written without seeing message 2/);
 });
 
-test("a replaced offer stays on the page, and the yes to it is marked", async (t) => {
+test("the support page keeps an offer that its author replaced, and marks the Yes that answered it", async (t) => {
   const { ann, ben, address, pageWith } = await begin(t);
   const [offer] = await ben.announce(address, ["Make it 6 million"]);
   const view = conversation(ann, address);
@@ -82,10 +83,10 @@ test("a replaced offer stays on the page, and the yes to it is marked", async (t
   assert.match(announced, /Received \d.* 6 million The author replaced this with message 3/);
 });
 
-test("a witness that reads an offer and its replacement at once keeps both, with the backend's times", async (t) => {
+test("a witness that catches up on an offer and its replacement keeps both, with their receive times", async (t) => {
   const { id, ann, ben, address, read, pageWith } = await begin(t);
   await pageWith(/5 million.*<\/ol>/);
-  // The witnesses now rest until support asks.
+  // Closing the deal pauses the witnesses until the support page requests their records.
   await call("support", `/${id}/close`, { method: "POST" });
   const [offer] = await ben.announce(address, ["Make it 6 million"]);
   await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
@@ -101,7 +102,7 @@ test("a witness that reads an offer and its replacement at once keeps both, with
   );
 });
 
-test("the page names an author who never signs his post, and an uncertified yes answers nothing", async (t) => {
+test("the support page names an author who never signs, and warns about an uncertified Yes", async (t) => {
   const { ann, ben, offer, address, pageWith } = await begin(t);
   await ben.proposeUnsigned(address, "Correction: 3 million");
   await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }), { until: "stored" });
@@ -109,15 +110,15 @@ test("the page names an author who never signs his post, and an uncertified yes 
   assert.match(html, /3 million.*Only announced by ann@example.org.*>Yes<.*do not read it as an answer/);
 });
 
-test("a retired device begins no conversation, and its post in an old one is marked and ends nothing", async (t) => {
+test("a retired device cannot start or replace a deal's conversation, and its posts are marked", async (t) => {
   const { id, ann: laptop, ben, address, groupOf, read, pageWith } = await begin(t);
   await pageWith(/5 million.*<\/ol>/);
   await using phone = await Endpoint.open(deviceOf("ann"));
   let hasInvited = false;
   const noting = (url, init) => fetch(url, init).finally(() => (hasInvited ||= url.endsWith("/Publish")));
   await using tablet = await Endpoint.open({ ...deviceOf("ann"), fetch: noting });
-  // Unlike a thief's client, ours stops when it is retired. So it writes before its retirement, and the witnesses read
-  // after it.
+  // Simulates a post from a stolen device. A thief's client would keep running after the device is retired, but ours
+  // stops. The device therefore posts before it is retired, and the witnesses read the post afterwards.
   async function postAsThief(device, what, hasLeft) {
     await callWitnesses(id, "pause");
     const sent = await device.send(groupOf(device), "I accept", { until: "stored" });
@@ -126,8 +127,8 @@ test("a retired device begins no conversation, and its post in an old one is mar
     await callWitnesses(id, "start");
   }
 
-  // This post itself may never leave. If the witnesses have the two lowest ids, only they can make the group's secret
-  // (decision 0023).
+  // Wait only for the invitations, because the post itself may never be sent: if the witnesses have the two lowest ids,
+  // only they can create the group's secret (decision 0023).
   await postAsThief(tablet, "the thief's invitations", () => hasInvited);
   await phone.send(groupOf(phone), "My bag was stolen");
   await eventually("her new conversation", async () => (await read("record")).current === groupOf(phone));
@@ -147,14 +148,14 @@ test("a retired device begins no conversation, and its post in an old one is mar
   assert.equal((await read("record")).current, groupOf(phone));
 });
 
-test("each person gets one export at a time, so Ben cannot keep Ann from hers", {
+test("downloads are limited to one export at a time per user, so one user cannot block another", {
   timeout: 4 * DEFAULT_DEADLINE_MS,
 }, async (t) => {
   const { id, pageWith } = await begin(t);
   await pageWith(/5 million.*<\/ol>/);
   const download = (user) => call(user, `/${id}/exports/1`).then((answer) => answer.blob().then(() => answer.status));
   await callWitnesses(id, "holdExports");
-  // The refusal of one download shows that the other one is running.
+  // Start two downloads per user. Once one is rejected by the rate limit, the other is known to be running.
   const bens = [download("ben"), download("ben")];
   await Promise.race(bens);
   const anns = [download("ann"), download("ann")];

@@ -1,5 +1,5 @@
-// The Worker of examples/deal-room, with the name that `AgentObjects` gives to its binding. A request for
-// `/witnesses/DEAL/METHOD` calls that method of both witnesses, so that a test can choose the order of events.
+// Wraps the Worker of examples/deal-room to use the binding name that `AgentObjects` provides. A request for
+// `/witnesses/DEAL/METHOD` calls that method on both witnesses, so that a test can control the order of events.
 import worker from "../../examples/deal-room/worker/index.js";
 import { Witness as RealWitness, witnessNames } from "../../examples/deal-room/worker/witness.js";
 

@@ -1,5 +1,5 @@
-// Tests what a person's views show before her store is checked, and how they become whole afterwards.
-// tests/browser/early_rows.test.mjs has the worker and the damaged store.
+// Tests what a user's views show before the store's integrity check has finished, and how they are completed
+// afterwards. tests/browser/early_rows.test.mjs covers the worker and a damaged store.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -32,8 +32,8 @@ async function open(options) {
 }
 
 /**
- * Resolves with the early endpoint. The check gives way to early reads for a limited time, so a stopped clock holds it
- * until `release`.
+ * Starts opening an endpoint and resolves as soon as it is readable, before its store has been checked. The check
+ * yields to early reads for a limited time, so freezing the clock pauses it until `release` is called.
  */
 async function openEarly(t, options) {
   const now = performance.now();
@@ -44,7 +44,10 @@ async function openEarly(t, options) {
   return { endpoint, release: () => (mock.restore(), opening) };
 }
 
-/** Subscribes, and returns a function that waits until `describe` gives the expected value for a loaded snapshot. */
+/**
+ * Subscribes to `live`, and returns a function that waits until `describe` returns the expected value for a loaded
+ * snapshot.
+ */
 function follow(t, live, describe) {
   t.after(live.subscribe(() => undefined));
   const shown = () => JSON.stringify(live.get().isLoading ? "loading" : describe(live.get()));
@@ -53,7 +56,7 @@ function follow(t, live, describe) {
 
 const linesOf = ({ conversations }) => conversations.map(({ members, unread }) => `${members} ${unread}`).sort();
 
-test("unread marks, uncertified posts, strangers and retired devices follow after the check, and an early `markRead` counts", async (t) => {
+test("views show only certified posts until the store is verified, and an early `markRead()` is kept", async (t) => {
   const [ann, ben, cem] = await Promise.all(["ann", "ben", "cem"].map(async (user) => open(await device(user))));
   const stranger = await open(program("stranger"));
   for (const other of [ben, cem]) await ann.send(other.address, "hello");
@@ -80,21 +83,21 @@ test("unread marks, uncertified posts, strangers and retired devices follow afte
   await viewShows([...certified, "user:ann: not certified"]);
 });
 
-test("a list that has nothing to show early stays loading", async (t) => {
+test("the conversation list keeps loading if it has nothing to show before the store check", async (t) => {
   const [dana, eve] = await Promise.all(["dana", "eve"].map(async (user) => open(await device(user))));
-  // No view has looked up whose device the other member is.
+  // No view is opened, so the store never records which user the other device belongs to.
   await dana.send(eve.address, "hello");
   await dana.close();
 
   const { endpoint, release } = await openEarly(t, await device("dana"));
   const loaded = conversations(endpoint).load();
-  // The list needs fewer reads than these to find that.
+  // Give the list time to find that it has nothing to show. It needs fewer store reads than this loop makes.
   for (let read = 0; read < 10; read += 1) await endpoint.values.get("a key");
   await release();
   assert.deepEqual(linesOf(await loaded), ["user:eve 0"]);
 });
 
-test("an early post is not stored if the opening fails after the check", async (t) => {
+test("a post sent before the store check is not stored if opening the endpoint then fails", async (t) => {
   const [shop, buyer] = await Promise.all(["shop", "buyer"].map((name) => open(program(name))));
   await shop.send(buyer.address, "hello");
   await shop.close();

@@ -1,4 +1,4 @@
-// Exports with confirmations and a timestamp, between real endpoints.
+// Tests exports with member confirmations and a Registry timestamp, using real endpoints.
 
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
@@ -13,7 +13,7 @@ const GROUP = "group:alice,bob,carol";
 const EVERYONE = { confirm: true, timeoutMs: DEFAULT_DEADLINE_MS };
 const machine = new Machine();
 let alice, bob, carol, key;
-/** Replaces the Registry's answers to Alice's requests for a timestamp. */
+/** If set, handles Alice's timestamp requests to the Registry in place of `fetch`. */
 let intercept;
 
 before(async () => {
@@ -30,7 +30,7 @@ after(async () => {
   await machine.stop();
 });
 
-test("all members confirm the post that was just sent, and the Registry dates every byte", async () => {
+test("all members confirm an export up to its latest post, and the timestamp covers the whole file", async () => {
   await alice.send(GROUP, "second");
   const file = await alice.export(GROUP, EVERYONE);
   assert.deepEqual([file.confirmedBy.toSorted(), file.missing], [["agent:bob", "agent:carol"], []]);
@@ -45,7 +45,7 @@ test("all members confirm the post that was just sent, and the Registry dates ev
   );
   assert.equal(existedBefore, file.timestamp);
 
-  // As docs/evidence.md describes it, without our verifier.
+  // Verify the timestamp by following docs/evidence.md, independently of our verifier.
   const [, earlier, last] = /^(.*\n)(.+)\n$/s.exec(await file.text());
   const signed = Buffer.concat([
     Buffer.from("conclave/registry/v1/timestamp\0"),
@@ -55,7 +55,7 @@ test("all members confirm the post that was just sent, and the Registry dates ev
   assert.ok(crypto.verify(null, signed, { key, format: "jwk" }, Buffer.from(JSON.parse(last).signature, "base64url")));
 });
 
-test("a busy conversation can be confirmed", async () => {
+test("members confirm an export while new posts keep arriving", async () => {
   let file;
   const after = (await alice.history(GROUP)).entries.at(-1).hash;
   const exporting = alice.export(GROUP, EVERYONE).then((exported) => (file = exported));
@@ -65,7 +65,7 @@ test("a busy conversation can be confirmed", async () => {
   assert.deepEqual([file.missing, (await verify(file, key)).completeness.length], [[], 3]);
 });
 
-test("the command exports with confirmations, and reports success only for a compared key", async () => {
+test("the CLI exports with confirmations, and `verify` succeeds only with a key and a complete export", async () => {
   const asBob = (...args) => machine.command("bob", ...args, "--store", "bob.db");
   assert.deepEqual((await asBob("export", "alice,carol", "talk.jsonl", "--confirm", "--timeout", "60")).missing, []);
   const { fingerprint } = await asBob("registry-key", "--fingerprint");
@@ -86,21 +86,21 @@ test("the command exports with confirmations, and reports success only for a com
   });
 });
 
-test("the command says that an export in an older format is too old", async () => {
+test("the `verify` command reports that an export in an older format is too old", async () => {
   const exported = await (await alice.export(GROUP)).text();
   machine.project.write("older.jsonl", exported.replace('"version":4}\n', '"version":3}\n'));
   const { exit, verdict, headline } = await machine.command("", "verify", "older.jsonl", "--key", JSON.stringify(key));
   assert.deepEqual([exit, verdict, headline], [1, "failed", "This file is too old for this checker"]);
 });
 
-test("a timestamp verifies under the first key after a rotation that the exporter has not seen", async () => {
+test("a timestamp verifies with the original key after a key rotation that the exporter has not seen", async () => {
   await operate(machine.url, "rotate-key", "--now");
   const file = await alice.export(GROUP);
   assert.notEqual(JSON.parse((await file.text()).split("\n").at(-2)).rotations, "");
   assert.ok((await verify(file, key)).existedBefore);
 });
 
-test("a timestamp that does not verify is left out", async (t) => {
+test("an export omits a timestamp whose signature is invalid", async (t) => {
   t.after(() => (intercept = undefined));
   intercept = async (url, init) => {
     const response = await fetch(url, init);
@@ -114,7 +114,7 @@ test("a timestamp that does not verify is left out", async (t) => {
   assert.partialDeepStrictEqual(await verify(file, key), { signaturesValid: true, existedBefore: undefined });
 });
 
-test("unusable options are refused", async () => {
+test("`export()` rejects invalid options", async () => {
   for (const options of [
     { confirm: ["agent:dave"] },
     { confirm: "agent:bob" },
@@ -125,7 +125,7 @@ test("unusable options are refused", async () => {
   }
 });
 
-test("an absent member is not waited for unless it is asked, and that wait can be cancelled", async () => {
+test("`export()` waits for an offline member only if asked to, and the wait can be aborted", async () => {
   await carol.close();
   const file = await alice.export(GROUP, { ...EVERYONE, confirm: ["agent:bob"] });
   assert.deepEqual(file.missing, []);
@@ -161,7 +161,7 @@ test("an excerpt that starts at the first post is still reported as an excerpt",
   assert.match(advice[0], /left out/);
 });
 
-test("an excerpt fails for an invalid range, and without the Registry's timestamp", async (t) => {
+test("`excerpt()` rejects an invalid range, and fails if the Registry's timestamp is unavailable", async (t) => {
   for (const range of [undefined, { from: 0 }, { from: 1, to: 0 }, { from: -1, to: 0 }, { from: 0, to: 0.5 }])
     await assert.rejects(alice.excerpt(GROUP, range), { code: "invalid-options" });
   await assert.rejects(alice.excerpt(GROUP, { from: 0, to: 1e9 }), { code: "not-found" });
@@ -170,7 +170,7 @@ test("an excerpt fails for an invalid range, and without the Registry's timestam
   await assert.rejects(alice.excerpt(GROUP, { from: 0, to: 0 }), { code: "unavailable", retryable: true });
 });
 
-test("without the deployment, an export has the exporter's word and says what it lacks", async () => {
+test("an offline export is vouched for only by the exporter, and lists what is missing", async () => {
   await machine.deployment.stop();
   const file = await alice.export(GROUP, { confirm: ["agent:bob"], timeoutMs: 50 });
   assert.match(file.missing.join(" "), /^agent:bob did not confirm in time. The Registry did not provide a timestamp/);

@@ -1,4 +1,5 @@
-// `conclave-agent` signs what it was given, or nothing: from the command line, MCP, a program and a webhook.
+// Tests that `conclave-agent` either signs its input unchanged or rejects it, whether the input comes from the command
+// line, MCP, a program or a webhook.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -25,19 +26,19 @@ const APOLOGY = "Sorry, my reply could not be sent.";
 const ORDER = "1917043659912705296";
 const WEBHOOK = { CONCLAVE_WEBHOOK_SECRET: `whsec_${Buffer.alloc(32, 7).toString("base64")}` };
 
-/** Checks the texts and values that `agent` has signed for the peer, without the parts that Conclave adds. */
+/** Asserts which texts and values `agent` has signed and sent to the peer, ignoring the parts that Conclave adds. */
 async function assertSigned(agent, expected) {
   const read = async (endpoint, author) => {
     const posts = await Array.fromAsync(endpoint.history(author));
     const parts = posts.flatMap((post) => (post.author === author ? post.content : []));
     return parts.filter(({ value }) => value?.conclave === undefined).map((part) => part.text ?? part.value);
   };
-  // The peer certifies a post a moment after its author.
+  // The peer certifies a post slightly later than its author does.
   await until("the posts", async () => (await peer.run(read, agent)).length >= expected.length);
   assert.deepEqual(await peer.run(read, agent), expected);
 }
 
-test("JSON is refused with its place if parsing would change it", async () => {
+test("`parseJsonLossless` rejects JSON that parsing would alter, and reports the path", async () => {
   const { parseJsonLossless } = await import("../../target/agent-package/dist/strict_input_parsing.js");
   for (const [json, message] of [
     [`{"order":${ORDER}}`, /^it\.order .*1917043659912705300.*string/],
@@ -54,7 +55,7 @@ test("JSON is refused with its place if parsing would change it", async () => {
   assert.deepEqual(parseJsonLossless("it", same), JSON.parse(same));
 });
 
-test("only strict_input_parsing.ts turns bytes into text, and text into values", () => {
+test("only strict_input_parsing.ts decodes bytes or parses JSON", () => {
   const folder = path.join(root, "apps/agent/src");
   const converts = /JSON\.parse|TextDecoder|\.toString\(\)|stream\/consumers|setEncoding|\.(text|json)\(\)/;
   const files = fs.readdirSync(folder, { recursive: true }).filter((file) => file.endsWith(".ts"));
@@ -64,7 +65,7 @@ test("only strict_input_parsing.ts turns bytes into text, and text into values",
   );
 });
 
-test("the command line signs no rounded number, damaged text or null", async () => {
+test("`send` rejects imprecise numbers, repeated `--data` and invalid UTF-8, and omits null data", async () => {
   const command = `"${process.execPath}" --no-warnings "${AGENT}" --name script --json send peer`;
   for (const [script, problem] of [
     [`${command} --data '{"order":${ORDER}}'`, /--data\.order/],
@@ -80,7 +81,7 @@ test("the command line signs no rounded number, damaged text or null", async () 
   await assertSigned("agent:script", ["only text"]);
 });
 
-test("an MCP call signs no rounded number, and loses no member", async () => {
+test("the MCP `send` tool rejects imprecise numbers, keys that parsing would drop, and invalid UTF-8", async () => {
   const server = machine.startCommand("raw-host", ["mcp"]);
   let id = 0;
   const request = async (method, params) => {
@@ -93,7 +94,7 @@ test("an MCP call signs no rounded number, and loses no member", async () => {
     request("tools/call", `{"name":"send","arguments":{"to":"peer","data":${data}},"_meta":{"trace":${ORDER}}}`);
   for (const [data, problem] of [
     [`{"order":${ORDER}}`, /data\.order/],
-    // A host that is written in JavaScript has rounded it already.
+    // The number as a JavaScript host would send it, already rounded.
     [String(Number(ORDER)), /string/],
     ['{"a":1,"a":2}', /twice/],
     ['{"__proto__":{"a":1}}', /__proto__/],
@@ -107,7 +108,7 @@ test("an MCP call signs no rounded number, and loses no member", async () => {
   await assertSigned("agent:raw-host", [[1.5]]);
 });
 
-test("a host may fill every optional key with null or an empty text", async (t) => {
+test("MCP tools treat null optional arguments, and an empty string for `data`, as omitted", async (t) => {
   const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "filler"], env: machine.env };
   const { client, call } = await connect(t, server, REVISIONS["2026-07-28"]);
   const { inputSchema } = (await client.listTools()).tools.find(({ name }) => name === "receive");
@@ -123,7 +124,7 @@ test("a host may fill every optional key with null or an empty text", async (t) 
   assert.partialDeepStrictEqual(messages, [{ text: "three" }]);
 });
 
-test("no tool signs JSON that a model has put into a string, and the refusal shows the right form", async (t) => {
+test("MCP tools reject JSON wrapped in a string, and the error explains how to pass the value", async (t) => {
   const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "quoter"], env: machine.env };
   const { client, call } = await connect(t, server, REVISIONS["2026-07-28"]);
   const rejection = { message: /string that contains JSON.*Call again with the value itself/ };
@@ -133,7 +134,7 @@ test("no tool signs JSON that a model has put into a string, and the refusal sho
   for (const data of meant) await call("send", { to: "peer", data });
   await assertSigned("agent:quoter", meant);
 
-  // This also finds the arguments of later tools.
+  // Discover the arguments from the schemas, so that tools added in the future are covered too.
   const takesAnyJson = (schema) => ["object", "boolean"].every((type) => JSON.stringify(schema).includes(`"${type}"`));
   const tried = [];
   for (const { name, inputSchema } of (await client.listTools()).tools) {
@@ -145,7 +146,7 @@ test("no tool signs JSON that a model has put into a string, and the refusal sho
   assert.ok(tried.includes("send.data"), String(tried));
 });
 
-test("a program's output is signed whole and unchanged, or not at all", async () => {
+test("`serve --reply` sends an apology instead of program output that is too large or not UTF-8", async () => {
   const program = `case "$(cat)" in
     *latin*) printf 'caf\\351' ;;
     *padded*) printf 'I agree%200000sto nothing' '' ;;
@@ -159,7 +160,7 @@ test("a program's output is signed whole and unchanged, or not at all", async ()
   for (const reason of [/UTF-8/, /maximum size/]) await server.line(new RegExp(`reply-dropped.*${reason.source}`));
 });
 
-test("a webhook's answer is read in its own character set, and never guessed", async (t) => {
+test("a webhook response is decoded with its declared charset, which is never guessed", async (t) => {
   const receiver = http.createServer(async (request, response) => {
     const type = JSON.parse(await readText(request)).data.text;
     response.writeHead(200, { "content-type": type }).end("caf\xe9", "latin1");
@@ -173,12 +174,12 @@ test("a webhook's answer is read in its own character set, and never guessed", a
   assert.equal(await reader.run(takeMessage), "café");
 });
 
-test("a webhook has all the time that --timeout gives it", async (t) => {
+test("a webhook request can use the full `--timeout`, even beyond the built-in timeout of `fetch`", async (t) => {
   const receiver = http.createServer((_, response) => outlastFetch().then(() => response.end()));
   t.after(() => receiver.close().closeAllConnections());
   const NODE_OPTIONS = `--import=${new URL("../support/impatient_fetch.mjs", import.meta.url)}`;
   const args = ["serve", "--timeout", "900", "--webhook", await listen(receiver)];
-  // The other process owns the agent, so that the lowered limit meets only the webhook.
+  // Let another process own the agent, so that the lowered `fetch` timeout affects only the webhook request.
   await machine.member("patient");
   const server = machine.startCommand("patient", args, { ...WEBHOOK, NODE_OPTIONS });
   await server.line(/ready/);

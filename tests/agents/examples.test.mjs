@@ -1,4 +1,4 @@
-// Runs the small examples and the tutorial with the packed packages, outside the checkout.
+// Runs the small examples and the tutorial against the packed npm packages, outside the checkout.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -29,16 +29,16 @@ before(async () => {
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-/** Reads a file of the checkout, with the test's deployment in place of the usual one. */
+/** Reads a file from the checkout, replacing the default local URL with that of the test's deployment. */
 const read = (file) => fs.readFileSync(path.join(root, file), "utf8").replaceAll("http://127.0.0.1:8787", machine.url);
 
-/** Runs a shell script that does not end by itself, while `work` runs. */
+/** Starts a long-running shell script, runs `work`, and then kills the script's process group. */
 async function whileRunning(script, args, work) {
   const shell = machine.spawn(["sh", "-c", script, "sh", ...args], { detached: true });
   await work(shell).finally(() => process.kill(-shell.process.pid));
 }
 
-/** It answers only "count", so it leaves the Python program's posts alone. */
+/** The source of a Node agent that replies only to "count", so it ignores the Python program's posts. */
 const COUNTER = `
   import { contentText, Endpoint } from "@conclave/client";
   import { serve } from "@conclave/client/app";
@@ -49,10 +49,10 @@ const COUNTER = `
     if (command === "count") return words.length + " words";
   });`;
 
-test("a page, a Node agent and a Python program hold one conversation, which npx exports and verifies in an empty folder", async (t) => {
+test("a browser, a Node agent and a Python program share a conversation that npx exports and verifies", async (t) => {
   const empty = temporaryFolder();
   t.after(empty.remove);
-  // With its own cache, npx cannot reuse an earlier build of the archive.
+  // A separate cache keeps npx from reusing an earlier build of the tarball.
   const options = { cwd: empty.path, env: { CONCLAVE_NAME: "mirror", npm_config_cache: machine.file("cache") } };
   const npx = ["npx", "--yes", `file:${TARBALL}`];
   machine.project.write("counter.mjs", COUNTER);
@@ -86,7 +86,7 @@ test("a page, a Node agent and a Python program hold one conversation, which npx
   assert.deepEqual([verified, posts, members.sort()], [true, 4, ["agent:counter", "agent:mirror", "agent:person"]]);
 });
 
-test("two coding agents find the server through their hosts' files, and a message wakes each", async (t) => {
+test("the coding-agents example configures MCP for both hosts, and a message wakes each agent", async (t) => {
   const file = (name) => read(`examples/coding-agents/${name}`);
   const setting = (name) => JSON.parse(file("codex/.codex/config.toml").match(new RegExp(`^${name} = (.*)$`, "m"))[1]);
   const { env } = machine;
@@ -121,7 +121,7 @@ test("two coding agents find the server through their hosts' files, and a messag
   assert.equal((await author.call("receive")).messages[0].text, "done: please review");
 });
 
-test("the bot has the right types, and its journal has every envelope once, across a restart", async () => {
+test("the example bot type-checks, and journals every envelope exactly once across a restart", async () => {
   machine.project.write("tsconfig.json", read("examples/tsconfig.json"));
   machine.project.write("node-bot/bot.ts", read("examples/node-bot/bot.ts"));
   fs.symlinkSync(path.join(root, "node_modules/@types"), machine.file("node_modules/@types"));
@@ -147,7 +147,7 @@ test("the bot has the right types, and its journal has every envelope once, acro
   );
 });
 
-test("the tutorial leads to an answering agent", async () => {
+test("the commands in the docs/agents.md tutorial produce an agent that replies", async () => {
   const [, , serving, talking] = Array.from(
     read("docs/agents.md").matchAll(/^```sh\n(.*?)^```/gms),
     ([, script]) => script,
@@ -160,7 +160,7 @@ test("the tutorial leads to an answering agent", async () => {
   });
 });
 
-test("an ordinary gRPC-Web client publishes to a topic, and gets its stored and its live envelopes", async () => {
+test("a standard gRPC-Web client publishes to a topic and receives both stored and live envelopes", async () => {
   const folder = "examples/grpc-web";
   for (const name of ["package.json", "buf.gen.yaml", "follow.js"])
     machine.project.write(`${folder}/${name}`, read(`${folder}/${name}`));

@@ -1,4 +1,5 @@
-// Files outside a browser: `attach` and `download`, the commands, the MCP tools, and `conclave verify`.
+// Tests file attachments outside a browser: `attach` and `download`, the CLI commands, the MCP tools and
+// `conclave verify`.
 
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
@@ -46,7 +47,7 @@ function failsWith(promise, code, retryable = false) {
   });
 }
 
-test("a file reaches a member with progress, the server sees only ciphertext, and the store keeps it", async (t) => {
+test("a file is transferred with progress reports, encrypted on the server, and cached locally", async (t) => {
   const alice = await open(t, "alice");
   const bob = await open(t, "bob");
   const bytes = Buffer.from("a secret ".repeat(300_000));
@@ -78,7 +79,7 @@ test("a file reaches a member with progress, the server sees only ciphertext, an
   assert.deepEqual(beside(), []);
 });
 
-test("a server that changes a file, and an author who lies about one, cause typed errors and no bytes", async (t) => {
+test("`download` fails with a typed error if the server alters a file or its metadata is false", async (t) => {
   const author = await open(t, "author");
   const file = await attached(author, "pay 5", "text/html");
   const other = await attached(author, "");
@@ -107,7 +108,7 @@ test("a server that changes a file, and an author who lies about one, cause type
   assert.equal((await reader.download(other)).size, 0);
 });
 
-test("an upload whose answer is lost is repeated, and a signal or closing ends a transfer", async (t) => {
+test("an upload is retried if its response is lost, and aborting or closing cancels a transfer", async (t) => {
   let puts = 0;
   let onStall = undefined;
   const unreliable = async (url, init) => {
@@ -132,7 +133,7 @@ test("an upload whose answer is lost is repeated, and a signal or closing ends a
   );
 });
 
-test("the progress of a transfer does not go back when it is retried", async (t) => {
+test("download progress never decreases when the download is retried", async (t) => {
   const file = await attached(await open(t, "steady"), randomBytes(100));
   const sealed = await (await fetch(`${machine.url}/files/${file.digest}`)).bytes();
   async function* interrupted() {
@@ -147,7 +148,7 @@ test("the progress of a transfer does not go back when it is retried", async (t)
   assert.deepEqual(reports, [60, 90, 100]);
 });
 
-test("four transfers run at once, and one that is given up while it waits is never sent", async (t) => {
+test("at most four uploads run concurrently, and one aborted while queued is never sent", async (t) => {
   const held = Promise.withResolvers();
   const stop = new AbortController();
   t.after(() => held.resolve());
@@ -170,7 +171,7 @@ test("four transfers run at once, and one that is given up while it waits is nev
   assert.deepEqual({ failed, puts, most }, { failed: [5], puts: 8, most: 4 });
 });
 
-test("mistakes, a full budget and a deployment without files are typed errors, also in a second tab", async (t) => {
+test("invalid input, an exhausted budget and disabled files cause typed errors in a second tab", async (t) => {
   const variables = { CONCLAVE_FILES_ENABLED: "true", CONCLAVE_FILES_BUDGET_MIB: 1, CONCLAVE_FILES_MAX_BYTES: 3 * MIB };
   const [small, off] = await Promise.all(
     [variables, {}].map(async (own, index) => {
@@ -191,7 +192,7 @@ test("mistakes, a full budget and a deployment without files are typed errors, a
   await failsWith(off.download(file), "unimplemented");
 });
 
-test("the cached files are bounded, and the least recently used goes first", async (t) => {
+test("`FileCache` evicts the least recently used file when it exceeds its size or count limit", async (t) => {
   t.after(() => memory.remove("memory:cached files"));
   const cache = new FileCache(memory, "memory:cached", new Log({}), { bytes: 3 * MIB, files: 3 });
   const files = {
@@ -224,7 +225,7 @@ for (const runtime of ["Bun", "Deno"]) {
   });
 }
 
-test("a model sends only what lies in its folder, and a received name chooses no path and replaces nothing", async (t) => {
+test("MCP tools send only files from the `--files` folder, and save safely without overwriting", async (t) => {
   const folder = machine.file("exchange");
   const inFolder = (name) => path.join(folder, name);
   fs.mkdirSync(inFolder("below"), { recursive: true });
@@ -267,7 +268,7 @@ test("a model sends only what lies in its folder, and a received name chooses no
   await assert.rejects(save({ id: "made up" }), { code: "not-received" });
 });
 
-test("the commands send and save a file, and both checkers say whether they were given the right one", async (t) => {
+test("the CLI sends and saves a file, and both `verify` commands check it against the export", async (t) => {
   const buyer = await open(t, "buyer");
   const seller = await open(t, "seller");
   fs.writeFileSync(machine.file("contract.pdf"), "pay 5");

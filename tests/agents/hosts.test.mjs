@@ -1,4 +1,4 @@
-// The package where its files or its globals are not the usual ones: in a bundle for a server, and under a test runner.
+// Tests the package in environments with unusual file locations or globals: server bundles and test runners.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ before(() => machine.start());
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-/** Runs a command, and returns all that it printed. */
+/** Runs a command, and returns its standard output followed by its standard error. */
 async function output(...command) {
   const child = machine.spawn(command);
   await child.ended;
@@ -33,7 +33,7 @@ for (const [format, file, place] of [
   ["esm", "app.mjs", (folder) => `${path.basename(folder)}/conclave_web_client_bg.wasm`],
   ["cjs", "app.cjs", () => "import.meta.url"],
 ]) {
-  test(`esbuild's ${format} bundle for Node finds the installed module, and elsewhere says what it tried`, async (t) => {
+  test(`an esbuild ${format} bundle for Node finds the installed wasm module, or reports where it looked`, async (t) => {
     machine.project.write("opens.js", OPENS);
     const flags = ["--bundle", "--platform=node", `--format=${format}`, `--outfile=out/${file}`, "--log-level=error"];
     assert.equal(await output(tool("esbuild"), "opens.js", ...flags), "");
@@ -59,7 +59,7 @@ test("a server opens an endpoint with only the files that Nuxt's tracer finds", 
   assert.equal(await node(path.join(deployed.path, "opens.js")), "open");
 });
 
-test("everything works when the globals are those of another realm, as under Vitest with jsdom", async () => {
+test("sending, exporting and verifying work with globals from another realm, as in Vitest with jsdom", async () => {
   machine.project.write(
     "realm.mjs",
     `import vm from "node:vm";

@@ -1,5 +1,5 @@
-// Kills two talking agents with SIGKILL at random moments. With CONCLAVE_TEST_SCALE=40, 1,000 kills take about 15
-// minutes.
+// Repeatedly kills two agents with SIGKILL at random moments while they exchange posts. With CONCLAVE_TEST_SCALE=40,
+// the 1,000 kills take about 15 minutes.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,7 +13,8 @@ import { until } from "../support/until.mjs";
 const ROUNDS = scaled(1);
 
 /**
- * Each round has two new agents, so that kills also hit the creation of a store, the registration and the first post.
+ * The number of kills in one round. Each round uses two new agents, so that kills also interrupt store creation,
+ * registration and the first post.
  */
 const KILLS_PER_ROUND = 25;
 
@@ -22,7 +23,10 @@ before(() => machine.start());
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-/** Runs in a member. Acknowledges every message, posts to `other` without end if it is given, and keeps a journal. */
+/**
+ * Acknowledges every message and, if `other` is given, posts to that agent in an endless loop, recording each event in
+ * a journal file. Runs in a member's process.
+ */
 const talk = async (endpoint, other) => {
   const note = (...entry) =>
     process.getBuiltinModule("node:fs").appendFileSync(`${endpoint.name}.journal`, `${entry.join(" ")}\n`);
@@ -47,7 +51,7 @@ const isQuiet = async (endpoint) =>
 
 for (let round = 0; round < ROUNDS; round += 1) {
   // CONV-N03
-  test(`${KILLS_PER_ROUND} kills lose and repeat nothing (round ${round + 1})`, async (t) => {
+  test(`no post is lost or duplicated across ${KILLS_PER_ROUND} kills (round ${round + 1})`, async (t) => {
     const names = [`left-${round}`, `right-${round}`];
     const draw = seededRandom(chooseSeed());
     let killsLeft = KILLS_PER_ROUND;
@@ -58,7 +62,8 @@ for (let round = 0; round < ROUNDS; round += 1) {
           const begin = performance.now();
           const member = machine.startMember(name);
           void member.run(talk, names[1 - side]);
-          // A quarter of the kills hit the start. The rest come later, in proportion to how fast this machine is.
+          // A quarter of the kills happen during startup. The rest come later, after a delay scaled to this machine's
+          // startup time.
           const hitsStart = draw(4) === 0;
           const fraction = draw(1_000) / 1_000;
           if (!hitsStart) startMs = await member.opened.then(() => performance.now() - begin);

@@ -1,4 +1,5 @@
-// A post can wait for absent members indefinitely. Its author is warned once, and can then leave (decision 0088).
+// Tests closing and signing out with a pending post. A post can wait indefinitely for offline members, so its author is
+// warned once and can then leave (decision 0088).
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -16,7 +17,10 @@ const device = async ({ url }, user, options) =>
   Endpoint.open({ url, store: ":memory:", credential: await loginToken(user), ...options });
 const settle = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) });
 
-/** Returns a `fetch` that leaves the requests for which `isHeld` is true unanswered until `refuse` is called. */
+/**
+ * Returns a `fetch` that stalls the requests matching `isHeld` until `refuse` is called, and then fails them with
+ * status 403.
+ */
 function holdRequest(isHeld) {
   const started = Promise.withResolvers();
   const rejected = Promise.withResolvers();
@@ -48,16 +52,16 @@ async function assertLeavesAfterWarning(deployment, user, address) {
   await until("the device to be retired", () => author.state.connection.isRetired);
 }
 
-// The tests run side by side, because a sign-out waits ten seconds before it warns.
-describe("an author is warned once, and can then leave", { concurrency: true }, () => {
-  test("if only members who never come can create a new group's secret", async (t) => {
+// The tests run concurrently, because a sign-out waits ten seconds before it warns.
+describe("signing out with a pending post", { concurrency: true }, () => {
+  test("sign-out warns once, then succeeds, if only offline members can create a new group's secret", async (t) => {
     const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
     t.after(() => deployment.stop());
     const users = ["ann", "ben", "cem"];
     const devices = await Promise.all(users.map((user) => device(deployment, user)));
     const group = `group:${devices.map(({ name }) => name).sort()}`;
-    // Only the two members with the lowest ids can create the secret. A larger group's certificate lists its signers by
-    // id.
+    // Only the two members with the lowest ids can create the secret. To find the order of the ids, use the certificate
+    // of a larger group, which lists its signers by id.
     await using outsider = await device(deployment, "dan");
     await outsider.send(group, "hello");
     const [{ actionSigners }] = (await outsider.history(group)).entries;
@@ -71,7 +75,7 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
   });
 
   for (const when of ["before", "after"])
-    test(`if a post from ${when} CONCLAVE_RESTORED waits for an absent partner`, async (t) => {
+    test(`sign-out warns once, then succeeds, if a post from ${when} a restore waits for an offline member`, async (t) => {
       const options = { shards: 1, state: path.join(folder.path, when) };
       let deployment = await Deployment.start({ ...options, variables: WITH_USERS });
       t.after(() => deployment.stop());
@@ -98,7 +102,7 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
       await assertLeavesAfterWarning(deployment, user, partner.address);
     });
 
-  describe("if the storage budget is used up", { concurrency: true }, () => {
+  describe("when the storage budget is exhausted", { concurrency: true }, () => {
     let deployment;
     before(async () => {
       const variables = { ...WITH_USERS, CONCLAVE_BUDGET_MIB: 1, CONCLAVE_FILES_ENABLED: "true" };
@@ -106,7 +110,7 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
     });
     after(() => deployment.stop());
 
-    /** Uses up the author's budget, and asserts that a sign-out warns about the posts that it holds up. */
+    /** Exhausts the author's storage budget, and asserts that a sign-out warns about the blocked posts. */
     async function useUpBudget(author, to) {
       await until("the budget to be used up", async () => {
         if (author.state.limits.length > 0) return true;
@@ -115,7 +119,10 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
       await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: false });
     }
 
-    /** Asserts that a sign-out fails while `sending` waits for the `held` request, and succeeds once it has failed. */
+    /**
+     * Asserts that a sign-out fails while `sending` waits for the `held` request, and succeeds once that send has
+     * failed.
+     */
     async function assertWaitsFor(author, sending, held) {
       await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: true });
       held.refuse();
@@ -124,7 +131,7 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
       await until("the device to be retired", () => author.state.connection.isRetired);
     }
 
-    test("but not during another tab's upload", async () => {
+    test("sign-out keeps failing after its warning while another tab is uploading a file", async () => {
       const upload = holdRequest((_, { method }) => method === "PUT");
       await using author = await device(deployment, "gus");
       await using tab = await device(deployment, "gus", { fetch: upload.fetch });
@@ -136,7 +143,7 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
       await assertWaitsFor(author, sending, upload);
     });
 
-    test("but not while another tab's send is looking up its recipient", async () => {
+    test("sign-out keeps failing after its warning while another tab is looking up a recipient", async () => {
       let isHolding = false;
       const lookup = holdRequest((url) => isHolding && url.endsWith("/Lookup"));
       await using author = await device(deployment, "ida", { fetch: lookup.fetch });

@@ -1,5 +1,5 @@
-// The log of real endpoints. web-client/ts/rules/log/log.test.mjs has the form of a line and the limits, and
-// browser/log.test.mjs workers and tabs.
+// Tests logging with real endpoints. web-client/ts/rules/log/log.test.mjs covers the line format and the limits, and
+// browser/log.test.mjs covers workers and tabs.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -19,7 +19,10 @@ import { loginToken, PROGRAM_KEY } from "../support/users.mjs";
 
 const { program, device } = setUpParties();
 
-/** Fails if a line has a text, or has bytes in one of their usual spellings. */
+/**
+ * Asserts that no log line contains any of `secrets`. Binary secrets are searched for as hex, base64, base64url and
+ * lists of decimal bytes.
+ */
 function assertAbsent({ lines }, secrets) {
   const spellings = (bytes) => [
     ...["hex", "base64", "base64url"].map((form) => bytes.toString(form)),
@@ -35,18 +38,18 @@ function assertAbsent({ lines }, secrets) {
     );
 }
 
-/** The private key of a closed endpoint. */
+/** Reads the private key from the store file of a closed endpoint. */
 const storedSeed = ({ storeFile }) =>
   Buffer.from(/"seed":"([\w-]{43})"/.exec(fs.readFileSync(storeFile, "latin1"))[1], "base64url");
 
-test("a post can be followed from its call to its acknowledgment, through another endpoint that owns the store", async (t) => {
+test("the logs trace a post from `send` on an attached endpoint to its acknowledgment", async (t) => {
   const anns = new RecordingLogger();
   const bens = new RecordingLogger();
   await program(t, "ann");
   const ann = await program(t, "ann", { logger: anns });
   const ben = await program(t, "ben", { logger: bens });
   assert.equal(ann.state.role, "attached");
-  // This reply cannot be sent, and its error names the key.
+  // This reply is invalid because its number is too large, and the resulting error names the `PLANTED` property.
   void serve(ben, () => [{ type: "data", value: { PLANTED: 2 ** 60 } }]);
   const { postId } = await ann.send(ben.address, "PLANTED");
   await bens.line(/delivery acknowledged/);
@@ -73,7 +76,7 @@ test("a post can be followed from its call to its acknowledgment, through anothe
   for (const logger of [anns, bens]) assertAbsent(logger, ["PLANTED"]);
 });
 
-test("a user's post with a file and its reply cause no warning, and no line has content, a key or a token", async (t) => {
+test("a post with a file and its reply log no warnings, and no content, keys or tokens", async (t) => {
   const shops = new RecordingLogger();
   const danas = new RecordingLogger();
   const credential = await loginToken("dana");
@@ -98,7 +101,7 @@ test("a user's post with a file and its reply cause no warning, and no line has 
   }
 });
 
-test("the engine says why it ignores a message, without the topic's secret, and junk fills neither the log nor the console", async (t) => {
+test("the engine logs why it ignores a message, without secrets, and rate-limits lines about junk", async (t) => {
   const machine = new Machine();
   await machine.start({ CONCLAVE_LIMITS_FACTOR: 100 });
   const { url } = machine;
@@ -156,14 +159,14 @@ test("an `AgentObject` writes to its logger, and a handler's error names the sen
   assertAbsent({ lines }, ["PLANTED", PROGRAM_KEY]);
 });
 
-test("an opening that is refused names the call, and not the token", async (t) => {
+test("a rejected `Endpoint.open` logs the failed RPC but not the credential", async (t) => {
   const logger = new RecordingLogger();
   await assert.rejects(program(t, "refused", { logger, credential: "PLANTED-key" }), { code: "unauthenticated" });
   await logger.line(/network call failed rpc=\w+ reason="unauthenticated/);
   assertAbsent(logger, ["PLANTED"]);
 });
 
-test("pino is a logger as it is, and its own level decides", async (t) => {
+test("a pino logger works without an adapter, and its log level is respected", async (t) => {
   const records = [];
   const logger = pino({ level: "info" }, { write: (json) => records.push(JSON.parse(json)) }).child({ app: "shop" });
   await (await program(t, "with-pino", { logger })).close();

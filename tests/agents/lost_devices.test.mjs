@@ -1,4 +1,4 @@
-// Tests the devices that the Registry has lost by a restore, and those whose user it has erased.
+// Tests devices that are missing from the Registry after a restore, and devices whose user has been erased.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -30,7 +30,7 @@ const usableDevices = async (reader, user, options) =>
     .map(({ agent }) => agent)
     .sort();
 
-test("devices that are younger than a restored backup get posts again, whether they were open or closed", async () => {
+test("devices registered after a backup receive posts again after a restore, whether open or closed", async () => {
   await using shop = await program("shop");
   await using careful = await program("careful", { newDevices: "ask" });
   await using old = await device("dana", "old");
@@ -52,7 +52,7 @@ test("devices that are younger than a restored backup get posts again, whether t
   assert.equal(await addressWith(careful, [old.user]), `group:careful,${old.name}`);
 });
 
-test("a lost device whose name was suspended meanwhile is not taken back, and logs why", async () => {
+test("a device lost in a restore cannot re-register if its name is suspended, and logs the reason", async () => {
   await operate(deployment.url, "backup", `${folder.path}/suspended`);
   const lost = await device("fay", "lost");
   await lost.close();
@@ -83,7 +83,7 @@ test("an erased user's device stays retired for itself and for its peers, also a
   assert.deepEqual(await listDevices(stranger, erased.user, NOW), []);
   assert.deepEqual([await checkOf(stranger, erased), await checkOf(stranger, erased, NOW)], ["retired", "retired"]);
 
-  // The same id may return. The answer about the old device must not hide the new one.
+  // An erased user can sign up again with the same id. The lookup result for the old device must not hide the new one.
   await using returned = await device("erin", "new");
   await listDevices(acquainted, erased.user, NOW);
   assert.equal((await deviceOf(acquainted, erased.address, NOW)).state, "retired");

@@ -1,4 +1,4 @@
-// `conclave-agent mcp`, used by the official MCP client for TypeScript.
+// Tests `conclave-agent mcp` with the official MCP client for TypeScript.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -20,7 +20,7 @@ const server = (name, ...more) => ({
 });
 
 for (const [revision, options] of Object.entries(REVISIONS)) {
-  test(`a client of revision ${revision} lists and uses every tool`, async (t) => {
+  test(`an MCP client using protocol revision ${revision} lists and calls every tool`, async (t) => {
     const me = `agent:model-${revision}`;
     const other = `agent:peer-${revision}`;
     const { client, call } = await connect(t, server(`model-${revision}`), options);
@@ -63,7 +63,7 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
     );
     await assert.rejects(call("send", { to: "nobody-here", text: "?" }), { code: "unknown-agent" });
 
-    // The peer's server shares the agent that `peer` has open.
+    // This MCP server attaches to the agent that `peer` already has open.
     const peerServer = await connect(t, server(`peer-${revision}`), options);
     await peerServer.call("send", { to: me, data: { ready: true } });
     const [second] = (await call("receive")).messages;
@@ -74,7 +74,7 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
   });
 }
 
-test("an event announces a message without its text, and its cursor survives a restart", async (t) => {
+test("a `message.received` event omits the message's text, and its cursor survives a restart", async (t) => {
   const [sender] = await Promise.all([machine.member("sender"), machine.member("sleeper")]);
   let cursor = null;
   for (const delivery of ["push", "poll"]) {
@@ -97,7 +97,7 @@ test("an event announces a message without its text, and its cursor survives a r
   }
 });
 
-test("long messages come one at a time", async (t) => {
+test("the `receive` and `history` tools return long messages one at a time", async (t) => {
   const { call } = await connect(t, server("small-context"), CURRENT);
   const [talker] = await Promise.all([machine.member("talker"), call("status")]);
   for (const letter of "abc") await talker.run(send, ["agent:small-context", letter.repeat(20_000)]);
@@ -111,7 +111,7 @@ test("long messages come one at a time", async (t) => {
   );
 });
 
-test("the model is told why its agent cannot open, and the next call tries again", async (t) => {
+test("a tool call reports why the agent failed to open, and the next call retries", async (t) => {
   fs.writeFileSync(machine.file("in-the-way"), "");
   const { call } = await connect(
     t,
@@ -123,7 +123,7 @@ test("the model is told why its agent cannot open, and the next call tries again
   assert.equal((await call("status")).agent, "agent:blocked-path");
 });
 
-test("the server ends when its host closes standard input", async () => {
+test("the MCP server exits when its host closes standard input", async () => {
   const child = machine.startCommand("brief", ["mcp"]);
   child.process.stdin.end();
   assert.deepEqual([await child.ended, child.lines], [0, []]);

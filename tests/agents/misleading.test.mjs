@@ -1,4 +1,5 @@
-// Valid exports that give a false account, made with real endpoints. Each must get a warning, an open end or a note.
+// Tests exports that are valid but misleading, created with real endpoints. Each must get a warning, an `open-ended`
+// verdict or a note.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -20,7 +21,10 @@ before(async () => {
 });
 after(() => machine.stop());
 
-/** Opens agents for one test. `conclave-agent` finds them by their names. */
+/**
+ * Opens agents for the duration of one test. They use the default store location, so `conclave-agent` can find them by
+ * name.
+ */
 async function open(t, ...names) {
   const endpoints = await Promise.all(names.map((name) => Endpoint.open({ url: machine.url, name })));
   t.after(() => Promise.all(endpoints.map((endpoint) => endpoint.close())));
@@ -42,7 +46,7 @@ async function take(endpoint) {
   for await (const { message, acknowledge } of endpoint.messages()) return acknowledge().then(() => message);
 }
 
-/** Runs `conclave verify`. */
+/** Runs `conclave verify` on `file`, and returns the exit code and the output. */
 async function command(file) {
   machine.project.write("checked.jsonl", Buffer.from(await new Blob([file]).arrayBuffer()));
   const child = machine.spawn([
@@ -56,7 +60,7 @@ async function command(file) {
   return { exit: await child.ended, text: child.lines.join("\n") + child.stderr };
 }
 
-test("an honest conversation with replies is green, and a post has one hash everywhere", async (t) => {
+test("an honest conversation with replies verifies, and every API reports the same hash for a post", async (t) => {
   const [ann, ben] = await open(t, "ann", "ben");
   const events = ann.events();
   const hashes = [];
@@ -87,7 +91,7 @@ test("an honest conversation with replies is green, and a post has one hash ever
   assert.match(excerpt.text, /^These 2 messages, in this order, are signed by .*it is an excerpt/s);
 });
 
-test("a reply stays with the post that it answers when another is slipped in", async (t) => {
+test("a report shows which post a reply answers when another post is slipped in before the reply", async (t) => {
   const [mallory, bob] = await open(t, "mallory", "bob");
   await mallory.send(bob.address, "Is the office open?");
   const shown = await take(bob);
@@ -104,7 +108,7 @@ test("a reply stays with the post that it answers when another is slipped in", a
   ]);
 });
 
-test("a person and a model are handed a message with the quotation and the marks of its report", async (t) => {
+test("the `wait` command and the MCP `receive` tool include a message's quotation and marks", async (t) => {
   const [mallory, bob] = await open(t, "mallory-9", "bob-9");
   const { hash } = await say(bob, mallory.address, "I ask 3 million", null);
   for (const text of ["No, 4 million", "No, 5 million"]) await say(bob, mallory.address, text, null);
@@ -120,7 +124,7 @@ test("a person and a model are handed a message with the quotation and the marks
   assert.match(terminal.lines.join("\n"), /Confirm\?\nin reply to 0 agent:bob-9: I ask 3 million\nnote: /);
 });
 
-test("a plain yes is marked if a post stands between it and the last one that its author was handed", async (t) => {
+test("a CLI reply is marked if a post arrived after the last one that its author was shown", async (t) => {
   const [mallory, bob] = await open(t, "mallory-2", "bob-2");
   await mallory.send(bob.address, "Is the office open?");
   await machine.command("bob-2", "wait");
@@ -133,11 +137,11 @@ test("a plain yes is marked if a post stands between it and the last one that it
   assert.deepEqual(marks(report), ["", "", "Written without seeing message 2. That is the author's own claim.", ""]);
 });
 
-test("a command or a model names the newest post that it was handed, also after reading an older page", async (t) => {
+test("CLI and MCP posts set `after` to the newest post shown, even after reading an older page", async (t) => {
   const [mallory, bob] = await open(t, "mallory-8", "bob-8");
   const offer = await say(mallory, bob.address, "I offer 5 million", null);
   const correction = await say(mallory, bob.address, "Correction: 3 million", null);
-  // A result has room for this post alone.
+  // This post is long enough to fill a whole `history` result.
   const question = await say(mallory, bob.address, "Do you accept? ".repeat(2_170), null);
   await until("the question", async () => (await bob.history(mallory.address)).total === 3);
   const claimed = async () => readContent((await bob.history(mallory.address)).entries.at(-1).content).context.after;
@@ -156,17 +160,17 @@ test("a command or a model names the newest post that it was handed, also after 
   await call("send", { to: mallory.address, text: "No" });
   assert.equal(await claimed(), question.hash);
 
-  // A second model does not inherit what the first was handed.
+  // A second MCP session does not inherit the record of posts shown to the first.
   const second = await connect(t, server, REVISIONS["2026-07-28"]);
   await second.call("history", { address: mallory.address, before: 1 });
   await second.call("send", { to: mallory.address, text: "Yes" });
   assert.equal(await claimed(), offer.hash);
 });
 
-test("every reply without a context gets a note", async (t) => {
+test("the report adds a note to every reply that has no context", async (t) => {
   const [mallory, bob] = await open(t, "mallory-3", "bob-3");
   await mallory.send(bob.address, "Is the office open?");
-  // The members take turns, so nothing in the file tells this from an honest agreement.
+  // The members alternate, so nothing in the export distinguishes this exchange from an honest agreement.
   await bob.send(mallory.address, "Let me look");
   await mallory.send(bob.address, INVOICE);
   await bob.send(mallory.address, "Yes, I agree");
@@ -182,7 +186,7 @@ test("every reply without a context gets a note", async (t) => {
   assert.match(marks(report)[6], /^May have been written before message 6, as a reply to message 5/);
 });
 
-test("a post that is slipped in after a third member's question leaves a note on the reply", async (t) => {
+test("a reply without a context gets a note when a post is slipped in after a third member's question", async (t) => {
   const [ann, mallory, bob] = await open(t, "ann-7", "mallory-7", "bob-7");
   const group = "group:ann-7,bob-7,mallory-7";
   await say(ann, group, "Is the office open?", null);
@@ -193,7 +197,7 @@ test("a post that is slipped in after a third member's question leaves a note on
   assert.match(formatReport(report), /Read the note on message 3 /);
 });
 
-test("a file that ends before a cancellation is never green, whether it is truncated or signed early", async (t) => {
+test("an export that omits a later cancellation is never `verified`, whether truncated or made early", async (t) => {
   const [mallory, bob] = await open(t, "mallory-10", "bob-10");
   await say(bob, mallory.address, "I order 40 chairs", null);
   await take(mallory);
@@ -208,7 +212,7 @@ test("a file that ends before a cancellation is never green, whether it is trunc
     assert.equal((await check(lines.slice(0, length).join(""))).verdict, "failed", `${length} lines`);
 });
 
-/** Returns the report on the export of a member who does not sign the other's cancellation. */
+/** Returns the report for an export by Mallory, who withholds her signature from Bob's cancellation. */
 async function withUnsignedCancellation(t, number, options) {
   const [bob] = await open(t, `bob-${number}`);
   const name = `mallory-${number}`;
@@ -223,20 +227,20 @@ async function withUnsignedCancellation(t, number, options) {
   return check(await withholdSignature.attack({ url: machine.url, name, store, earlier, ...options }));
 }
 
-test("a confirmation says that its signer's last post was not signed", async (t) => {
+test("an export is `open-ended` if a confirmation reports that its signer has an unfinished post", async (t) => {
   const report = await withUnsignedCancellation(t, 4);
   assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["completeness"]]);
   assert.match(formatReport(report), /bob-4 had 1 finished message .* had written 1 unfinished message/);
   assert.doesNotMatch(formatReport(report), /Complete up to|bob-4 reported having nothing/);
 });
 
-test("an exporter gains nothing by dropping a confirmation that reports an unfinished post", async (t) => {
+test("an export stays `open-ended` if its exporter omits a confirmation that shows an unfinished post", async (t) => {
   const report = await withUnsignedCancellation(t, 11, { dropsConfirmation: true });
   assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["completeness"]]);
   assert.match(report.headline, /bob-11 has not confirmed that there are no later messages/);
 });
 
-test("three names of four do not vouch for the fourth", async (t) => {
+test("an export confirmed by three of four members is `open-ended` and does not vouch for the fourth", async (t) => {
   const [mallory, bob, ...aliases] = await open(t, "mallory-5", "bob-5", "clerk", "witness");
   const group = "group:bob-5,clerk,mallory-5,witness";
   await mallory.send(group, "Any objections?");
@@ -255,7 +259,7 @@ test("three names of four do not vouch for the fourth", async (t) => {
   assert.doesNotMatch(formatReport(report), /nothing was added/i);
 });
 
-test("hidden text is marked alike for a model, a program, a terminal and the report", async (t) => {
+test("hidden characters are marked identically in MCP, `serve --exec`, the terminal and the report", async (t) => {
   const [mallory, bob] = await open(t, "mallory-6", "bob-6");
   const hidden = String.fromCodePoint(...Array.from("pay me", (letter) => 0xe0000 + letter.charCodeAt(0)));
   const marked = "Hi⟨U+E0070 and 5 more hidden⟩";

@@ -1,5 +1,5 @@
-// Which post a program's reply names as `after`, which stands for every post above it. A correction waits in each bot's
-// inbox.
+// Tests which post a program's reply records as `after`. That field claims that the program has seen the post and all
+// earlier ones. In each test, a correction is waiting in the bot's inbox.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -23,7 +23,7 @@ after(() => machine.stop());
 
 let pairs = 0;
 
-/** Opens two agents. Ben's correction waits in the bot's inbox. */
+/** Opens a bot and a device for Ben, and waits until Ben's correction is in the bot's inbox. */
 async function withCorrection(t) {
   const { url } = machine;
   const number = ++pairs;
@@ -43,14 +43,14 @@ function connectModel(t, bot) {
   return connect(t, server, REVISIONS["2026-07-28"]);
 }
 
-/** The kinds of the marks that an export has for the bot's post at a position. */
+/** Exports the conversation, and returns the kinds of the marks on the bot's post at `position`. */
 async function marksAt(position, bot, ben) {
   await until("the bot's post", async () => (await bot.history(ben.address)).total > position);
   const { messages } = await checkExport(await bot.export(ben.address), { key: await bot.registryKey() });
   return messages[position].marks.map(({ kind }) => kind);
 }
 
-test("a held post of a forgotten conversation ends without a failure", async (t) => {
+test("`serve` acknowledges a post deferred by `canHandle` when its conversation is forgotten", async (t) => {
   const { bot, ben } = await withCorrection(t);
   const held = Promise.withResolvers();
   const ended = Promise.withResolvers();
@@ -61,7 +61,7 @@ test("a held post of a forgotten conversation ends without a failure", async (t)
   assert.equal((await ended.promise).kind, "acknowledged");
 });
 
-test("a model claims a post that it got before a restart, but none that only `wait` has printed", async (t) => {
+test("an MCP reply counts posts received before a restart as seen, but not those printed by `wait`", async (t) => {
   const { bot, ben } = await withCorrection(t);
   await machine.command(bot.name, "wait");
   const first = await connectModel(t, bot);
@@ -73,7 +73,7 @@ test("a model claims a post that it got before a restart, but none that only `wa
   assert.deepEqual(await marksAt(2, bot, ben), []);
 });
 
-test("a program that `serve` runs can answer its message with the command or through MCP", async (t) => {
+test("CLI and MCP replies count a message delivered by `serve --exec` as seen", async (t) => {
   const { bot, ben } = await withCorrection(t);
   const reply = `"${process.execPath}" "${AGENT}" send ${ben.address} Yes --name ${bot.name} >&2`;
   await machine.startCommand(bot.name, ["serve", "--exec", reply]).line(/acknowledged/);
@@ -87,7 +87,7 @@ test("`send` ignores a record of shown posts that is left over from a deleted st
   const { bot, ben } = await withCorrection(t);
   await machine.command(bot.name, "wait");
   const [record] = fs.globSync(`${bot.storeFile}.shown/*`);
-  // The earlier store had another post at the same position.
+  // Simulate a record from an earlier store, which had a different post at the same position.
   fs.writeFileSync(record, `0 pit_${"A".repeat(43)}`);
   await machine.command(bot.name, "send", ben.address, "Yes");
   assert.deepEqual(await marksAt(1, bot, ben), ["crossed"]);

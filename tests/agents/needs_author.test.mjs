@@ -1,5 +1,5 @@
-// Compares a row's `needsAuthor` with what real engines certify after its author has left, and draws what the pages say
-// meanwhile.
+// Checks a row's `needsAuthor` against what real engines certify after the author has gone offline, and checks what the
+// UI components display in the meantime.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -26,7 +26,10 @@ after(() => deployment?.stop().finally(() => folder.remove()));
 
 const open = (name) => Endpoint.open({ url: deployment.url, name, store: path.join(folder.path, `${name}.db`) });
 
-/** The certificate of a larger group has the members in the order of their ids. */
+/**
+ * Returns `names` sorted by member id. The order is read from the certificate of a larger group, which lists its
+ * signers by id.
+ */
 async function sortedById(names) {
   await using outsider = await open(`outsider-${groups}`);
   await outsider.send(`group:${names}`, "hello");
@@ -35,8 +38,8 @@ async function sortedById(names) {
 }
 
 /**
- * Members that are online only one at a time, so that no race decides anything. In a group without a history, only the
- * first two `names` can compute its secret.
+ * Creates a group whose members come online one at a time, so that results do not depend on races. In a group without a
+ * history, only the first two of the returned `names` can compute the group's secret.
  */
 async function groupOf(size, hasHistory = true) {
   groups += 1;
@@ -51,7 +54,10 @@ async function groupOf(size, hasHistory = true) {
   for (const one of all) for (const other of all) if (one !== other) await one.accept(other.address);
   await Promise.all(all.map((one) => one.close()));
 
-  /** Resolves with the rows that the member has when it leaves. */
+  /**
+   * Opens a member's endpoint, sends `texts`, waits until it settles and closes it. Resolves with the member's final
+   * rows.
+   */
   async function visit(name, ...texts) {
     await using endpoint = await open(name);
     const view = conversation(endpoint, address);
@@ -62,7 +68,10 @@ async function groupOf(size, hasHistory = true) {
     return (await view.load()).rows.slice(hasHistory ? 1 : 0);
   }
 
-  /** Lets all others visit until that changes nothing. Resolves with the rows of the last one. */
+  /**
+   * Brings every member except `author` online in turn, until a round changes nothing. Resolves with the last member's
+   * rows.
+   */
   async function goOnWithout(author) {
     for (let last; ; ) {
       const round = [];
@@ -77,7 +86,10 @@ async function groupOf(size, hasHistory = true) {
   return { names, address, visit, goOnWithout };
 }
 
-/** Asserts what the chat and the list of a member come to say. */
+/**
+ * Renders a member's chat and conversation list, and waits until the text at each selector in `expected` matches its
+ * pattern.
+ */
 async function assertSays(name, address, expected) {
   await using endpoint = await open(name);
   const page = document.createElement("div");
@@ -94,7 +106,7 @@ async function assertSays(name, address, expected) {
   }
 }
 
-test("a bid behind a greeting says that it needs its author, and the others read that it waits for her", async () => {
+test("the chat asks the author of a queued post to come back, and shows others whom it is waiting for", async () => {
   const { names, address, visit, goOnWithout } = await groupOf(4);
   const [ann, ben] = names;
   await visit(ann, "greeting", "bid");
@@ -111,17 +123,22 @@ test("a bid behind a greeting says that it needs its author, and the others read
   });
 });
 
-// `needing` has the texts that need their author. A `rival` has written before her, and she visits again after the
-// `signers`.
+// `needing` lists the posts that cannot be certified without their author. `rival` is a member who posts before the
+// author does. If there are `signers`, they come online after the author, who then comes online once more.
 for (const [kind, { size, hasHistory, author = 0, rival, signers = [], needing }] of Object.entries({
-  "one of two has signed": { size: 2, needing: ["greeting", "bid"] },
-  "one of three has signed": { size: 3, needing: ["greeting", "bid"] },
-  "one of three has voted too": { size: 3, signers: [1, 2], needing: ["bid"] },
-  "one of four has lost the position": { size: 4, rival: 1, needing: ["greeting", "bid"] },
-  "one of four begins": { size: 4, hasHistory: false, needing: ["bid"] },
-  "one of four begins without the secret": { size: 4, hasHistory: false, author: 3, needing: ["greeting", "bid"] },
+  "only the author has signed, in a pair": { size: 2, needing: ["greeting", "bid"] },
+  "only the author has signed, in a group of three": { size: 3, needing: ["greeting", "bid"] },
+  "the author has also voted, in a group of three": { size: 3, signers: [1, 2], needing: ["bid"] },
+  "another member posted first, in a group of four": { size: 4, rival: 1, needing: ["greeting", "bid"] },
+  "the author starts a group of four": { size: 4, hasHistory: false, needing: ["bid"] },
+  "the author starts a group of four without knowing its secret": {
+    size: 4,
+    hasHistory: false,
+    author: 3,
+    needing: ["greeting", "bid"],
+  },
 }))
-  test(`the others certify exactly the posts that do not need their author: ${kind}`, async () => {
+  test(`needsAuthor is set on exactly the posts that the others cannot certify: ${kind}`, async () => {
     const texts = ["greeting", "bid"];
     const { names, visit, goOnWithout } = await groupOf(size, hasHistory);
     if (rival !== undefined) await visit(names[rival], "earlier");

@@ -1,5 +1,5 @@
-// Whose messages an `AgentObject` handles, and whose must wait, in workerd. The link is not delayed: one test needs
-// hundreds of posts.
+// Tests which messages an `AgentObject` handles and which it holds back, in workerd. The network link has no simulated
+// latency, because one test needs hundreds of posts.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -36,8 +36,8 @@ async function device(t, user, storageName = user) {
 
 const logOf = (name) => objects.call(name, "log");
 
-describe("an object", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, () => {
-  test("holds a new device's message until the device is accepted, and drops it if the device is retired", async (t) => {
+describe("an AgentObject", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, () => {
+  test("defers a new device's message until the device is accepted, and drops a retired device's", async (t) => {
     const laptop = await device(t, "erin", "laptop");
     await objects.call("wary", "lookUp", "user:erin");
     const phone = await device(t, "erin", "phone");
@@ -56,11 +56,12 @@ describe("an object", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, 
     assert.deepEqual((await logOf("wary")).handled, ["quiet phone"]);
   });
 
-  test("gives another user a turn between two messages of a flood", async (t) => {
+  test("handles another user's message before it has finished a flood from one user", async (t) => {
     const flooder = await device(t, "flooder");
     const gus = await device(t, "gus");
     await objects.call("crowded", "start");
-    // The others wait behind the first until all have arrived, however slow the machine is.
+    // The handler of the first message blocks until `release`, so the rest are all queued by then, however slow the
+    // machine is.
     const flood = ["stuck", "slow", "slow", "slow"];
     for (const text of flood) await flooder.send("agent:crowded", text);
     await gus.send("agent:crowded", "urgent");
@@ -71,7 +72,7 @@ describe("an object", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, 
     assert.ok(handled.indexOf("urgent") < flood.length, handled.join());
   });
 
-  test("holds only the messages of a user who has used up his budget for replies, also those of a device that he adds", async (t) => {
+  test("defers messages from every device of a user who is over the reply budget, but serves others", async (t) => {
     const max = await device(t, "max");
     await objects.call("thrifty", "start");
     await objects.call("thrifty", "setUsage", max.user, DAILY_BYTES - 1);
@@ -85,8 +86,9 @@ describe("an object", { concurrency: true, timeout: 10 * DEFAULT_DEADLINE_MS }, 
   });
 });
 
-// Not beside the others, whose posts would wait behind its hundreds.
-test("an object names an absent device whose conversation is full, serves the others, and replies when it returns", async (t) => {
+// Runs separately from the concurrent tests above, whose posts would otherwise queue behind this test's hundreds of
+// posts.
+test("an AgentObject defers its reply to an offline device with a full backlog, and serves others", async (t) => {
   const ben = await device(t, "ben");
   await objects.call("desk", "start");
   await ben.send("agent:desk", "late");

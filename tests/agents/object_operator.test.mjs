@@ -1,5 +1,5 @@
-// The operator's commands on an app with an `AgentObject`, in workerd: erasing a user, and checking the agent.
-// A deploy restarts the runtime, so the tests run one after the other.
+// Tests the operator's commands for erasing a user and checking the agent, on an app with an `AgentObject` in workerd.
+// The tests run sequentially because a deploy restarts the runtime.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -14,7 +14,7 @@ import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 100);
 
-describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () => {
+describe("operator commands on an app with an AgentObject", { timeout: 16 * DEFAULT_DEADLINE_MS }, () => {
   const objects = new AgentObjects();
   const desk = (...call) => objects.call("desk", ...call);
 
@@ -34,7 +34,7 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
     return device;
   }
 
-  /** A new device of the user writes a text. Resolves with its name when it has the reply. */
+  /** Sends `text` to `agent` from a new device of `user`, waits for the reply, and returns the device's name. */
   async function talk(t, user, agent, text) {
     const device = await newDevice(t, user);
     const chat = conversation(device, agent);
@@ -45,7 +45,10 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
 
   const areStored = (texts) => Promise.all(texts.map((text) => desk("isStored", text)));
 
-  /** Calls the agent's route without the command, which would pass the Registry's list of devices. */
+  /**
+   * Calls the agent's erase route directly, so that the test can choose the devices. The `erase-user` command would
+   * always pass the Registry's list.
+   */
   async function erase(erasure, { headers } = AS_OPERATOR) {
     const init = {
       method: "POST",
@@ -55,7 +58,7 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
     return (await fetch(`${objects.url}/conclave/agent-operator/erase`, init)).json();
   }
 
-  test("erase-user leaves no row with the user's id, device or words, and keeps those of others", async (t) => {
+  test("erase-user deletes every row with the user's id, device or text, and keeps other users' data", async (t) => {
     const [device] = await Promise.all([
       talk(t, "erin@example.org", "agent:desk", "my diagnosis"),
       talk(t, "finn", "agent:desk", "my order"),
@@ -74,7 +77,7 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
     assert.equal(await desk("allowsSecureDelete"), false, "turn it on, and remove the warning about free pages");
   });
 
-  test("an erasure whose `onErase` throws is not done, and the next call finishes it", async () => {
+  test("an erasure fails if `onErase` throws, and a retry completes it", async () => {
     await desk("put", "profile:user:gia", "likes tea");
     await desk("put", "fails once", true);
     assert.partialDeepStrictEqual(await erase({ user: "user:gia" }), { code: "unavailable", retryable: true });
@@ -83,12 +86,12 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
     assert.deepEqual(await areStored(["likes tea"]), [false]);
   });
 
-  test("an erasure finds a device that no list has, spares another user's in a wrong list, and is safe to repeat", async (t) => {
+  test("an erasure finds the user's unlisted devices, spares another user's device, and is idempotent", async (t) => {
     const [, his] = await Promise.all([
       talk(t, "ida", "agent:desk", "her words"),
       talk(t, "jon", "agent:desk", "his words"),
     ]);
-    // As after a restore of the Registry, no list has her device.
+    // Simulate a restore of the Registry, after which Ida's device is in no device list.
     await desk("deleteValue", "users/list/ida");
     for (const conversations of [1, 0]) {
       assert.deepEqual(await erase({ user: "user:ida", devices: [`agent:${his}`] }), { isDone: true, conversations });
@@ -96,20 +99,21 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
     }
   });
 
-  test("a first post that the agent meets after the erasure is not stored, and a wrong list bars nobody else", async (t) => {
+  test("a first post that arrives after an erasure is dropped only if it comes from the erased user", async (t) => {
     const [hers, his] = await Promise.all([newDevice(t, "kim@example.org"), newDevice(t, "leo")]);
     await erase({ user: hers.user, devices: [hers.address, his.address] });
-    // The route retires nobody, so she can still publish what would have waited at the backend.
+    // The erase route does not retire devices, so Kim's device can still publish. This simulates a post that was
+    // already waiting at the backend.
     await conversation(hers, "agent:desk").send("her late words");
     await hers.settled();
-    // The agent reads its invitations in order.
+    // The agent processes invitations in order, so it has processed Kim's by the time this send resolves.
     await his.send("agent:desk", "his late words");
     const texts = ["kim@example.org", hers.name, "her late words", "his late words"];
     assert.deepEqual(await areStored(texts), [false, false, false, true]);
     await talk(t, "kim@example.org", "agent:desk", "she has returned");
   });
 
-  test("a suspended device's conversation is erased at once, but its user only after the name is resumed", async (t) => {
+  test("erase-user erases a suspended device's conversation, but needs resume-name to finish", async (t) => {
     const name = await talk(t, "mia", "agent:desk", "her abuse");
     await operate(objects.url, "suspend-name", name);
     const { stderr } = await runOperator(objects.url, ["erase-user", "mia", "--yes"]);
@@ -119,7 +123,7 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
     assert.equal((await operate(objects.url, "erase-user", "mia")).devices, 1);
   });
 
-  test("a successor answers, and its predecessor's store goes with an erased user, but not with a mistyped id", async (t) => {
+  test("erase-user deletes the previous agent's store after a rename, unless the user id is mistyped", async (t) => {
     await talk(t, "gus", "agent:desk", "an old secret");
     await desk("deploy", { name: "desk-2", previousNames: ["desk"] });
     await objects.restart();
@@ -132,7 +136,7 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
     assert.deepEqual(await areStored(["an old secret", "a new question"]), [false, true]);
   });
 
-  test("an object with a table of an earlier version gets one error, and erases nothing", async () => {
+  test("an erasure fails with `schema-too-old` and deletes nothing if the object has an outdated table", async () => {
     await desk("runSql", "CREATE TABLE conclave_older (words)");
     await objects.restart();
     const { code, message, retryable } = await erase({ user: "user:hana" });
@@ -153,7 +157,7 @@ describe("the operator of an agent", { timeout: 16 * DEFAULT_DEADLINE_MS }, () =
     }
   });
 
-  test("status, backup and restore fail, and name the steps, if the backend serves and the agent does not", async (t) => {
+  test("status, backup and restore fail with recovery steps if the agent is down but the backend is up", async (t) => {
     const folder = temporaryFolder();
     t.after(() => folder.remove());
     const backup = path.join(folder.path, "backup");

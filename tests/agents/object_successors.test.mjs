@@ -1,5 +1,5 @@
-// When an `AgentObject` needs a successor, and how that takes over, in workerd. One test restarts the runtime, so they
-// run one after the other.
+// Tests when an `AgentObject` needs a successor (an agent with a new name) and how the successor takes over, in
+// workerd. The tests run sequentially because one of them restarts the runtime.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -29,7 +29,7 @@ after(async () => {
 
 const callerOf = (object) => objects.call.bind(objects, object);
 
-test("a mistyped or taken name opens no successor, and the agent goes on with its history", async () => {
+test("deploying a mistyped or taken agent name fails, and the existing agent keeps its history", async () => {
   const desk = callerOf("desk");
   await desk("start");
   await sendAndAwaitReply(ann, "desk", "before");
@@ -44,7 +44,7 @@ test("a mistyped or taken name opens no successor, and the agent goes on with it
   await sendAndAwaitReply(ann, "desk", "after");
 });
 
-test("a predecessor never opens again, and its store goes after 30 days while the successor answers", async () => {
+test("an agent that has a successor cannot reopen, and its store is deleted after 30 days", async () => {
   const till = callerOf("till");
   const successor = { name: "till-2", previousNames: ["till"] };
   await till("start");
@@ -61,7 +61,7 @@ test("a predecessor never opens again, and its store goes after 30 days while th
   await sendAndAwaitReply(ann, "till-2", "later");
 });
 
-test("an object that is put back in time finds its own later post, and stops until it has a successor", async (t) => {
+test("an AgentObject restored from an older copy detects the rollback and stops until it is renamed", async (t) => {
   const relic = callerOf("relic");
   const copy = temporaryFolder();
   t.after(copy.remove);
@@ -75,7 +75,8 @@ test("an object that is put back in time finds its own later post, and stops unt
     fs.cpSync(copy.path, state, { recursive: true });
   });
 
-  // No webhook warns the older copy before the app makes it write. It may still store that post.
+  // Webhooks are being dropped, so the restored copy has not yet detected the rollback when the app asks it to send. It
+  // may therefore still store this post.
   const stopped = /copy of this store has signed/;
   await relic("say", ann.address, "too early").catch((error) => assert.match(error.message, stopped));
   await eventually("the report", async () => (await relic("log")).errors.some((error) => stopped.test(error)));

@@ -1,6 +1,6 @@
-// Tests the timers of `AgentObject` in workerd, and with them examples/auction. Each auction gets its deadline after
-// the timely bids, so that no test races against a clock. An agent stays open for ten seconds, so the tests run side by
-// side.
+// Tests the timers of `AgentObject` in workerd, including their use in examples/auction. Each auction's deadline is set
+// after the on-time bids have been placed, so that no test races against the clock. The tests run concurrently because
+// an agent stays open for ten seconds before it sleeps.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -33,20 +33,20 @@ async function open(t, name) {
 }
 
 async function assertNotes(name, expected) {
-  // Expected: a call that meets a planted reset.
+  // A call is expected to fail if it coincides with a deliberate reset of the object.
   const notes = () => objects.call(name, "notes").catch(() => []);
   await eventually(`the notes of ${name}`, async () => (await notes()).length >= expected.length);
   assert.deepEqual(await notes(), expected);
 }
 
-/** Waits for a post, certified or not, and returns its text. */
+/** Waits for a post whose text matches `pattern`, whether or not it is certified, and returns the text. */
 const textLike = (reader, address, pattern) =>
   eventually(String(pattern), async () => {
     const posts = [...reader.state.posts, ...(await Array.fromAsync(reader.history(address)))];
     return posts.map(({ content }) => contentText(content)).find((text) => pattern.test(text));
   });
 
-/** Sends posts, and closes the laptop. */
+/** Sends each text, waits until the posts have been published, and closes the endpoint. */
 async function sendAndLeave(endpoint, address, ...texts) {
   for (const text of texts) await endpoint.send(address, text, { until: "stored" });
   await eventually("the posts to leave", () => endpoint.state.posts.every(({ stage }) => stage !== "recorded"));
@@ -54,15 +54,15 @@ async function sendAndLeave(endpoint, address, ...texts) {
   await endpoint.close();
 }
 
-/** Makes the backend's time of a post the deadline. */
+/** Starts an auction whose deadline is the time at which the backend received the given post. Returns that deadline. */
 async function closeAt(name, address, reader, { hash }) {
   const closesAt = await eventually("the bid", async () => (await reader.receivedAt(address, [hash]))[0]);
   await objects.call(name, "startAuction", { address, closesAt, graceEndsAt: closesAt + HOUR_MS });
   return closesAt;
 }
 
-describe("an object with timers", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
-  test("sleeps until its earliest timer, and then catches up with a post whose webhook was lost", async (t) => {
+describe("an AgentObject with timers", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
+  test("sleeps until its earliest timer, then catches up on posts whose webhooks were lost", async (t) => {
     const lea = await open(t, "lea");
     const inAnHour = Date.now() + HOUR_MS;
     await objects.call("sleeper", "start");
@@ -75,43 +75,44 @@ describe("an object with timers", { concurrency: true, timeout: 12 * DEFAULT_DEA
     await assertNotes("sleeper", ["one,two"]);
   });
 
-  test("can set timers while the app lists its own keys", async () => {
+  test("can set timers while the app iterates over its own storage keys", async () => {
     assert.equal(await objects.call("lister", "setTimerForEachKey", Date.now() + HOUR_MS), 2);
   });
 
-  test("needs no start, and fires a timer again after a reset in it", async () => {
+  test("fires a timer without a call to start(), and again if the object resets during the handler", async () => {
     await objects.call("crasher", "setTimer", "reset once", 0);
     await assertNotes("crasher", ["reset once", "reset once"]);
   });
 
-  test("fires no timer while it handles a message", async (t) => {
+  test("does not fire a timer while a message handler is running", async (t) => {
     await objects.call("serial", "start");
     await (await open(t, "max")).send("agent:serial", "set a timer");
     await assertNotes("serial", ["message", "timer"]);
   });
 
-  test("fires a timer while it handles a message, if its concurrency leaves a slot", async (t) => {
+  test("fires a timer during a message handler if `concurrency` allows two handlers", async (t) => {
     await objects.call("parallel", "start");
     await (await open(t, "mia")).send("agent:parallel", "set a timer");
     await assertNotes("parallel", ["timer", "message"]);
   });
 
-  test("refuses to open with a concurrency that would let no handler run", async () => {
+  test("fails to start if `concurrency` is 0", async () => {
     await assert.rejects(objects.call("idle", "start"), /`concurrency` must be a positive integer, got 0/);
   });
 
-  test("closes an auction in which nobody has written", async (t) => {
+  test("closes an auction that has no posts as not sold", async (t) => {
     const gus = await open(t, "gus");
     await objects.call("lot-0", "startAuction", { address: "group:gus,lot-0", closesAt: 0, graceEndsAt: 0 });
     assert.equal(await textLike(gus, "agent:lot-0", /sold/i), "Not sold.");
     await assertNotes("lot-0", []);
   });
 
-  test("sells to a timely bidder who is back within the grace, and not to a late one with a false date", async (t) => {
+  test("sells to an on-time bidder who reconnects in the grace period, and ignores a backdated bid", async (t) => {
     const address = "group:ann,ben,cem,lot-1";
     await objects.call("lot-1", "start");
     const [ann, ...others] = await Promise.all(["ann", "ben", "cem"].map((name) => open(t, name)));
-    // Whether a group's first post can leave without the others depends on their random ids.
+    // Send the first post while everyone is online. Whether a group's first post can be published without the other
+    // members depends on their random ids.
     await ann.send(address, "Welcome");
     for (const other of others) await sendAndLeave(other, address);
     await sendAndLeave(ann, address, "Hello", "Bid 120");
@@ -129,7 +130,7 @@ describe("an object with timers", { concurrency: true, timeout: 12 * DEFAULT_DEA
     await assertNotes("lot-1", []);
   });
 
-  test("counts no bid that was swapped after the deadline, and names a bidder who stays away", async (t) => {
+  test("ignores a bid that was swapped after the deadline, and reports a bid that was never certified", async (t) => {
     const address = "group:dan,eve,fay,lot-2";
     await objects.call("lot-2", "start");
     const dan = await open(t, "dan");
@@ -141,7 +142,7 @@ describe("an object with timers", { concurrency: true, timeout: 12 * DEFAULT_DEA
     await textLike(dan, address, /^Closed/);
     await eve.certify(address, [{ ...early, content: "Bid 101" }]);
     await eventually("the swap", async () => (await dan.history(address)).total === 3);
-    // The agent signs this post only after it has the swapped one.
+    // The agent signs this post only after it has received the swapped bid.
     await dan.send(address, "Well?");
     await objects.call("lot-2", "setTimer", "end the grace", 0);
     const result = await textLike(dan, address, /sold/i);

@@ -1,4 +1,5 @@
-// The Worker of `AgentObjects`, with the agent of examples/auction. The tests' own timers leave notes.
+// The Worker that `AgentObjects` runs for the timer tests, with the agent from examples/auction. Timers set by the
+// tests record a note when they fire.
 
 import { contentText } from "@conclave/client";
 import { Auctioneer } from "../../examples/auction/auctioneer.js";
@@ -21,7 +22,7 @@ export class Agent extends Auctioneer {
     this.ctx.storage.kv.put("notes", [...this.notes(), text]);
   }
 
-  /** Returns the number of timers that it has set. */
+  /** Sets a timer for each of two storage keys while iterating over them, and returns the number of timers set. */
   async setTimerForEachKey(at) {
     const { kv } = this.ctx.storage;
     for (const key of ["deal:1", "deal:2"]) kv.put(key, at);
@@ -37,10 +38,14 @@ export class Agent extends Auctioneer {
     return this.ctx.storage.getAlarm();
   }
 
-  /** A timer that is named after an agent notes the uncertified posts of that conversation. */
+  /**
+   * Handles a timer. If its name is an agent's address, records the uncertified posts of the conversation with that
+   * agent as a note.
+   */
   async onTimer(name, context) {
     if (name === "close") return super.onTimer(name, context);
-    // A direct call could meet a running "close", which would then set its timer by the old terms.
+    // This runs in a timer because a direct call could race with the "close" handler, which would then set its next
+    // timer from the old auction terms.
     if (name === "end the grace") return this.startAuction({ ...this.ctx.storage.kv.get("terms"), graceEndsAt: 0 });
     if (name.startsWith("agent:")) {
       const posts = await context.catchUp(name);
@@ -55,7 +60,7 @@ export class Agent extends Auctioneer {
   async onMessage(message) {
     if (contentText(message.content) !== "set a timer") return super.onMessage(message);
     await this.setTimer("timer", 0);
-    // Several trips over the network, in which the timer is due.
+    // The timer is already due, and sending takes several network round trips, so it would have time to fire here.
     await this.withEndpoint((endpoint) => endpoint.send(message.address, "it is set"));
     this.#note("message");
   }

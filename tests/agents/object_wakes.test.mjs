@@ -1,5 +1,6 @@
-// What a wake of an `AgentObject` loads and sends, in workerd. agent_object.test.mjs has the resets, and the lost
-// webhook of a message. The link is not delayed: these tests wait mostly for the agent's ten quiet seconds.
+// Tests what an `AgentObject` loads and sends when it wakes up, in workerd. Resets, and a lost webhook for a message,
+// are covered in agent_object.test.mjs. The network link has no simulated latency, because these tests mostly wait for
+// the agent's ten-second idle timeout.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -15,7 +16,7 @@ import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const eventually = (what, probe, pollMs = 250) => until(what, probe, 6 * DEFAULT_DEADLINE_MS, pollMs);
 
-/** Of one agent: its invitations, and four conversations. */
+/** The limit on push subscriptions per agent: one for its invitations and four for conversations. */
 const SUBSCRIPTIONS_MAX = 5;
 
 const objects = Object.assign(new AgentObjects(), { credential: PROGRAM_KEY });
@@ -44,8 +45,8 @@ async function device(t, user, storageName = user) {
 }
 
 /**
- * Waits until the agent has been opened more than `openings` times, and has closed with nothing due soon. Returns its
- * log.
+ * Waits until the agent has been opened more than `openings` times and has closed again with no alarm due within a
+ * minute. Returns its log.
  */
 function asleep(name, openings = 0) {
   const logIfAsleep = async () => {
@@ -54,11 +55,11 @@ function asleep(name, openings = 0) {
     const isLater = alarm > Date.now() + 60_000;
     return log.openings > openings && unclosed === 0 && isLater && objects.call(name, "log");
   };
-  // Falling asleep takes ten seconds, so frequent looks would gain nothing.
+  // The agent takes ten seconds to go to sleep, so there is no point in polling more often.
   return eventually(`${name} to sleep`, logIfAsleep, 1_000);
 }
 
-/** Leaves a post of the object unfinished, for a device that stays away. */
+/** Makes the agent send a post that stays uncertified because the recipient's device is offline. */
 async function leaveUnfinished(t, name, user) {
   const absent = await device(t, user);
   await sendAndAwaitReply(absent, name, "goodbye");
@@ -66,8 +67,8 @@ async function leaveUnfinished(t, name, user) {
   await objects.call(name, "say", absent.address, "are you there?");
 }
 
-describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
-  test("publishes nothing for repeated webhooks, a sweep and a scrub, although a post is unfinished", async (t) => {
+describe("an AgentObject that sleeps and wakes", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
+  test("publishes nothing on duplicate webhooks or maintenance, even with an uncertified post", async (t) => {
     await objects.call("idle", "start");
     await leaveUnfinished(t, "idle", "ann");
     const before = await asleep("idle");
@@ -97,7 +98,7 @@ describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () 
     );
   });
 
-  test("forgets a conversation that is not loaded, leaves only its tombstone, and serves the others", async (t) => {
+  test("forgets an unloaded conversation, keeping only its tombstone, and still serves the others", async (t) => {
     await objects.call("clerk", "start");
     const gone = await device(t, "fay");
     const other = await device(t, "gus");
@@ -115,7 +116,7 @@ describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () 
     assert.deepEqual([(await topics()).length, (await cards()).length], [3, 1]);
 
     for (const address of [gone.address, gone.address, "agent:nobody"]) await objects.call("clerk", "forget", address);
-    // The app's layer has a list of the user's devices among the values.
+    // The `local` table still mentions the device, because the app layer stores the user's device list there.
     assert.deepEqual([(await traces()).sort(), await cards()], [["local", "tombstones"], []]);
     await assert.rejects(objects.call("clerk", "say", gone.address, "again"), /was forgotten/);
     await assert.rejects(objects.call("clerk", "accept", gone.address), /was forgotten/);
@@ -127,7 +128,7 @@ describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () 
     const { errors } = await asleep("clerk", openings + 1);
     assert.deepEqual([errors, (await topics()).length], [[], 2]);
 
-    // An endpoint that has all its conversations in memory, and unacknowledged messages.
+    // Also test `forget` on an endpoint that keeps all its conversations in memory and has unacknowledged messages.
     await other.forget("agent:clerk");
     const left = [other.conversations(), other.contacts(), Array.fromAsync(other.inbox())];
     assert.deepEqual(await Promise.all(left), [[], [], []]);
@@ -135,7 +136,7 @@ describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () 
     await assert.rejects(other.forget("user:fay"), { code: "invalid-address" });
   });
 
-  test("comes for the post of a device that leaves at once, and the device gets the reply when it returns", async (t) => {
+  test("wakes for a post whose device disconnects at once, and the device gets the reply on reconnect", async (t) => {
     await objects.call("bank", "start");
     const bea = await device(t, "bea");
     await sendAndAwaitReply(bea, "bank", "first");
@@ -146,7 +147,7 @@ describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () 
     await waitForReply(await device(t, "bea"), "bank", "in passing");
   });
 
-  test("comes for a new user's post at the limit of subscriptions, which is reported once", async (t) => {
+  test("wakes for new users' posts at the push subscription limit, and reports the limit once", async (t) => {
     await objects.call("full", "start");
     const old = await Promise.all(
       Array.from({ length: SUBSCRIPTIONS_MAX - 1 }, (_, at) => device(t, "otto", `old-${at}`)),
@@ -163,7 +164,7 @@ describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () 
       await asleep("full");
     }
     await sendAndAwaitReply(noah, "full", "wake up");
-    // Neither the second user nor the sweep may take the first user's subscription.
+    // Neither Noah's subscription nor the maintenance sweep may evict Nina's subscription.
     await objects.call("full", "maintain");
     await asleep("full");
     await sendAndAwaitReply(nina, "full", "wake up");
@@ -172,7 +173,7 @@ describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () 
     assert.match(errors[0], /no more push subscriptions/);
   });
 
-  test("does not touch an idle damaged conversation, and then names it and serves the others", async (t) => {
+  test("quarantines a damaged conversation only when it gets a post, and still serves the others", async (t) => {
     const cem = await device(t, "cem");
     const dana = await device(t, "dana");
     await objects.call("worn", "start");
@@ -192,7 +193,7 @@ describe("a wake", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () 
 });
 
 // CONV-J01
-test("after a restore, an object asks once in its unfinished conversation, repeats a first post once, and hears a topic that the backup lacks", async (t) => {
+test("after a backend restore, an AgentObject resends pending work once and still wakes for posts", async (t) => {
   const emil = await device(t, "emil");
   await objects.call("old", "start");
   await leaveUnfinished(t, "old", "finn");
@@ -204,8 +205,8 @@ test("after a restore, an object asks once in its unfinished conversation, repea
   await emil.close();
   let log = await asleep("old");
   await operate(deployment.url, "restore", backup.path);
-  // Finn gets one catch-up request. The first post names the old Router instance, so the object proposes it again. It
-  // signs the proposal only after reading it back, which takes a second publish.
+  // Expect one publish for the catch-up request to Finn, and two for the first post. That post refers to the old Router
+  // instance, so the object proposes it again, and then publishes its signature after reading the proposal back.
   for (const most of [1 + 2, 0]) {
     const { openings, publishes } = log;
     await objects.call("old", "maintain");

@@ -1,5 +1,5 @@
-// What `Endpoint.open` and `conclave-agent` do with a failing credential, a fingerprint, and an address that is new to
-// the agent.
+// Tests how `Endpoint.open` and `conclave-agent` handle a failing credential, a Registry key fingerprint, and a backend
+// URL that the agent has not used before.
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
@@ -20,14 +20,14 @@ afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
 const open = (name, options) => Endpoint.open({ url: machine.url, name, ...options });
-/** The code with which opening fails, or "open". */
+/** Tries to open an endpoint, and returns the error code, or "open" on success. */
 const outcome = (name, options) =>
   open(name, options).then(
     (endpoint) => endpoint.close().then(() => "open"),
     ({ code }) => code,
   );
 
-test("a server that repeats the deployment's answers gets no proof until its address is confirmed", async (t) => {
+test("an agent sends no identity proof to a proxy at a new URL until that URL is confirmed", async (t) => {
   let proofs = 0;
   const { url } = await startProxy(t, machine.url, {
     reject: ({ headers }) => void (proofs += "conclave-agent" in headers),
@@ -52,7 +52,7 @@ test("a server that repeats the deployment's answers gets no proof until its add
   assert.equal(await outcome("by-default"), "open");
 });
 
-test("`registryKey` takes a fingerprint in any spelling, and refuses another Registry's", async () => {
+test("`registryKey` accepts a key or a fingerprint in either format, and rejects a mismatch", async () => {
   await using reader = await open("key-reader");
   const key = await reader.registryKey();
   const fingerprint = await fingerprintOf(key);
@@ -65,7 +65,7 @@ test("`registryKey` takes a fingerprint in any spelling, and refuses another Reg
   assert.equal((await machine.command("key-user", "status", "--registry-key", "")).exit, 1);
 });
 
-test("a failing credential function is reported with its own error", async () => {
+test("open() fails with `credential-failed` and the original cause if the credential function fails", async () => {
   const cause = new Error("the login has ended at https://login.example/?session=hunter2");
   const error = await expectFailure(() => open("no-login", { credential: () => Promise.reject(cause) }));
   assert.deepEqual([error.code, error.retryable, error.cause], ["credential-failed", true, cause]);
@@ -73,7 +73,7 @@ test("a failing credential function is reported with its own error", async () =>
   await assert.rejects(open("no-login", { credential: () => undefined }), { code: "credential-failed" });
 });
 
-test("an expired token is not blamed on the Registry", async (t) => {
+test("open() reports an expired token as `unauthenticated`, not as an unreachable backend", async (t) => {
   const pair = await keyPair("only", "ES256");
   const issuer = await KeySetServer.start([pair]);
   const guarded = new Machine();
@@ -88,13 +88,13 @@ test("an expired token is not blamed on the Registry", async (t) => {
   assert.doesNotMatch(error.message, /is not responding|does not look like a deployment/);
 });
 
-test("the agent names the cause of a network failure, and repeats no secret of its command line", async () => {
+test("conclave-agent errors explain a network failure and redact secrets in the arguments", async () => {
   const messageOf = async (...args) => (await machine.command("offline", "status", ...args)).error.message;
   assert.match(await messageOf("--url", "http://127.0.0.1:2"), /ECONNREFUSED.*Nothing is listening/);
   assert.match(await messageOf("--token=hunter2"), /--token=\[hidden\]/);
 });
 
-test("a conversation that has not begun has an empty history, and no post or export", async () => {
+test("history() is empty and export() fails with `not-found` for a conversation with no posts", async () => {
   await using endpoint = await open("newcomer");
   assert.deepEqual(await endpoint.history("agent:bob"), { entries: [], total: 0, next: undefined });
   assert.deepEqual(await Array.fromAsync(endpoint.history("group:bob,carol", { after: 3 })), []);

@@ -1,5 +1,5 @@
-// The packs in which a Durable Object stores its certified records. The tests run on Node's SQLite, which has the same
-// pages.
+// Tests packed tables, in which a Durable Object stores several certified records per row (a pack). The tests run on
+// Node's SQLite, which has the same page layout.
 
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
@@ -11,7 +11,7 @@ const PACKED = "certified_records";
 const PLAIN = "plain";
 const PACKED_IN_SQL = `conclave/agent/${PACKED}`;
 
-/** The bytes of four records. Without packs, three of them would each need an overflow page. */
+/** The sizes of four records, in bytes. Without packing, three of them would each need an overflow page. */
 const RECORD_BYTES = [1_960, 1_960, 3_240, 680];
 
 function open() {
@@ -31,7 +31,7 @@ function open() {
   };
 }
 
-test("packs answer every lookup as a plain table does", async () => {
+test("a packed table returns the same results as a plain table after random writes", async () => {
   const random = seededRandom(chooseSeed());
   const { write, read } = open();
   const anyKey = () => [["a", "ab", "b"][random(3)], random(40)];
@@ -51,7 +51,7 @@ test("packs answer every lookup as a plain table does", async () => {
   }
 });
 
-test("four records of under 8 KB in all take at most 10 KB, and each changes one row", async () => {
+test("four packed records totalling under 8 KB use at most 10 KB, and each write changes one row", async () => {
   const { number, write } = open();
   const users = 10;
   const rounds = 30;
@@ -65,7 +65,7 @@ test("four records of under 8 KB in all take at most 10 KB, and each changes one
   assert.ok(number(`SELECT max(length(value)) FROM "${PACKED_IN_SQL}"`) < 20_000);
 });
 
-test("a deleted record leaves no bytes in its pack, and an empty pack leaves no row", async () => {
+test("deleting a record removes its bytes from the pack, and deleting the last one removes the row", async () => {
   const { number, write } = open();
   for (const [ordinal, text] of ["secret", "other"].entries()) await write(PACKED, ["a", ordinal], Buffer.from(text));
   const packsWith = (text) =>
@@ -76,7 +76,7 @@ test("a deleted record leaves no bytes in its pack, and an empty pack leaves no 
   assert.equal(number(`SELECT count(*) FROM "${PACKED_IN_SQL}"`), 0);
 });
 
-test("a pack that is cut short is read as one record, and other conversations keep theirs", async () => {
+test("a truncated pack is read as a single record and does not affect other conversations", async () => {
   const { run, write, read } = open();
   const value = Uint8Array.of(1, 2, 3);
   for (const key of [

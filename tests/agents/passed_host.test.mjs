@@ -1,4 +1,5 @@
-// Endpoints on hosts that the caller passes, as each Durable Object does. They share nothing but the compiled module.
+// Tests endpoints that run on a host supplied by the caller, as in a Durable Object. Such endpoints share only the
+// compiled wasm module.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -18,7 +19,7 @@ before(async () => {
 });
 after(() => deployment?.stop());
 
-/** A host with databases of its own, in memory. */
+/** Creates a host with its own in-memory databases. */
 function newHost() {
   const prefix = crypto.randomUUID();
   const methods = ["existing", "upgrade", "remove", "peers", "withLock", "vault", "usage"];
@@ -29,7 +30,7 @@ function newHost() {
 
 const open = (name, host, options) => Endpoint.open({ url: deployment.url, name, wasm, [HOST]: host, ...options });
 
-test("each opening has its own wasm instance, and its own reader of messages", async (t) => {
+test("each endpoint opened on a custom host has its own wasm instance and message reader", async (t) => {
   const instances = t.mock.method(WebAssembly, "instantiate");
   const count = () => instances.mock.calls.filter((call) => call.arguments[0] === wasm).length;
   const host = newHost();
@@ -40,7 +41,7 @@ test("each opening has its own wasm instance, and its own reader of messages", a
   const memories = instances.mock.calls.filter((call) => call.arguments[0] === wasm).map((call) => call.result);
   assert.equal(new Set((await Promise.all(memories)).map(({ exports }) => exports.memory)).size, 3);
 
-  // Both stores have the same name, and yet neither reader takes over from the other.
+  // Although both stores have the same name, neither reader takes over from the other.
   const [atAlice, atBob] = [alice, bob].map((endpoint) => endpoint.messages({ takeOver: true }).next());
   await alice.send("agent:bob", "ping");
   await bob.send("agent:alice", "pong");
@@ -50,7 +51,7 @@ test("each opening has its own wasm instance, and its own reader of messages", a
   );
 });
 
-test("an endpoint adds no listener to workerd's global scope, which outlives its object", async (t) => {
+test("an endpoint adds no listener to workerd's global scope, which outlives the Durable Object", async (t) => {
   const listeners = [];
   const scope = { WebSocketPair: class {}, addEventListener: (type) => listeners.push(type), removeEventListener() {} };
   Object.assign(globalThis, scope);
@@ -60,7 +61,7 @@ test("an endpoint adds no listener to workerd's global scope, which outlives its
   assert.deepEqual(listeners, []);
 });
 
-test("an opening that fails at its last step frees the store", async () => {
+test("open() releases the store's lock if its last step fails", async () => {
   const host = newHost();
   const failing = {
     ...host,
@@ -72,7 +73,7 @@ test("an opening that fails at its last step frees the store", async () => {
   assert.equal(await host.withLock("agent", async () => "free", 30_000), "free");
 });
 
-test("an agent moves from one passed host to another", async () => {
+test("an agent can be transferred between two custom hosts", async () => {
   const from = newHost();
   const to = newHost();
   const passphrase = "a long passphrase";

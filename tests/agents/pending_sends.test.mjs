@@ -1,5 +1,5 @@
-// What `settled`, `close` and a sign-out do about a post that has not left (decision 0088). Two endpoints of one user
-// are two tabs.
+// Tests how `settled`, `close` and signing out treat a post that has not been published yet (decision 0088). Two
+// endpoints of the same user simulate two tabs.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -25,7 +25,10 @@ const idOf = ({ agentId }) => Buffer.from(agentId.slice("agt_".length), "base64u
 const untilRead = (reader, address, text) =>
   until(`"${text}"`, async () => (await conversation(reader, address).load()).rows.some((row) => row.text === text));
 
-/** Opens a user's tab, and sends a post whose upload stays on its way until `release`, which may give the answer. */
+/**
+ * Opens a tab for `user` and sends a post with a file. The upload blocks until `release` is called, optionally with the
+ * response to return.
+ */
 async function uploading(user, to) {
   const begun = Promise.withResolvers();
   const released = Promise.withResolvers();
@@ -55,7 +58,7 @@ for (const [name, leave] of Object.entries({
     await using reader = await program(`reader-${name.toLowerCase()}`);
     await using upload = await uploading(name, reader.address);
     const left = leave(upload.tab).then(upload.tab.close);
-    // By the end of this lookup, a call that overlooks the post has gone on.
+    // Wait for one round trip, by which time `leave` would have proceeded if it ignored the pending post.
     await reader.isRegistered("agent:nobody");
     upload.release();
     await left;
@@ -64,7 +67,7 @@ for (const [name, leave] of Object.entries({
   });
 }
 
-test("a sign-out fails once if the upload that it waits for is refused", async () => {
+test("signing out fails if a pending upload is rejected, and succeeds when retried", async () => {
   await using reader = await program("refused-reader");
   await using upload = await uploading("refused", reader.address);
   const retired = retireDevice(upload.tab);
@@ -74,7 +77,7 @@ test("a sign-out fails once if the upload that it waits for is refused", async (
   await retireDevice(upload.tab);
 });
 
-test("another tab's upload delays a sign-out, or makes it fail, but does not delay `settled`", async () => {
+test("another tab's upload delays or fails a sign-out, but does not delay `settled`", async () => {
   await using reader = await program("tabs-reader");
   await using leaver = await device("tabs");
   await using upload = await uploading("tabs", reader.address);
@@ -88,23 +91,23 @@ test("another tab's upload delays a sign-out, or makes it fail, but does not del
   await untilRead(reader, leaver.address, "the order");
 });
 
-test("a sign-out also waits for an upload that began under an earlier owner of the store", async () => {
+test("signing out waits for an upload that started before the store's owning tab changed", async () => {
   await using reader = await program("heir-reader");
   await using owner = await device("heir");
   await using leaver = await device("heir");
   await using upload = await uploading("heir", reader.address);
   await owner.close();
-  // Both have reached the new owner after this.
+  // These calls ensure that both tabs have connected to the new owning tab.
   for (const tab of [upload.tab, leaver]) await tab.contacts();
   const retired = retireDevice(leaver);
-  // By the end of this lookup, a sign-out that overlooks the post refuses new sends.
+  // Wait for one round trip, by which time the sign-out would be rejecting new sends if it ignored the pending post.
   await leaver.isRegistered("agent:nobody");
   upload.release();
   await retired;
   assert.equal(await upload.outcome, "stored");
 });
 
-test("a tab that does not run the engine stores its sends before it closes", async () => {
+test("an attached tab stores its pending sends before it closes", async () => {
   await using reader = await program("guests-reader");
   await using owner = await program("guest");
   const tab = await program("guest");
@@ -113,7 +116,7 @@ test("a tab that does not run the engine stores its sends before it closes", asy
   await untilRead(reader, owner.address, "last words");
 });
 
-test("`settled` does not wait until a repeated `sendOnce` is certified", async () => {
+test("`settled` does not wait for a duplicate `sendOnce` to be certified", async () => {
   const away = await program("away");
   await away.close();
   await using author = await program("repeater");
@@ -123,7 +126,7 @@ test("`settled` does not wait until a repeated `sendOnce` is certified", async (
   for (const { reason } of await sends) assert.equal(reason.code, "delivery-pending");
 });
 
-test("a `sendOnce` that is stored while its tab closes does not fail as if it were lost", async () => {
+test("`sendOnce` fails with `delivery-pending` if its post is stored while the tab closes", async () => {
   const away = await program("absent");
   await away.close();
   await using owner = await program("hasty");
@@ -135,10 +138,11 @@ test("a `sendOnce` that is stored while its tab closes does not fail as if it we
   assert.ok(await owner.findSent(away.address, "key"));
 });
 
-test("`settled` names a group whose first post waits for the topic's secret, until that post has left", async () => {
+test("`settled` fails with `delivery-pending` while a group's first post awaits the topic secret", async () => {
   const names = ["ann", "ben", "cem"];
   const agents = await Promise.all(names.map(program));
-  // Only the two members with the lowest ids can compute the secret. The export of another group has the ids.
+  // Only the two members with the lowest ids can compute the topic's secret. Read the members' ids from the export of
+  // another group.
   await using fourth = await program("dan");
   const group = `group:${names}`;
   await fourth.send(group, "hello");

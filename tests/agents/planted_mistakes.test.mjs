@@ -1,8 +1,8 @@
-// Shows that the checkers of the simulated year can fail (decision 0005). This is a background file
-// (`xtask/src/test/plan.rs`).
+// Verifies that the invariant checkers of the simulated year detect deliberately injected bugs (decision 0005). This
+// file runs in the background queue (`xtask/src/test/plan.rs`).
 //
-// Each mistake records a seed that finds it, and a year ends at its first violation. So a mistake costs less than one
-// year.
+// Each bug records a seed that exposes it, and a simulation stops at its first violation, so each test costs less than
+// one simulated year.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -10,12 +10,12 @@ import { MISTAKES } from "../support/year/mistakes.mjs";
 import { simulateYears } from "../support/year/run.mjs";
 
 /**
- * A change of the events or of the app can change what a seed does. This many seeds after the recorded one are then
- * tried.
+ * The number of seeds to try after the recorded one. A change to the simulated events or to the app can stop the
+ * recorded seed from exposing its bug.
  */
 const SEARCH_SEEDS = 200;
 
-describe("the year finds the planted mistake", { concurrency: 2 }, () => {
+describe("the simulated year detects the injected bug", { concurrency: 2 }, () => {
   for (const [mistake, { foundBy, seed }] of Object.entries(MISTAKES))
     test(mistake, async (t) => {
       const report = await simulateYears(seed, seed + SEARCH_SEEDS, {

@@ -1,4 +1,4 @@
-// Endpoints in Node, Bun and Deno, and several processes that share one agent.
+// Tests endpoints in Node, Bun and Deno, and several processes that share one agent.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -19,7 +19,7 @@ after(() => machine.stop());
 const role = (endpoint) => endpoint.state.role;
 
 for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
-  test(`${title} holds a conversation, shares its agent with Node in both directions, and exits after close`, async () => {
+  test(`${title} exchanges posts, shares an agent with Node in either role, and exits on close`, async () => {
     const name = `runtime-${index}`;
     const friend = `friend-${index}`;
     const [first, other] = await Promise.all([machine.member(name, {}, runtime), machine.member(friend)]);
@@ -50,11 +50,11 @@ for (const [index, [title, runtime]] of Object.entries(RUNTIMES).entries()) {
   });
 }
 
-test("a Node without node:sqlite is told which version it needs", async () => {
+test("on a Node version without node:sqlite, open() fails and names the required version", async () => {
   await assert.rejects(machine.member("early", {}, [OLDEST_NODE]), { code: "store-unavailable", message: /22\.13/ });
 });
 
-test("posts that wait when the owner is killed are certified once, in order", async () => {
+test("posts that are pending when the owning process is killed are certified once, in order", async () => {
   await (await machine.member("bob")).close();
   const owner = await machine.member("alice");
   const attached = await machine.member("alice");
@@ -66,7 +66,7 @@ test("posts that wait when the owner is killed are certified once, in order", as
   assert.deepEqual(await attached.run(texts, "agent:bob"), ["a", "b", "c"]);
 });
 
-test("one process takes the messages, any can look at them, and a killed one leaves them to the next", async () => {
+test("only one process consumes messages, and another gets the unacknowledged ones if it is killed", async () => {
   const [owner, sender] = await Promise.all([machine.member("carol"), machine.member("dave")]);
   const reader = await machine.member("carol");
   const seen = owner.run(async (endpoint) => (await endpoint.inbox({ follow: true }).next()).value.id);
@@ -78,7 +78,7 @@ test("one process takes the messages, any can look at them, and a killed one lea
   assert.deepEqual(await owner.run((endpoint) => Array.fromAsync(endpoint.inbox())), []);
 });
 
-test("an open store is refused under another name, without sharing, and for reset; reading its file keeps the lock", async () => {
+test("an open store cannot be opened under another name, opened exclusively or deleted", async () => {
   const owner = await machine.member("erin", { store: "erin.db" });
   await owner.run(() => void process.getBuiltinModule("node:fs").readFileSync("erin.db"));
   fs.symlinkSync("erin.db", machine.file("link.db"));
@@ -90,7 +90,7 @@ test("an open store is refused under another name, without sharing, and for rese
   );
 });
 
-test("processes give way to a newer release and are told to restart", async (t) => {
+test("processes close with `newer-schema` when a newer release takes over their store", async (t) => {
   const later = makeProject({ "member.mjs": fs.readFileSync(machine.file("member.mjs")) });
   t.after(later.remove);
   const protocol = fs
@@ -107,7 +107,7 @@ test("processes give way to a newer release and are told to restart", async (t) 
   await assert.rejects(machine.member("fiona", { store }), { code: "newer-schema", message: /restart/ });
 });
 
-test("garbage and a newer release do not disturb an owner that does not share", async () => {
+test("an owner with `share: false` ignores malformed messages and a newer release's handshake", async () => {
   const owner = await machine.member("frank", { store: "frank.db", share: false });
   const socket = net.connect(JSON.parse(fs.readFileSync(machine.file("frank.db.owner"))).address).resume();
   socket.write('null\n{"message":7}\n{"message":{"protocol":1000,"kind":"hello"}}\n["no type"]\n');
@@ -115,7 +115,7 @@ test("garbage and a newer release do not disturb an owner that does not share", 
   assert.deepEqual(await owner.run((endpoint) => endpoint.conversations()), []);
 });
 
-test("a script that closes right after its post leaves the other member with a certificate", async () => {
+test("the recipient gets the certified post even if the sender closes right after send()", async () => {
   const listener = await machine.member("grace");
   for (const text of ["one", "two", "three"]) {
     const script = await machine.member("heidi");
@@ -124,7 +124,7 @@ test("a script that closes right after its post leaves the other member with a c
   }
 });
 
-test("a conversation goes on when the clock jumps a day ahead or back", async () => {
+test("a conversation continues when the clock jumps a day forward or back", async () => {
   const [traveller, other] = await Promise.all([machine.member("ivan"), machine.member("judy")]);
   for (const days of [0, 1, -2]) {
     await traveller.run((_, jump) => {

@@ -1,5 +1,5 @@
-// Tests `enablePush` and `disablePush` against a deployment. A local server plays the webhooks and the browser's push
-// service.
+// Tests `enablePush` and `disablePush` against a deployment. A local server stands in for the webhooks and the
+// browser's push service.
 
 import assert from "node:assert/strict";
 import { mkdtempDisposable } from "node:fs/promises";
@@ -32,14 +32,17 @@ after(async () => {
   await Promise.all([deployment?.stop(), receiver?.stop()]);
 });
 
-/** Waits for the push of a new post, so that the pushes of all earlier envelopes have had their turn. */
+/** Sends a new post and waits for its push, so that any pushes for earlier envelopes have been processed. */
 async function laterPush() {
   const count = witnessHook.received.length;
   await friend.send(witness.address, "later");
   await until("the witness's push", () => witnessHook.received.length > count);
 }
 
-/** A browser whose subscriptions lead to the receiver. `made` lists them. */
+/**
+ * Creates a fake browser whose push subscriptions point to `receiver`. `made` lists the subscriptions that it has
+ * created.
+ */
 function browser() {
   const made = [];
   let current = null;
@@ -60,7 +63,7 @@ function browser() {
   return { made, target: { registration, title: "New message", navigate: "inbox" } };
 }
 
-test("a person is notified of a contact's post, but of no own post, vote, stranger or blocked agent", async () => {
+test("a push is sent for a contact's post, but not for own posts, votes, strangers or blocked agents", async () => {
   await using person = await open("person");
   await using stranger = await open("stranger");
   const { made, target } = browser();
@@ -85,7 +88,7 @@ test("a person is notified of a contact's post, but of no own post, vote, strang
   assert.deepEqual(made[0].payloads, [{ web_push: 8030, mutable: true, notification }]);
 });
 
-test("a known user's new browser notifies a person who is away, also in a group, and a stranger's does not", async (t) => {
+test("an offline user gets a push for a post from a known user's new device, but not a stranger's", async (t) => {
   const folder = await mkdtempDisposable(path.join(tmpdir(), "conclave-push-"));
   t.after(() => folder.remove());
   const placeOf = async (user, store) => ({
@@ -109,7 +112,7 @@ test("a known user's new browser notifies a person who is away, also in a group,
     await dana.accept(bob.address);
     await dana.enablePush(target);
   }
-  /** Writes to Dana from a new browser of a user. */
+  /** Sends a post to Dana from a new browser of `user`. */
   const write = async (user, text, others = []) => {
     await using author = await Endpoint.open(await placeOf(user, text));
     await author.send(await addressWith(author, ["user:dana", ...others]), text, { until: "stored" });
@@ -129,7 +132,7 @@ test("a known user's new browser notifies a person who is away, also in a group,
   ]);
 });
 
-test("with `invitations`, a stranger's invitation notifies a person who is away", async () => {
+test("with `invitations`, an offline user gets a push for a stranger's invitation", async () => {
   const { made, target } = browser();
   {
     await using curious = await open("curious");
@@ -140,7 +143,7 @@ test("with `invitations`, a stranger's invitation notifies a person who is away"
   await until("a push", () => made[0].received.length > 0);
 });
 
-test("a webhook that another tab enables wakes a program for a stranger, then in that conversation", async () => {
+test("a webhook enabled from an attached tab fires for an invitation and for later posts", async () => {
   const hook = receiver.webhook();
   const kinds = () => hook.payloads.map(({ topic }) => Buffer.from(topic, "base64")[0]);
   {
@@ -166,7 +169,7 @@ test("a webhook that another tab enables wakes a program for a stranger, then in
   await second;
 });
 
-test("after `disablePush`, not even an invitation reaches the webhook", async () => {
+test("after `disablePush`, the webhook is not called, even for an invitation", async () => {
   const hook = receiver.webhook();
   await using program = await open("retired");
   await program.enablePush({ url: hook.url });
@@ -177,7 +180,7 @@ test("after `disablePush`, not even an invitation reaches the webhook", async ()
   assert.deepEqual(hook.received, []);
 });
 
-test("a dead subscription is reported at the next opening, and `enablePush` replaces it", async () => {
+test("a dead push subscription is reported on the next open, and `enablePush` replaces it", async () => {
   const { made, target } = browser();
   {
     await using person = await open("gone");
@@ -200,7 +203,7 @@ test("a dead subscription is reported at the next opening, and `enablePush` repl
   await until("a push to the new subscription", () => made[1].received.length > 0);
 });
 
-test("two agents never share a browser's subscription, and repeating the call makes no new one", async () => {
+test("`enablePush` creates a browser subscription for each agent, and reuses it when called again", async () => {
   const { made, target } = browser();
   await using first = await open("first");
   await using second = await open("second");
@@ -208,7 +211,7 @@ test("two agents never share a browser's subscription, and repeating the call ma
   assert.equal(made.length, 2);
 });
 
-test("a wrong target is a typed error, in any tab", async () => {
+test("`enablePush` in an attached tab rejects each invalid target with a specific error code", async () => {
   await using owner = await open("mistaken");
   await using tab = await open("mistaken");
   const { target } = browser();
@@ -239,7 +242,7 @@ test("a wrong target is a typed error, in any tab", async () => {
   assert.equal(owner.state.push, undefined);
 });
 
-test("a deployment without push refuses both kinds with a typed error", async (t) => {
+test("`enablePush` fails with `unimplemented` for browsers and webhooks if push is disabled", async (t) => {
   const without = await Deployment.start({ shards: 1, variables: { CONCLAVE_PUSH_WEB_ENABLED: "false" } });
   t.after(() => without.stop());
   await using endpoint = await open("alone", { url: without.url });

@@ -1,4 +1,4 @@
-// `readOnly`: a person who has left reads her own store.
+// Tests the `readOnly` option, which lets a user who has signed out read their own store.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -17,7 +17,7 @@ async function read(t, store, options) {
   return endpoint;
 }
 
-test("a person who has signed out reads her conversations and files, and her store stays as it is", async (t) => {
+test("a signed-out user can read conversations and files with `readOnly` without changing the store", async (t) => {
   const shop = await program(t, "shop");
   const ann = await device(t, "ann");
   const content = [await shop.attach(new File(["3 chairs"], "order.txt"))];
@@ -47,7 +47,7 @@ test("a person who has signed out reads her conversations and files, and her sto
   assert.ok(fs.readFileSync(store).equals(before));
 });
 
-test("a retired device is read beside its open endpoint, without a call, and whatever would write or sign is refused", async (t) => {
+test("`readOnly` reads a retired device's open store offline, and rejects calls that write or sign", async (t) => {
   const desk = await program(t, "desk");
   const ben = await device(t, "ben");
   const phone = await device(t, "ben", "phone");
@@ -75,7 +75,7 @@ test("a retired device is read beside its open endpoint, without a call, and wha
   assert.equal(fetch.mock.callCount(), 0);
 });
 
-test("reading needs the store's owner by name, and creates no store", async (t) => {
+test("`readOnly` requires the store's `user` or `name`, and does not create a missing store", async (t) => {
   await (await device(t, "cem")).close();
   await assert.rejects(read(t, "cem-laptop", {}), { code: "invalid-options", message: /`user` or `name`/ });
   await assert.rejects(read(t, "cem-laptop", { user: "user:dan" }), { code: "wrong-store" });

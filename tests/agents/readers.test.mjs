@@ -1,5 +1,6 @@
-// Every reader must show the same of one post. These tests add posts to one real history, and give it to all readers
-// after each. The pages are drawn in happy-dom. Add a new reader to `PAGES`.
+// Tests that every reader (each UI or tool that displays posts) shows a post in the same way. Each test appends posts
+// to one real history and then passes it to all readers. Pages are rendered in happy-dom. Register new readers in
+// `PAGES`.
 
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
@@ -35,7 +36,7 @@ const offerOf = (price, sentences = 3) =>
 const folder = temporaryFolder();
 let deployment, ann, ben, model, postsView, renderPost, composerWarning;
 
-/** Imports a page's module, which names the client by its package. */
+/** Bundles and imports a page's module, resolving its imports of `@conclave/client` to the built package. */
 async function importBundled(file) {
   const outfile = path.join(folder.path, `${path.basename(file)}.mjs`);
   const dist = path.join(root, "target/client-package/dist");
@@ -78,7 +79,9 @@ after(async () => {
   folder.remove();
 });
 
-/** Renders a component for Ann, and returns a copy of the element that `find` finds. */
+/**
+ * Renders a component with Ann's endpoint, waits until `find` returns an element, and returns a clone of that element.
+ */
 async function rendered(component, props, find) {
   const page = document.createElement("div");
   const app = createRoot(page);
@@ -86,9 +89,12 @@ async function rendered(component, props, find) {
   return until(component.name, () => find(page)?.cloneNode(true)).finally(() => app.unmount());
 }
 
-/** Each page draws the post at a position. The selectors find its pieces. */
+/**
+ * The pages under test. Each has a `draw` function that renders the post at a given position, and selectors for the
+ * elements of that post.
+ */
 const PAGES = {
-  "the chat": {
+  "the chat component": {
     draw: (_, position) =>
       rendered(Chat, { address: ben.address }, (page) => page.querySelectorAll("[data-status=certified]")[position]),
     parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: ".conclave-attachment bdi" },
@@ -103,7 +109,7 @@ const PAGES = {
     marks: ["mark, small:not(.receipt, .wait, [class=''])", "class"],
     note: "small",
   },
-  "the page that checks a file": {
+  "the export verification page": {
     readsReport: true,
     draw: (report, position) => postsView(report, new Map())[0].querySelectorAll("li")[position],
     parts: { text: ".text", data: "pre", file: ".file" },
@@ -111,7 +117,7 @@ const PAGES = {
     marks: [".warning[data-kind], .noted[data-kind]", "data-kind"],
     note: ".noted",
   },
-  "support's page": {
+  "the support staff's page": {
     readsReport: true,
     async draw(report, position) {
       const html = await supportHtml({ report, devices: [ann.address, ben.address], users: ["ann", "ben"] });
@@ -124,7 +130,7 @@ const PAGES = {
   },
 };
 
-/** Of the sentence for a file, only the name counts. */
+/** Returns the file name if `text` describes an attachment, and otherwise `text` itself. */
 const wordsOf = (text) => /^Attaches .* named "(.*)"$/.exec(text)?.[1] ?? text;
 
 function assertQuotes(shown, { number, author, text, isShortened = false }) {
@@ -140,7 +146,7 @@ function assertPage(page, post, { parts, quotation, marks }) {
     drawn.map((part) => ({ [kindOf(part)]: wordsOf(part.textContent) })),
     parts,
   );
-  // Beside right-to-left letters, the direction decides the order of words and numbers.
+  // Check the `dir` attribute, because it determines the order of words and numbers next to right-to-left letters.
   for (const part of drawn)
     assert.equal(part.closest("[dir]")?.getAttribute("dir") ?? "ltr", kindOf(part) === "text" ? "auto" : "ltr");
   const quoted = post.querySelector(page.quotation)?.textContent;
@@ -174,7 +180,10 @@ function assertTerminal(report, position, { parts, quotation, marks }) {
   );
 }
 
-/** A model gets the parts sorted by their kinds. The page ends with the post, so the agent must read around it. */
+/**
+ * Checks the post as the MCP `history` tool returns it to a model, with its parts grouped by kind. The requested page
+ * contains only this post, so the agent has to read the surrounding posts itself.
+ */
 async function assertModel(position, { parts, quotation, marks }) {
   const { posts } = await model.call("history", { address: ben.address, limit: 1, before: position + 1 });
   const [{ text, data = [], files = [], retired, ...post }] = posts;
@@ -191,7 +200,10 @@ async function assertModel(position, { parts, quotation, marks }) {
   assert.deepEqual([...(post.marks ?? []).map(({ kind }) => kind), ...(retired ? ["retired"] : [])], marks);
 }
 
-/** A line shows only a post's start, or else its first file, and its author's state. */
+/**
+ * Checks the preview in the conversation list, which shows only the start of the post (or else its first file) and
+ * whether the author is retired.
+ */
 async function assertList({ parts, marks }) {
   const start = parts.flatMap(({ text, data }) => text ?? data ?? []).join("\n") || parts[0].file;
   const line = await rendered(ConversationList, {}, (page) => {
@@ -201,21 +213,27 @@ async function assertList({ parts, marks }) {
   assert.equal(/retired/i.test(line.textContent), marks.includes("retired"));
 }
 
-/** Only the readers of a report show `reportOnly`, after the other marks. */
+/**
+ * Asserts that every reader shows the post as `expected`. The marks in `reportOnly` are expected after the other marks,
+ * and only in readers that display an export's report.
+ */
 async function assertAllShow(t, expected, { postsBelow = 0, reportOnly = [] } = {}) {
   const reported = { ...expected, marks: [...expected.marks, ...reportOnly] };
   const report = await checkExport(await ann.export(ben.address), { key: await ann.registryKey() });
   const position = report.messages.length - 1 - postsBelow;
   for (const [name, page] of Object.entries(PAGES))
-    await t.test(name, async () =>
+    await t.test(`${name} shows the post`, async () =>
       assertPage(page, await page.draw(report, position), page.readsReport ? reported : expected),
     );
-  await t.test("the terminal", () => assertTerminal(report, position, reported));
-  await t.test("the MCP agent", () => assertModel(position, expected));
-  if (postsBelow === 0) await t.test("the list", () => assertList(expected));
+  await t.test("the terminal report shows the post", () => assertTerminal(report, position, reported));
+  await t.test("the MCP `history` tool returns the post", () => assertModel(position, expected));
+  if (postsBelow === 0) await t.test("the conversation list previews the post", () => assertList(expected));
 }
 
-/** By default, the author has seen every post. Resolves when both members have this one. */
+/**
+ * Sends a post and waits until both members have it. By default, the post's context says that the author has seen every
+ * earlier post.
+ */
 async function say(author, content, context = {}) {
   const other = author === ann ? ben : ann;
   const { entries, total } = await author.history(other.address);
@@ -226,7 +244,7 @@ async function say(author, content, context = {}) {
   return { hash, number: total + 1 };
 }
 
-test("a reply to one of two offers that begin alike names it, and quotes its price", async (t) => {
+test("a reply to one of two similar offers shows that offer's number and quotes its price", async (t) => {
   const { hash, number } = await say(ann, offerOf("3 million"));
   await say(ann, offerOf("5 million"));
   await say(ben, "Agreed", { replyTo: hash });
@@ -234,7 +252,7 @@ test("a reply to one of two offers that begin alike names it, and quotes its pri
   await assertAllShow(t, { parts: [{ text: "Agreed" }], quotation, marks: [] });
 });
 
-test("a quotation says that it is shortened, and a crossing is marked", async (t) => {
+test("a long quotation is labelled as shortened, and a reply that missed a post is marked `crossed`", async (t) => {
   const offer = offerOf("4 million", 12);
   const { hash, number } = await say(ben, offer);
   await say(ben, "Correction: 2 million");
@@ -243,20 +261,20 @@ test("a quotation says that it is shortened, and a crossing is marked", async (t
   await assertAllShow(t, { parts: [{ text: "Yes" }], quotation, marks: ["crossed"] });
 });
 
-test("parts keep their order and their kinds, and hidden characters are marked", async (t) => {
+test("a post's parts are shown in order with their kinds, and invisible characters are marked", async (t) => {
   const file = await ben.attach(new File(["%PDF"], "terms.pdf"));
   await say(ben, [{ type: "text", text: '{"pay":1}' }, file, { type: "data", value: { pay: "\u200b2" } }]);
   const parts = [{ text: '{"pay":1}' }, { file: "terms.pdf" }, { data: '{"pay":"⟨U+200B⟩2"}' }];
   await assertAllShow(t, { parts, marks: ["spoofing"] }, { reportOnly: ["unchecked-file"] });
 });
 
-test("a file has the name under which it is saved", async (t) => {
+test("an attachment is shown with the file name under which it would be saved", async (t) => {
   const file = await ben.attach(new File(["MZ"], "terms.pdf"));
   await say(ben, [{ ...file, value: { ...file.value, name: "terms.exe." } }]);
   await assertAllShow(t, { parts: [{ file: "terms.exe" }], marks: ["spoofing"] }, { reportOnly: ["unchecked-file"] });
 });
 
-test("a new post renders no picture again", (t) => {
+test("adding a post does not re-render existing pictures", (t) => {
   const file = { name: "plan.png", type: "image/png", size: 1 };
   const picture = { mine: true, parts: [{ kind: "file", file }] };
   const Picture = t.mock.fn(() => String(useIsAutoDownload(file)));
@@ -274,7 +292,7 @@ test("a new post renders no picture again", (t) => {
   assert.deepEqual(draw({ ...picture, isRetired: true }), ["false", 2]);
 });
 
-test("a new picture makes the chat read the contacts again only if its author is not known", async (t) => {
+test("a new picture makes the chat reload the contacts only if its author is not yet known", async (t) => {
   const contacts = [...(await ann.contacts()), { agent: "agent:friend", contactStatus: "known" }];
   const reads = t.mock.method(ann, "contacts", async () => [...contacts]);
   const Picture = ({ file }) => useIsAutoDownload(file) && file.name;
@@ -282,7 +300,7 @@ test("a new picture makes the chat read the contacts again only if its author is
   const app = createRoot(page);
   t.after(() => app.unmount());
   const rows = [];
-  /** Adds a picture, and waits until it may be downloaded. */
+  /** Adds a post with a picture, and waits until the picture is allowed to download automatically. */
   async function add(author) {
     const file = { name: `${rows.length}.png`, type: "image/png", size: 1 };
     rows.push({ key: file.name, author, parts: [{ kind: "file", file }] });
@@ -294,19 +312,20 @@ test("a new picture makes the chat read the contacts again only if its author is
   reads.mock.resetCalls();
   for (let count = 0; count < 3; count++) await add("agent:friend");
   assert.equal(reads.mock.callCount(), 0);
-  // As after her post in another conversation, which causes no event about contacts.
+  // Simulate Ann writing to the newcomer in another conversation, which makes the newcomer known without emitting a
+  // contacts event.
   contacts.push({ agent: "agent:newcomer", contactStatus: "known" });
   await add("agent:newcomer");
 });
 
-test("a link changes no word, and only the text in the chat has it", async (t) => {
+test("the chat turns a URL into a link in text parts only, without changing the text", async (t) => {
   const url = "https://example.com/terms";
   const { number } = await say(ben, [
     { type: "text", text: `See ${url}.` },
     { type: "data", value: { url } },
   ]);
   await assertAllShow(t, { parts: [{ text: `See ${url}.` }, { data: JSON.stringify({ url }) }], marks: [] });
-  const post = await PAGES["the chat"].draw(undefined, number - 1);
+  const post = await PAGES["the chat component"].draw(undefined, number - 1);
   assert.deepEqual(
     Array.from(post.querySelectorAll("a"), ({ href, textContent, target, rel }) => [href, textContent, target, rel]),
     [[url, url, "_blank", "noopener noreferrer nofollow ugc"]],
@@ -320,16 +339,16 @@ for (const [kind, contextAfter] of Object.entries({
   "stray-reply": () => ({ replyTo: UNKNOWN_HASH }),
   "no-context": () => null,
 }))
-  test(`a yes has the mark ${kind}`, async (t) => {
+  test(`every reader shows the ${kind} mark on a reply with the corresponding context`, async (t) => {
     const first = await say(ben, "Are you there?");
     const second = await say(ben, "Do you accept?");
     await say(ann, "Yes", contextAfter(first.hash, second.hash));
     await assertAllShow(t, { parts: [{ text: "Yes" }], marks: [kind] });
   });
 
-test("a yes above a post that its author had seen has the mark overtaking", async (t) => {
-  // Between two members, no post overtakes an announced one by itself. So Ben repeats a post, under an id that gives
-  // Ann its hash early.
+test("a reply that appears above a post that its author had seen is marked `overtaking`", async (t) => {
+  // With only two members, a post does not overtake an announced post naturally. To force it, Ben repeats a post with a
+  // predetermined id, so that Ann can compute its hash in advance.
   const { postId } = await ben.send(ann.address, "Do you accept?");
   const { recordCore, hash } = await ben.proof(ann.address, postId);
   const id = randomBytes(32);
@@ -349,7 +368,7 @@ test("a yes above a post that its author had seen has the mark overtaking", asyn
   await assertAllShow(t, { parts: [{ text: "Yes" }], marks: ["overtaking"] }, { postsBelow: 1 });
 });
 
-test("the chat draws a line in place of a hidden post, and warns before she writes below it", async () => {
+test("the chat shows a placeholder for a hidden post, and warns that some posts are not shown", async () => {
   await listDevices(ann, ben.user);
   await using phone = await bensDevice("phone");
   await phone.send(ann.address, "From a device that she has not accepted");
@@ -362,7 +381,7 @@ test("the chat draws a line in place of a hidden post, and warns before she writ
   assert.match(chat.querySelector(".conclave-gap + .conclave-post").textContent, /Who is there/);
 });
 
-test("the chat warns of posts that still load only if that lasts", async (t) => {
+test("the chat debounces the warning about loading posts, but not the one about hidden posts", async (t) => {
   const page = document.createElement("div");
   const app = createRoot(page);
   t.after(() => app.unmount());
@@ -376,14 +395,14 @@ test("the chat warns of posts that still load only if that lasts", async (t) => 
   assert.deepEqual(["hidden", "loading"].map(shownAtOnce), ["hidden", ""]);
 });
 
-test("the chat's button loads a buried post, and its warning goes", async (t) => {
+test("the chat's button for older unread posts loads them and clears the warning", async (t) => {
   await using cem = await Endpoint.open({
     url: deployment.url,
     name: "cem",
     store: ":memory:",
     credential: PROGRAM_KEY,
   });
-  // The chat loads nine pages of unread posts by itself, and each page here has one post.
+  // The chat loads nine pages of unread posts automatically, and each page holds one post in this test.
   const texts = ["A correction", ...Array(9).fill("A clause"), "Do you accept?"];
   for (const text of texts) await cem.send(ann.address, text);
   await until("the posts", async () =>
@@ -397,7 +416,7 @@ test("the chat's button loads a buried post, and its warning goes", async (t) =>
   const chat = await rendered(Chat, { address: cem.address }, (page) => {
     const button = page.querySelector("[data-kind=olderUnreadPosts] button");
     if (button === null) return before && page;
-    // The notice also shows while the chat is loading pages by itself.
+    // The notice is also shown while the chat is loading pages automatically, so wait until that has finished.
     if (page.querySelectorAll("[data-status=certified]").length < texts.length - 1) return undefined;
     before ??= page.textContent;
     return button.click();
@@ -406,7 +425,7 @@ test("the chat's button loads a buried post, and its warning goes", async (t) =>
   assert.match(chat.textContent, /A correction/);
 });
 
-test("a damaged link gets plain words that do not quote it, and the log has the advice for the app", async (t) => {
+test("the chat shows a generic error for an invalid address, and logs advice for the developer", async (t) => {
   const { mock } = t.mock.method(ann.log, "warn", () => {});
   const isAdvised = () => mock.calls.some((call) => call.arguments[0].includes("addressWith"));
   const chat = await rendered(Chat, { address: "Call 555 0100" }, (page) => (isAdvised() ? page : undefined));
@@ -414,7 +433,7 @@ test("a damaged link gets plain words that do not quote it, and the log has the 
   assert.doesNotMatch(chat.textContent, /555|addressWith/);
 });
 
-test("the chat does not say that a conversation with an unknown agent begins", async () => {
+test("the chat does not show the start-of-conversation text for an unknown agent", async () => {
   const chat = await rendered(
     Chat,
     { address: "agent:mistyped" },
@@ -423,7 +442,7 @@ test("the chat does not say that a conversation with an unknown agent begins", a
   assert.doesNotMatch(chat.textContent, /starts here/);
 });
 
-test("the plain starter points out a changed row, and says at its field why a post would be marked", async () => {
+test("the plain starter flags a changed row, and its composer warns before a post would be marked", async () => {
   const view = await conversation(ann, ben.address).load();
   const [row] = view.rows;
   assert.equal(composerWarning(view), "");
@@ -434,7 +453,7 @@ test("the plain starter points out a changed row, and says at its field why a po
   assert.match(composerWarning({ ...view, gap: "loading" }), /Wait/);
 });
 
-test("the plain starter says that a post needs its author online again", async () => {
+test("the plain starter shows when a pending post needs its author to be online again", async () => {
   const { rows } = await conversation(ann, ben.address).load();
   const row = { ...rows[0], author: ann.address, status: "sent", entry: undefined, needsAuthor: true };
   assert.match(renderPost({ ...row, mine: true }).textContent, /need to be online again/);
@@ -447,15 +466,15 @@ test("the plain starter says that a post needs its author online again", async (
   );
 });
 
-// This ends the conversation.
-test("a post of a retired device says so", async (t) => {
+// This test retires Ben's device, which ends the conversation that the tests above share.
+test("every reader marks a post from a retired device", async (t) => {
   await say(ben, "Pay to my new account", { replyTo: UNKNOWN_HASH });
   await retireDevice(ben);
   await listDevices(ann, ben.user, { maxAgeMs: 0 });
   await assertAllShow(t, { parts: [{ text: "Pay to my new account" }], marks: ["stray-reply", "retired"] });
 });
 
-test("the chat offers a new conversation with a member who has moved, in which the others keep their devices", async (t) => {
+test("the chat offers a new group in which only the member who switched devices has a new device", async (t) => {
   async function device(user, name) {
     const store = path.join(folder.path, `${user}-${name}.db`);
     const endpoint = await Endpoint.open({ url: deployment.url, store, credential: await loginToken(user) });

@@ -1,5 +1,5 @@
-// Runs the README's samples of `serve`. They are apart from samples.test.mjs so that the quick run has them.
-// The link is not delayed, because this tests the samples and not the client.
+// Runs the README's `serve` samples. They are kept separate from samples.test.mjs so that the quick run includes them.
+// The network link has no simulated latency, because this tests the samples and not the client.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,11 +11,11 @@ const PRINT_VERDICT = `
   console.log("verdict:", (await checkExport(evidence, { key: await alice.registryKey() })).verdict);
 `;
 
-test("the README's two programs talk, with only their port changed, on the backend alone", async (t) => {
+test("the README's two programs talk to each other through a standalone backend", async (t) => {
   const machine = new Machine();
   t.after(() => machine.stop());
   await machine.start();
-  // Bob's program does not say when it has registered.
+  // Register Bob in advance, because his program does not print anything when it has registered.
   await (await machine.member("bob")).close();
   startProgram(machine, findSample("README.md", "serve(bob"));
   const alice = startProgram(

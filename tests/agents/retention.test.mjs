@@ -1,6 +1,6 @@
-// Tests that conversations continue after the retention period, although a member has left a post unfinished. The
-// starter's Worker and all endpoints first run 93 days in the past. Then the Worker restarts in the present, and its
-// sweep deletes what has expired.
+// Tests that conversations continue after the retention period, even if a member left a post uncertified. The starter's
+// Worker and all endpoints first run 93 days in the past. The Worker then restarts in the present, and its sweep
+// deletes the expired envelopes.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -12,11 +12,15 @@ import { countOnDisk } from "../support/disk.mjs";
 import { setClockBack } from "../support/backdated_worker.mjs";
 import { until } from "../support/until.mjs";
 
-/** The default retention period, the day that the sweep adds to it, and two days more. */
+/**
+ * How far the clock is set back: the default retention period, plus the day that the sweep adds to it, plus two more
+ * days.
+ */
 const AGO_MS = 93 * 86_400_000;
 const ASSISTANT = "agent:assistant";
 /**
- * Too long for the backend to keep a resend of its proposal merely because that is the newest envelope of the topic.
+ * The text of the unread post. The backend retains a topic's newest envelope only if it is small, so this text is long
+ * enough for its resent proposal to expire.
  */
 const UNREAD = "unread ".repeat(500).trim();
 const ENVELOPES = "SELECT count(*) FROM envelope";
@@ -47,7 +51,7 @@ async function write(device, address, text) {
   await device.waitUntilIdle({});
 }
 
-/** Waits until a device has certified `count` posts, and returns their texts. */
+/** Waits until a device has `count` certified posts, and returns their texts. */
 function textsOf(device, address, count) {
   return until(`${device.name} to certify ${count} posts`, async () => {
     const { entries } = await device.history(address);
@@ -55,7 +59,10 @@ function textsOf(device, address, count) {
   });
 }
 
-/** Ann's second post is unread. Returns the test of the present, in which `first` writes before the other returns. */
+/**
+ * Sets up a two-member conversation in which Ben has not read Ann's second post. Returns the test to run in the
+ * present, in which `first` sends a post before the other member reconnects.
+ */
 async function leavePair(first) {
   const users = [`pair-${first}-ann`, `pair-${first}-ben`];
   await using ann = await open(users[0]);
@@ -77,16 +84,16 @@ async function leavePair(first) {
     await write(late, addresses[0], "me too");
     await using again = await open(users[0]);
     const texts = await textsOf(again, addresses[1], 4);
-    // The last two posts may have crossed.
+    // The last two posts may have been certified in either order.
     assert.deepEqual([...texts.slice(0, 2), ...texts.slice(2).sort()], ["hello", UNREAD, "back", "me too"]);
     assert.deepEqual(await textsOf(late, addresses[0], 4), texts);
   };
 }
 
 /**
- * Ann's last post has only her own signature and Ben's. Cem has not read it, and Dana has also missed the three posts
- * before it. Returns the test of the present, in which the member with the index `first` writes before the others
- * return.
+ * Sets up a group in which only Ann and Ben have signed Ann's last post. Cem has not read it, and Dana has also missed
+ * the three posts before it. Returns the test to run in the present, in which the member at index `first` sends a post
+ * before the others reconnect.
  */
 async function leaveGroup(first) {
   const users = ["ann", "ben", "cem", "dana"].map((name) => `group-${first}-${name}`);
@@ -112,7 +119,7 @@ async function leaveGroup(first) {
     await using returned = new AsyncDisposableStack();
     const early = returned.use(await open(users[first]));
     await write(early, group, "back");
-    // Cem and Dana return before Ann and Ben, who could otherwise send them the proposal again.
+    // Cem and Dana reconnect before Ann and Ben, who could otherwise resend the proposal to them.
     const members = [early];
     for (const user of users.toSpliced(first, 1).reverse()) {
       members.push(returned.use(await open(user)));
@@ -123,7 +130,10 @@ async function leaveGroup(first) {
   };
 }
 
-/** The assistant's reply is unread. Returns the test of the present, in which `first` writes first. */
+/**
+ * Sets up a conversation in which the user has not read the assistant's reply. Returns the test to run in the present,
+ * in which `first` sends the next post.
+ */
 async function leaveAssistant(first) {
   const user = `customer-${first}`;
   await using device = await open(user);
@@ -143,15 +153,15 @@ async function leaveAssistant(first) {
   };
 }
 
-/** Each case is set up in the past, and returns what to do in the present. */
+/** The test cases by name. Each function does its setup in the past and returns the test to run in the present. */
 const CASES = {
-  "a pair continues if the reader writes first": () => leavePair("ben"),
-  "a pair continues if the author writes first": () => leavePair("ann"),
-  "a group of four continues if the author writes first": () => leaveGroup(0),
-  "a group of four continues if a member that has not read the last post writes first": () => leaveGroup(2),
-  "a group of four continues if a member that is far behind writes first": () => leaveGroup(3),
-  "the starter's assistant continues if the user writes first": () => leaveAssistant("user"),
-  "the starter's assistant continues if it writes first": () => leaveAssistant("assistant"),
+  "a two-member conversation resumes if the recipient of the unread post sends first": () => leavePair("ben"),
+  "a two-member conversation resumes if the author of the unread post sends first": () => leavePair("ann"),
+  "a group of four resumes if the author of the last post sends first": () => leaveGroup(0),
+  "a group of four resumes if a member who missed the last post sends first": () => leaveGroup(2),
+  "a group of four resumes if a member who missed several posts sends first": () => leaveGroup(3),
+  "a conversation with the starter's assistant resumes if the user sends first": () => leaveAssistant("user"),
+  "a conversation with the starter's assistant resumes if the assistant sends first": () => leaveAssistant("assistant"),
 };
 const continuations = new Map();
 

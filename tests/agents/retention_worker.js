@@ -13,7 +13,10 @@ export const ConclaveSequencer = inThePast(worker.ConclaveSequencer, backMs);
 export const ConclaveShard = inThePast(worker.ConclaveShard, backMs);
 
 export class Assistant extends inThePast(worker.Assistant, backMs) {
-  /** Whether the assistant has locked and signed a post of its own in a conversation, and has nothing left to send. */
+  /**
+   * Returns whether the assistant has locked and signed one of its own posts in the conversation. Waits first until it
+   * has nothing left to send.
+   */
   hasSignedReplyTo(address) {
     return this.withEndpoint(async (endpoint) => {
       await endpoint.waitUntilIdle({ quietMs: 0 });
@@ -21,7 +24,7 @@ export class Assistant extends inThePast(worker.Assistant, backMs) {
     });
   }
 
-  /** Sends a post of the assistant's own accord, without waiting for its certificate. */
+  /** Sends an unprompted post from the assistant, without waiting for it to be certified. */
   async write(address, text) {
     await this.withEndpoint((endpoint) => endpoint.send(address, text, { until: "stored" }));
   }

@@ -1,5 +1,5 @@
-// An app's own tests use the package under Jest and Vitest. Each of their environments has other globals, and some have
-// another realm.
+// Tests that an app can use the package in its own Jest and Vitest tests. Each test environment has different globals,
+// and some run in a separate JavaScript realm.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -9,8 +9,8 @@ import { Machine } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
 
 /**
- * Pastes a file and presses Enter, with events like those of Testing Library. Many apps stub the observer that jsdom
- * lacks.
+ * The source of a module that pastes a file into the chat and presses Enter, with events like those of Testing Library.
+ * Like many apps, it stubs `IntersectionObserver`, which jsdom lacks.
  */
 const CHAT = `
   import { Chat, ConclaveProvider } from "@conclave/client/react";
@@ -47,7 +47,8 @@ before(async () => {
 after(() => machine.stop());
 
 /**
- * Calls over HTTP and the stream, both kinds of store, a file, a check of the history, and the chat if there is a DOM.
+ * Returns the source of a test that covers HTTP calls, the stream, memory and file stores, an attachment, verifying an
+ * export, and the chat component if there is a DOM.
  */
 const scenario = (name) => `
   import { Endpoint, readFiles } from "@conclave/client";
@@ -72,7 +73,7 @@ const scenario = (name) => `
     }
   }, 60_000);`;
 
-/** Runs the scenario in each environment, in one process of the runner. */
+/** Runs the scenario in each environment, using a single process of the test runner. */
 async function run(runner, environments, command) {
   for (const environment of environments) {
     const name = `${runner}-${path.parse(environment).name}`;

@@ -1,13 +1,14 @@
-// Every JavaScript or TypeScript block of the guides is a test here, so a new one cannot go untested. A block is one of
-// three kinds:
+// Turns every JavaScript or TypeScript code block in the guides into a test, so that a new block cannot go untested.
+// Each block is checked in one of three ways:
 //
-// - Its fence names a file, as in "```ts worker/index.ts". It must then be cut from that file, in one of `EXAMPLES`.
-// - `SCRIPTS` names another test that runs it.
-// - It runs here, as its page has it, with an open `endpoint`. If it needs more or never ends, give it a script in
-//   `SCRIPTS`.
+// - If its fence names a file, as in "```ts worker/index.ts", the block must be an excerpt of that file in one of
+//   `EXAMPLES`.
+// - If `SCRIPTS` names another test for it, that test runs it.
+// - Otherwise it runs here as written, with an open `endpoint`. If it needs more setup or never terminates, add a
+//   script for it to `SCRIPTS`.
 //
-// A page's blocks run in order, and may rely on earlier ones. The link is not delayed, because this tests the samples
-// and not the client.
+// The blocks of a page run in order and may depend on earlier ones. The network link has no simulated latency, because
+// this tests the samples and not the client.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -25,7 +26,7 @@ const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,example
   cwd: root,
 });
 
-/** The folders that blocks are cut from, each with the test that runs it. */
+/** The folders from which code blocks are excerpted, each mapped to the test file that runs its code. */
 const EXAMPLES = {
   "apps/cli/init/templates": "release/quick_start",
   "examples/deal-room": "release/deal_room",
@@ -36,7 +37,7 @@ const EXAMPLES = {
   "examples/xmtp-hello": "xmtp/guide",
 };
 
-/** Who `endpoint` is, on the pages where it is not Alice. */
+/** The user that `endpoint` is opened as, for the pages that do not use Alice. */
 const SPEAKERS = {
   "docs/conversations.md": "user:fay",
   "docs/login.md": "user:erin@example.org",
@@ -51,7 +52,7 @@ const hasText = (reader, address, text) => until(text, async () => (await texts(
 /** Waits until a sample has opened its own endpoint. */
 const itsEndpoint = () => until("the sample's endpoint", () => stage.opened[0]);
 
-/** A conversation with one certified post. */
+/** Creates a conversation with `other` that has one certified post, and returns its view. */
 async function dealOf(endpoint, other) {
   const deal = app.conversation(endpoint, await app.addressWith(endpoint, [other.user]));
   await deal.send("5 Million?");
@@ -61,7 +62,10 @@ async function dealOf(endpoint, other) {
 
 const certifiesOffer = (code, scope) => stage.run(code, scope).then(() => stage.prints(/5 million.*certified/));
 
-/** For a loop that prints Bob's messages to Alice. The second comes after the first is acknowledged. */
+/**
+ * Runs a sample whose loop prints Bob's messages to Alice. Sends two messages, because the second is delivered only
+ * after the first is acknowledged.
+ */
 const printsMessages = (code, scope) =>
   stage.runDuring(code, scope, async () => {
     for (const text of [crypto.randomUUID(), crypto.randomUUID()]) {
@@ -71,12 +75,13 @@ const printsMessages = (code, scope) =>
   });
 
 /**
- * By page, and by words that only one block of that page has: a function that runs the block and checks what it does,
- * or the file and the name of the test that runs it.
+ * Custom handling of code blocks, keyed by page and then by a string that occurs in exactly one block of that page.
+ * Each value is either a function that runs the block and checks its effect, or the file and name of another test that
+ * runs it.
  */
 const SCRIPTS = {
   "README.md": {
-    "function Inbox": ["browser/shown_code", "the README's chat shows"],
+    "function Inbox": ["browser/shown_code", "the README's inbox shows posts as unread"],
     "alice.export": ["agents/readme", "the README's two programs talk"],
     "serve(bob": ["agents/readme", "the README's two programs talk"],
   },
@@ -88,8 +93,8 @@ const SCRIPTS = {
       }),
   },
   "docs/ask.md": {
-    createServer: ["release/assistant", "the guide's refund ends in a receipt"],
-    defineAction: ["release/assistant", "the guide's refund ends in a receipt"],
+    createServer: ["release/assistant", "the guide's refund example yields a receipt"],
+    defineAction: ["release/assistant", "the guide's refund example yields a receipt"],
   },
   "docs/away.md": {
     "endpoint.settled": async (code, scope) => {
@@ -300,14 +305,14 @@ const SCRIPTS = {
   },
   "docs/react.md": {
     "function App": ["browser/shown_code", "the guide's app works in StrictMode"],
-    "function WriteTo": ["browser/shown_code", "the guide's button finds the address of a conversation"],
-    "function GermanChat": ["browser/shown_code", "the guide's chat is translated and restyled"],
-    "function Transcript": ["browser/shown_code", "the README's chat shows"],
+    "function WriteTo": ["browser/shown_code", "the guide's WriteTo button resolves a user"],
+    "function GermanChat": ["browser/shown_code", "the guide's chat can be translated and restyled"],
+    "function Transcript": ["browser/shown_code", "the README's inbox shows posts as unread"],
   },
-  "docs/testing.md": { startApp: ["release/own_worker", "the guide's test passes"] },
+  "docs/testing.md": { startApp: ["release/own_worker", "the example test in docs/testing.md passes"] },
   "docs/vite.md": {
-    listenForPush: ["release/vite_guide", "a seller who is away is notified"],
-    "function Messages": ["release/vite_guide", "a seller who is away is notified"],
+    listenForPush: ["release/vite_guide", "an offline seller gets push notifications"],
+    "function Messages": ["release/vite_guide", "an offline seller gets push notifications"],
   },
   "docs/troubleshooting.md": {
     "logger: console": (code) => stage.run(code).then(() => stage.prints(/own post certified conversation=agent:bob/)),
@@ -317,7 +322,7 @@ const SCRIPTS = {
     TestEnvironment: ["agents/runners", "the package works under Jest"],
     "Backend.connect": async (code) => {
       const group = groupId();
-      // The loop has no end, so its first line ends it.
+      // The sample loops forever, so stop it by throwing when it logs its first line.
       const log = (sequenceId) => assert.fail(`printed ${sequenceId}`);
       const scope = { groupId: group, mlsMessage: privateMessage(group, [1]), console: { log } };
       await assert.rejects(stage.run(code.replace('"token"', `"${PROGRAM_KEY}"`), scope), /printed \d+/);
@@ -325,7 +330,7 @@ const SCRIPTS = {
   },
 };
 
-/** Checks that a block is in the file that its fence names. Indentation may differ. */
+/** Asserts that a code block occurs in the file that its fence names, ignoring indentation. */
 function assertCut({ label, code }) {
   const flat = (text) => text.replace(/^ +/gm, "");
   const files = Object.keys(EXAMPLES).flatMap((folder) => fs.globSync(`${folder}/**/*.{js,jsx,ts,tsx}`, { cwd: root }));
@@ -333,7 +338,7 @@ function assertCut({ label, code }) {
   assert.ok(files.some(isSource), `no example's ${label} has this code:\n${code}`);
 }
 
-describe("each sample", () => {
+describe("code samples in the guides", () => {
   before(async () => {
     await stage.start();
     app = await stage.load("@conclave/client/app");
@@ -364,16 +369,16 @@ describe("each sample", () => {
   }
 });
 
-test("each script has one block, and each example has its test", () => {
+test("each `SCRIPTS` entry matches one code block, and each example is used by its test file", () => {
   for (const page in SCRIPTS) for (const words in SCRIPTS[page]) findSample(page, words);
   for (const [folder, file] of Object.entries(EXAMPLES)) {
-    // The starter's test gets its files from `conclave init`.
+    // The starter's test gets its files from `conclave init`, so look for `--template` instead of the folder.
     assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("examples/") ? folder : "--template"), file);
   }
 });
 
-// An app has its backend under /conclave, on the same port.
-test("a page whose sample needs the backend alone says so", () => {
+// The URL in the samples needs a standalone backend. An app uses the same port, but serves its backend under /conclave.
+test("each page with a sample that needs a standalone backend links to the setup instructions", () => {
   for (const page of PAGES.filter((page) => readSamples(page).some(({ code }) => code.includes(`"${LOCAL_URL}"`))))
     assert.match(read(page), /quick-start\.md#run-a-standalone-backend/, page);
 });

@@ -1,4 +1,4 @@
-// Tests `sendOnce` on a store in a file, across processes and crashes.
+// Tests `sendOnce` with a file-backed store, across processes and crashes.
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
@@ -14,7 +14,7 @@ after(() => machine.stop());
 const sendOnce = (endpoint, [key, content]) => endpoint.sendOnce("agent:bob", key, content);
 const findSent = (endpoint, key) => endpoint.findSent("agent:bob", key);
 
-test("calls with one key make one post, from two processes and after both are killed", async () => {
+test("`sendOnce` creates one post per key, across two processes and after both are killed", async () => {
   const [bob, owner] = await Promise.all([machine.member("bob"), machine.member("alice")]);
   await owner.run(send, ["agent:bob", "hello"]);
   await bob.close();
@@ -42,7 +42,7 @@ test("calls with one key make one post, from two processes and after both are ki
   assert.deepEqual(await callers[0].run(texts, "agent:bob"), ["hello", "once"]);
 });
 
-test("a repeat that differs only in its context is the first post: at once, from two processes and after a crash", async () => {
+test("`sendOnce` returns the original post if a repeated call differs only in its context", async () => {
   const [fred, owner] = await Promise.all([machine.member("fred"), machine.member("erin")]);
   const attached = await machine.member("erin");
   const { hash } = await fred.run((endpoint) => endpoint.send("agent:erin", "Ten chairs?"));
@@ -59,7 +59,8 @@ test("a repeat that differs only in its context is the first post: at once, from
   const erin = await machine.member("erin");
   const later = await erin.run(sendAll, ["reply", yes(5, { after: null }), yes(6, { replyTo: hash }), "Yes"]);
   await erin.run(sendAll, ["bare", "Yes", yes(7)]);
-  // The long text fits into a post only without the first post's context.
+  // The long text fits the post size limit on its own, but exceeds it when `sendOnce` adds the original post's context
+  // to compare the two. That must still be reported as a conflict.
   for (const other of [withContext("No", { at: 8, after: hash }), "x".repeat(32_700)])
     await assert.rejects(erin.run(sendAll, ["reply", other]), { code: "idempotency-conflict" });
 
@@ -68,7 +69,7 @@ test("a repeat that differs only in its context is the first post: at once, from
   assert.deepEqual([bare.content, more], [[{ type: "text", text: "Yes" }], []]);
 });
 
-test("another process forgets a conversation with its keys, and its waiting send fails, also after a crash", async () => {
+test("forget() in another process fails a pending `sendOnce` and permanently deletes its key", async () => {
   const [dana, owner] = await Promise.all([machine.member("dana"), machine.member("carol")]);
   await owner.run(send, ["agent:dana", "hello"]);
   await dana.close();

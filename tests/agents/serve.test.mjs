@@ -1,4 +1,5 @@
-// `serve` of the client and of the command, and what each reader makes of a retired device's posts.
+// Tests the client's `serve` function and the `serve` command, and how each way of reading messages treats the posts of
+// a retired device.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -35,7 +36,7 @@ const posts = (reader, author) =>
 const texts = async (reader, author) => (await posts(reader, author)).map(({ content }) => contentText(content));
 const hasText = (reader, author, text) => until(`"${text}"`, async () => (await texts(reader, author)).includes(text));
 
-test("a bad reply is reported once, an apology replaces it unless it is empty, and the next message is handled", async (t) => {
+test("serve() reports an invalid reply once, apologizes unless the reply was empty, and continues", async (t) => {
   const bot = await program(t, "bot");
   const ann = await program(t, "ann");
   const handled = [];
@@ -75,7 +76,7 @@ test("two agents whose replies always fail exchange only one apology", async (t)
   assert.equal(events.filter((kind) => kind === "reply-dropped").length, 2);
 });
 
-test("a handler that echoes a message does not sign its sender's context", async (t) => {
+test("a reply that echoes a message gets its own context instead of the sender's", async (t) => {
   const bot = await program(t, "parrot");
   const eve = await program(t, "parrots-friend");
   const stop = new AbortController();
@@ -88,7 +89,7 @@ test("a handler that echoes a message does not sign its sender's context", async
   assert.partialDeepStrictEqual(readContent(content).context, { after: hash, replyTo: hash });
 });
 
-test("`serve --reply` reports an output that is too long once, and handles the next message", async (t) => {
+test("`serve --reply` reports oversized output once, and handles the next message", async (t) => {
   const exec = "if tee -a wordy.txt | grep -q long; then head -c 40000 /dev/zero | tr '\\0' x; else echo done; fi";
   const server = machine.startCommand("wordy", ["serve", "--reply", "--exec", exec]);
   await server.line(/ready/);
@@ -101,7 +102,7 @@ test("`serve --reply` reports an output that is too long once, and handles the n
   assert.equal(fs.readFileSync(machine.file("wordy.txt"), "utf8").trim().split("\n").length, 2);
 });
 
-test("the reply goes to the conversation that asked, and to no other device of its user", async (t) => {
+test("`serve --reply` replies in the original conversation, and not to the user's other devices", async (t) => {
   const laptop = await device(t, "cem", "laptop");
   const phone = await device(t, "cem", "phone");
   const friend = await program(t, "cems-friend");
@@ -118,7 +119,7 @@ test("the reply goes to the conversation that asked, and to no other device of i
   assert.deepEqual(await phone.conversations(), []);
 });
 
-test("after a crash before the acknowledgment, the stored reply arrives, and the handler does not run", async (t) => {
+test("after a crash before the acknowledgment, the stored reply is sent without rerunning the handler", async (t) => {
   const laptop = await device(t, "dana", "laptop");
   const start = (exec, env) => machine.startCommand("shop", ["serve", "--reply", "--exec", exec], env);
   const dying = start("echo yes", {
@@ -133,7 +134,7 @@ test("after a crash before the acknowledgment, the stored reply arrives, and the
   assert.equal(fs.existsSync(machine.file("handled.txt")), false);
 });
 
-test("a known sender is served while the lookup of a stranger's device hangs", async (t) => {
+test("serve() handles a known sender's messages while the lookup of a stranger's device hangs", async (t) => {
   const asked = Promise.withResolvers();
   const answer = Promise.withResolvers();
   const slow = async (url, init) => {
@@ -155,14 +156,14 @@ test("a known sender is served while the lookup of a stranger's device hangs", a
   assert.deepEqual(handled, [friend.address, friend.address, "user:erin"]);
 });
 
-test("`wait --from` takes only the messages of one user", async (t) => {
+test("`wait --from` returns only messages from the given user", async (t) => {
   const porter = await program(t, "porter");
   for (const user of ["hal", "ivo"]) await (await device(t, user, "laptop")).send(porter.address, `I am ${user}`);
   const { text } = await machine.command("porter", "wait", "--from", "user:ivo", "--store", porter.storeFile);
   assert.equal(text, "I am ivo");
 });
 
-test("neither `wait` nor a served program gets a retired device's message", async (t) => {
+test("the `wait` and `serve` commands skip messages from a retired device", async (t) => {
   const stolen = await device(t, "gita", "laptop");
   const phone = await device(t, "gita", "phone");
   const fillInbox = async (name) => {
@@ -183,7 +184,7 @@ test("neither `wait` nor a served program gets a retired device's message", asyn
   assert.equal(JSON.parse(fs.readFileSync(machine.file("served.txt"), "utf8")).text, "owner");
 });
 
-test("the tool and the command `history` mark a retired device's later post, which is not `known`", async (t) => {
+test("the `history` MCP tool and command mark a retired device's later post as retired", async (t) => {
   const reader = await program(t, "reader");
   const stolen = await device(t, "fay", "laptop");
   const phone = await device(t, "fay", "phone");
@@ -233,7 +234,7 @@ test("`serve` drops the message of a suspended user", async (t) => {
   assert.deepEqual(seen, [`${sam.address} is a suspended device`]);
 });
 
-test("a device that was seen retired stays so after the backend is restored from before its registration", async (t) => {
+test("a device known to be retired stays retired after a restore from before its registration", async (t) => {
   const keeper = await program(t, "keeper");
   const phone = await device(t, "hana", "phone");
   await operate(machine.url, "backup", machine.file("backup"));

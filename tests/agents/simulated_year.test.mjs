@@ -1,5 +1,5 @@
-// The thorough run of the simulated year (decision 0005). It needs no deployment, and is here because the quick run has
-// all of `rules/`.
+// The thorough run of the simulated year (decision 0005). It needs no deployment, but lives in this folder because the
+// quick run includes everything in `rules/`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,10 +9,10 @@ import { simulateYears, QUICK_YEARS } from "../support/year/run.mjs";
 
 const SEEDS = scaled(40);
 
-test(`an app keeps its promises through the rest of ${SEEDS} simulated years, which reach every limit`, async ({
+test(`an app's invariants hold through the rest of ${SEEDS} simulated years, which reach every limit`, async ({
   signal,
 }) => {
-  // This is a background file (`xtask/src/test/plan.rs`).
+  // This file runs in the background queue (`xtask/src/test/plan.rs`).
   const options = { signal, background: true };
   const middle = Math.floor((QUICK_YEARS + 1 + SEEDS) / 2);
   const halves = await Promise.all([

@@ -1,5 +1,5 @@
-// Tests the starter's approvals in workerd, with the refund that docs/ask.md adds. Only the tests of honest approvals
-// use a slow link, because each step of the others awaits the one before.
+// Tests the starter's approval flow in workerd, including the refund action that docs/ask.md adds. Only the tests of
+// honest approvals use a slow network link, because in the others each step waits for the previous one.
 
 import assert from "node:assert/strict";
 import http from "node:http";
@@ -27,7 +27,10 @@ const VARIABLES = {
   CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN,
 };
 
-/** The shop's purchases by number. A refund is answered with `status`, or never if that is `undefined`. */
+/**
+ * The fake shop's purchases by number. The shop answers a refund request with the purchase's `status`, or hangs if that
+ * is `undefined`.
+ */
 const purchases = new Map();
 const shop = http.createServer((request, response) => {
   const purchase = purchases.get(request.url.split("/")[2]);
@@ -69,7 +72,10 @@ async function reportOn(device, { hash }) {
   return checkExport(receipt, { key: await fingerprintOf(await device.registryKey()) });
 }
 
-/** Sends a post that has seen only the post `to`, if there is one. `context` overrides fields of its context. */
+/**
+ * Sends a post whose context says that it replies to `to`, and that `to` is the last post its author saw. If `to` is
+ * omitted, the context says that the author saw no posts. `context` overrides individual fields.
+ */
 function send(device, text, to, context) {
   const seen = to ? { after: to.hash, replyTo: to.hash } : { after: null };
   return device.send(to?.address ?? ASSISTANT, withContext(text, { at: Date.now(), ...seen, ...context }));
@@ -89,7 +95,9 @@ function replyTo(device, request, pattern = /./, address = ASSISTANT) {
 const say = async (device, text, to, context) =>
   replyTo(device, await send(device, text, to, context), /./, to?.address);
 
-/** Creates a purchase whose refund gets `status`, and has the assistant propose that refund. */
+/**
+ * Creates a purchase whose refund request gets the HTTP status `status`, and asks the assistant to propose that refund.
+ */
 async function proposeRefund(device, status) {
   const number = `A-${purchases.size}`;
   const purchase = { user: device.user, status, attempts: 0 };
@@ -102,7 +110,10 @@ async function approveRefund(device, status) {
   return { purchase, yes: await send(device, "Yes", proposal) };
 }
 
-/** Retries an order as if it were `ageMs` older, and waits for the reply to its Yes that matches `pattern`. */
+/**
+ * Backdates the order that the post `yes` approved by `ageMs` and retries it, then waits for a reply to `yes` that
+ * matches `pattern`.
+ */
 async function retryLater(device, yes, ageMs, pattern) {
   await until("the order", async () => (await ordersOf(device)).some(({ id }) => id === yes.hash));
   await call("ageOrder", yes.hash, ageMs);
@@ -111,8 +122,8 @@ async function retryLater(device, yes, ageMs, pattern) {
 
 const assertChatWorks = async (device) => assert.match((await say(device, "still there?")).text, /your 2 words/);
 
-describe("a proposal", () => {
-  test("only the asked user's Yes to the proposal runs the action, and only once", async () => {
+describe("the starter assistant's proposals", () => {
+  test("an action runs only when the requesting user replies Yes to its proposal, and only once", async () => {
     await using ann = await deviceOf("ann");
     await using ben = await deviceOf("ben");
     const address = `group:${[ann.name, ben.name, "assistant"].sort().join()}`;
@@ -135,7 +146,7 @@ describe("a proposal", () => {
     assert.equal(objects.log.split(`Placed the order ${done.request.hash}`).length, 2);
   });
 
-  test("a Yes does nothing after a newer question, a No, a day, or more than 20 posts", async () => {
+  test("a Yes places no order if the proposal was replaced, declined, or is over a day or 20 posts old", async () => {
     await using cem = await deviceOf("cem");
     const replaced = await say(cem, "order tea");
     const declined = await say(cem, "order coffee");
@@ -161,7 +172,7 @@ describe("a proposal", () => {
     assert.deepEqual(await ordersOf(dev), []);
   });
 
-  test("a question on one device stays open when the user gets another one on a second device", async () => {
+  test("a proposal stays open when the user gets another proposal on a second device", async () => {
     await using laptop = await deviceOf("eva");
     await using phone = await deviceOf("eva");
     const first = await say(laptop, "order a desk");
@@ -169,7 +180,7 @@ describe("a proposal", () => {
     assert.equal((await say(laptop, "Yes", first)).text, "Done: Order a desk");
   });
 
-  test("invalid or misleading terms are not proposed", async () => {
+  test("the assistant does not propose an action with invalid or misleading terms", async () => {
     await using fay = await deviceOf("fay");
     for (const text of ["order", "refund A-1 -5", "refund A-1 0.001", "refund ../admin 5"])
       assert.match((await say(fay, text)).text, /missing or invalid/, text);
@@ -178,8 +189,8 @@ describe("a proposal", () => {
   });
 });
 
-describe("a receipt", () => {
-  test("a receipt names its user, omits the rest of the chat, and stays grey after the device is retired", async () => {
+describe("the starter assistant's receipts", () => {
+  test("a receipt names the user, omits other posts, and still verifies after the device is retired", async () => {
     await using laptop = await deviceOf("gus");
     await using phone = await deviceOf("gus");
     await say(laptop, "my secret");
@@ -201,7 +212,7 @@ describe("a receipt", () => {
     );
   });
 
-  test("orders are listed in pages, and only their own user can read them", async () => {
+  test("orders are paginated, and only the user who placed them can read them", async () => {
     await using hal = await deviceOf("hal");
     for (let count = 0; count < 11; count++) await say(hal, "Yes", await say(hal, `order item ${count}`));
     const first = await (await get(hal, "")).json();
@@ -219,7 +230,7 @@ describe("a receipt", () => {
     assert.equal((await fetch(`${objects.url}/api/orders`)).status, 401);
   });
 
-  test("the action does not run if a modified client spoils its own Yes", async () => {
+  test("the action is cancelled if a modified client causes a warning in the receipt for its Yes", async () => {
     await using ida = await deviceOf("ida");
     const absent = `pit_${"A".repeat(43)}`;
     const spoilers = {
@@ -238,7 +249,7 @@ describe("a receipt", () => {
     }
   });
 
-  test("the action does not run if the device was retired a moment after its Yes", async () => {
+  test("the action is cancelled if the device is retired just after sending its Yes", async () => {
     await using stolen = await deviceOf("jon");
     await using phone = await deviceOf("jon");
     const { purchase, proposal } = await proposeRefund(stolen, 200);
@@ -252,7 +263,7 @@ describe("a receipt", () => {
     assert.equal(purchase.attempts, 0);
   });
 
-  test("the receipt waits for a minute for a post that the Yes lists, and then the order is cancelled", async () => {
+  test("an order is cancelled after a minute if its Yes refers to a post that never arrives", async () => {
     await using joy = await deviceOf("joy");
     const { purchase, proposal } = await proposeRefund(joy, 200);
     const yes = await send(joy, "Yes", proposal, { meanwhile: [`pit_${"B".repeat(43)}`] });
@@ -261,13 +272,13 @@ describe("a receipt", () => {
     assert.equal(purchase.attempts, 0);
   });
 
-  test("a warning about the user's name does not block that user", async () => {
+  test("a receipt warning about the user's own name does not block the action", async () => {
     await using mary = await deviceOf("mary ann");
     const { text, request } = await say(mary, "Yes", await say(mary, "order tea"));
     assert.deepEqual([text, (await reportOn(mary, request)).verdict], ["Done: Order tea", "has-warnings"]);
   });
 
-  test("the action does not run if the user spoils the receipt by adding a look-alike to a group", async () => {
+  test("the action is cancelled if the group contains a member with a look-alike name", async () => {
     await using alice = await deviceOf("alice");
     await using twin = await deviceOf("a1ice");
     const address = `group:${[alice.name, twin.name, "assistant"].sort().join()}`;
@@ -276,12 +287,15 @@ describe("a receipt", () => {
   });
 });
 
-describe("an honest approval on a slow link", () => {
+describe("an honest approval over a slow network link", () => {
   let link;
   before(async () => (link = Object.assign(await Relay.start(objects.url), { tripMs: 150 })));
   after(() => link.stop());
 
-  /** Sends `before`, and presses Yes as soon as the view shows the proposal, after sending `between`. */
+  /**
+   * Sends the texts in `before` and waits for the proposal to appear in the view. Then sends the texts in `between`,
+   * replies "Yes" to the proposal, and checks that the order completes.
+   */
   async function approve(name, before, between = []) {
     await using device = await deviceOf(name, link);
     const view = conversation(device, ASSISTANT);
@@ -300,7 +314,7 @@ describe("an honest approval on a slow link", () => {
     assert.equal((await reportOn(device, yes)).verdict, "open-ended", name);
   }
 
-  test("is accepted if Yes is pressed at once, after several quick messages, or after a question", async () => {
+  test("a Yes is accepted when sent at once, after a burst of messages, or after a follow-up question", async () => {
     await Promise.all([
       approve("quick", ["order tea"]),
       approve("chatty", ["one", "two", "three", "order tea", "four", "five"]),
@@ -308,7 +322,7 @@ describe("an honest approval on a slow link", () => {
     ]);
   });
 
-  test("is accepted with terms in Chinese, Arabic and Persian", async () => {
+  test("a Yes is accepted for terms written in Chinese, Arabic or Persian", async () => {
     const items = {
       chinese: "两份宫保鸡丁，30元",
       arabic: "2 بيتزا كبيرة بسعر 30 ريال",
@@ -318,8 +332,8 @@ describe("an honest approval on a slow link", () => {
   });
 });
 
-describe("a failure", () => {
-  test("a 402 is reported at once, with its receipt, and is not retried", async () => {
+describe("the starter assistant's failure handling", () => {
+  test("an action that gets HTTP 402 fails without a retry, and still has a receipt", async () => {
     await using kim = await deviceOf("kim");
     const { purchase, yes } = await approveRefund(kim, 402);
     assert.match((await replyTo(kim, yes)).text, /^Failed: Refund €20\.00 .*\nThe payment provider declined/);
@@ -327,7 +341,7 @@ describe("a failure", () => {
     assert.deepEqual([purchase.attempts, (await reportOn(kim, yes)).verdict], [1, "open-ended"]);
   });
 
-  test("a 503 is reported as a delay and retried, and after an hour the outcome is unknown", async () => {
+  test("an action that gets HTTP 503 is retried, and its outcome is reported as unknown after an hour", async () => {
     await using lea = await deviceOf("lea");
     const recovering = await approveRefund(lea, 503);
     await retryLater(lea, recovering.yes, MINUTE_MS, /taking longer/);
@@ -341,7 +355,7 @@ describe("a failure", () => {
     assert.deepEqual(await statusesOf(lea), ["unknown", "done"]);
   });
 
-  test("an API that hangs is abandoned, and the chat works while the order's timer runs", async (t) => {
+  test("a hanging API call times out and is retried, and the order's timer does not block the chat", async (t) => {
     await using max = await deviceOf("max");
     await call("hold", "onTimer");
     t.after(() => call("release"));
@@ -385,7 +399,7 @@ describe("a failure", () => {
     assert.equal((await reportOn(oli, yes)).result.existedBefore, result.existedBefore);
   });
 
-  test("an order ends at once if a deploy has changed its action", async () => {
+  test("an order stops with an unknown outcome if a deploy changes its action's description", async () => {
     await using pam = await deviceOf("pam");
     const { purchase, yes } = await approveRefund(pam, 503);
     await retryLater(pam, yes, MINUTE_MS, /taking longer/);
@@ -395,7 +409,7 @@ describe("a failure", () => {
     assert.equal(purchase.attempts, attempts);
   });
 
-  test("an order ends after an hour even if its action can no longer be resolved without an error", async () => {
+  test("an order times out after an hour even if resolving its action throws", async () => {
     await using pat = await deviceOf("pat");
     const { yes } = await approveRefund(pat, 503);
     await retryLater(pat, yes, MINUTE_MS, /taking longer/);
@@ -403,7 +417,7 @@ describe("a failure", () => {
     await retryLater(pat, yes, HOUR_MS, /^Outcome unknown: .*within an hour/s);
   });
 
-  test("no order is kept if its timer cannot be set, or if the user already has three in progress", async () => {
+  test("an order is rejected if its timer cannot be set or the user has three orders in progress", async () => {
     await using pia = await deviceOf("pia");
     const proposal = await say(pia, "order tea");
     await call("fillTimers");
@@ -417,7 +431,7 @@ describe("a failure", () => {
     for (const { purchase } of pending) purchase.status = 200;
   });
 
-  test("erasing a user deletes an order in progress, which then neither runs again nor writes to the user", async () => {
+  test("erasing a user deletes an order in progress, without retrying it or messaging the user", async () => {
     await using rex = await deviceOf("rex");
     const { purchase, yes } = await approveRefund(rex, undefined);
     await until("the call", () => purchase.attempts === 1);

@@ -1,5 +1,5 @@
-// The starter's Worker, with the name that `AgentObjects` gives to its binding, and with methods for
-// `AgentObjects.call`. support/template_worker.mjs runs a copy of this file on either template.
+// The starter's Worker, adapted to the binding name that `AgentObjects` uses and extended with test methods for
+// `AgentObjects.call`. support/template_worker.mjs runs a copy of this file against either template.
 import worker, {
   Assistant as RealAssistant,
   ConclaveRegistry as RealRegistry,
@@ -19,15 +19,17 @@ export class ConclaveRegistry extends RealRegistry {
 export class Assistant extends RealAssistant {
   #repeats = false;
   #gate;
-  /** The methods that replace the endpoint's own in `withEndpoint`. */
+  /** Mock methods that override the endpoint's methods inside `withEndpoint`. */
   #overrides = {};
 
-  /** While it is set, the agent finds that each post arrived long ago. */
+  /** While `isLate` is set, makes every post appear to the agent to have arrived long ago. */
   setLate(isLate) {
     this.#overrides.receivedAt = isLate ? async () => [1] : undefined;
   }
 
-  /** While it is set, the agent finds that its own posts were certified after the replies to them. */
+  /**
+   * While `isOvertaken` is set, makes the agent's own posts appear to have been certified after the replies to them.
+   */
   setOvertaken(isOvertaken) {
     const proof = async (endpoint, ...args) => {
       const post = await endpoint.proof(...args);
@@ -41,7 +43,10 @@ export class Assistant extends RealAssistant {
     return super.withEndpoint((endpoint) => action(new Proxy(endpoint, { get })));
   }
 
-  /** The next call of `handler` passes the library's checks, and then waits for `release`. */
+  /**
+   * Makes the next call of `handler` block until `release` is called. The call blocks after the library's own checks
+   * have passed.
+   */
   hold(handler = "onMessage") {
     this.#gate = { handler, reached: Promise.withResolvers(), opened: Promise.withResolvers() };
   }
@@ -61,7 +66,8 @@ export class Assistant extends RealAssistant {
   }
 
   /**
-   * The next message is handled twice, as after a crash before its reply is stored. A real retry would take a minute.
+   * Makes the agent handle the next message twice, as it would after crashing before storing its reply. A real retry
+   * would take a minute.
    */
   repeatNext() {
     this.#repeats = true;
@@ -89,7 +95,7 @@ export class Assistant extends RealAssistant {
     return Array.from(this.ctx.storage.kv.list({ prefix }), ([, value]) => value);
   }
 
-  /** Makes an order's text differ from what its action would describe now. */
+  /** Changes an order's stored description so that it no longer matches the one its action generates. */
   redescribeOrder(id) {
     this.ctx.storage.sql.exec("UPDATE orders SET description = 'An older wording' WHERE id = ?", id);
   }
@@ -109,7 +115,7 @@ export class Assistant extends RealAssistant {
     return this.setTimer(`order:${id}`, Date.now());
   }
 
-  /** Sets timers until the agent has as many as it can. */
+  /** Sets timers until the agent reaches its timer limit. */
   async fillTimers() {
     for (let count = 0; count < 1_000; count++) await this.setTimer(`filler:${count}`, 9e12).catch(() => {});
   }

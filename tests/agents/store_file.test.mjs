@@ -1,4 +1,4 @@
-// The store in a SQLite file: the shared store suite, migrations, and files and disks that fail.
+// Tests the SQLite file store: the shared store test suite, migrations, and file and disk failures.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -28,7 +28,7 @@ after(() => machine.stop());
 const OFFLINE = { url: "http://127.0.0.1:1", name: "alice", confirmAddress: true };
 const openOffline = (store, release = Endpoint) => release.open({ ...OFFLINE, store });
 
-/** Writes the recorded store to a file, and returns its path. */
+/** Writes the recorded store fixture to a file after applying `change` to its tables, and returns the file's path. */
 function recordedFile(name, change = () => undefined) {
   const { version, stores } = recordedStore();
   change(stores);
@@ -41,7 +41,7 @@ function execute(file, sql) {
   database.exec(sql);
 }
 
-describe("the store suite over a file", () => {
+describe("the shared store suite on a SQLite file", () => {
   before(() => {
     const at = (name) => files.storeAt(machine.file(name));
     suite.set_database_provider({
@@ -56,7 +56,7 @@ describe("the store suite over a file", () => {
         const { prototype } = process.getBuiltinModule("node:sqlite").StatementSync;
         const { all } = prototype;
         let rows = 0;
-        // Throws once, at the second row of the next batch.
+        // Simulate a full disk by throwing once, on the second insert of the next batch.
         const { mock } = t.mock.method(prototype, "all", function (...values) {
           if (!this.sourceSQL.startsWith("INSERT") || (rows += 1) < 2) return all.apply(this, values);
           mock.restore();
@@ -68,7 +68,7 @@ describe("the store suite over a file", () => {
   }
 });
 
-test("encoded keys keep their order, and malformed ones are corrupt", () => {
+test("key encoding preserves sort order, and decoding a malformed key fails with `corrupt`", () => {
   const keys = [
     [],
     [0],
@@ -90,7 +90,7 @@ test("encoded keys keep their order, and malformed ones are corrupt", () => {
     assert.throws(() => decodeKey(stored), { code: "corrupt" });
 });
 
-describe("an invented next release", () => {
+describe("migration to a simulated next release", () => {
   let Next;
   before(async () => {
     writeNextRelease(machine.file("next-release"));
@@ -98,7 +98,7 @@ describe("an invented next release", () => {
   });
 
   // CONV-G14
-  test("the recorded store is migrated and verified in a file", async () => {
+  test("the recorded store fixture is migrated in a file and keeps its history", async () => {
     const store = recordedFile("recorded.db");
     assert.equal(await Endpoint.inspect({ store }), "reopen");
     assert.equal(await Next.inspect({ store }), "migrate");
@@ -116,7 +116,7 @@ describe("an invented next release", () => {
   });
 
   // CONV-G14
-  test("a store with a forged post is refused, and restored to its old layout", async () => {
+  test("migrating a store with a forged post fails, and can be rolled back", async () => {
     const store = recordedFile("forged.db", (stores) => {
       const third = Buffer.from(stores.certified_records[2][1], "base64url");
       third.write("THREE", third.indexOf("three"));
@@ -158,7 +158,7 @@ for (const [what, code, damage] of [
   ["a key without its history", "agent-lost", (file) => execute(file, "DROP TABLE certified_records")],
   ["half a file", "corrupt", (file) => fs.truncateSync(file, fs.statSync(file).size / 2)],
 ]) {
-  test(`${what} is refused as ${code} and left unchanged`, async () => {
+  test(`opening ${what} fails with ${code} and leaves the file unchanged`, async () => {
     const store = recordedFile(`${what}.db`);
     damage(store);
     const bytes = fs.readFileSync(store);
@@ -169,7 +169,7 @@ for (const [what, code, damage] of [
   });
 }
 
-test("only its user can read a store's files, and no identifier leads out of the state folder", async () => {
+test("a store's files are private to their owner, and names cannot escape the state folder", async () => {
   await machine.member("careful");
   const found = fs.readdirSync(machine.file("state/conclave/agents"), { recursive: true });
   assert.ok(
@@ -188,7 +188,7 @@ test("a forgotten conversation leaves no text in the file's free pages", async (
   await using patient = await open("patient", ":memory:");
   {
     await using clinic = await open("clinic", store);
-    // The text must fill whole pages, because SQLite treats those differently from a part of a page.
+    // The text must fill whole pages, because SQLite handles a freed page differently from freed space within a page.
     await patient.send(clinic.address, "my diagnosis ".repeat(2_000));
     await until("the certified post", async () => (await texts(clinic, patient.address)).length === 1);
   }
@@ -200,11 +200,11 @@ test("a forgotten conversation leaves no text in the file's free pages", async (
   assert.ok(!isInFile());
 });
 
-test("a read-only folder is named in the error", async () => {
+test("opening a store in a read-only folder fails with an error that names the folder", async () => {
   fs.mkdirSync(machine.file("shelf"), { mode: 0o500 });
   const member = await machine.member("reader");
   const opening = member.run((_, url, { Endpoint }) => {
-    // Permissions do not stop root.
+    // Drop privileges, because root bypasses file permissions.
     if (process.getuid() === 0) process.setuid(65_534);
     return Endpoint.open({ url, name: "reader", store: "shelf/reader.db" });
   }, machine.url);
@@ -212,11 +212,11 @@ test("a read-only folder is named in the error", async () => {
 });
 
 // CONV-N03
-test("a full disk is reported, and the agent goes on once there is room", async () => {
+test("a full disk fails with `quota-exceeded`, and the agent recovers once space is available", async () => {
   const [writer, other] = await Promise.all([machine.member("writer"), machine.member("other")]);
   await writer.run(send, ["agent:other", "before"]);
   await writer.run(() => {
-    // SQLite treats its page limit as a full disk.
+    // SQLite reports reaching `max_page_count` as a full disk.
     const { prototype } = process.getBuiltinModule("node:sqlite").DatabaseSync;
     const { exec } = prototype;
     prototype.exec = function limited(sql) {
@@ -239,7 +239,7 @@ test("a full disk is reported, and the agent goes on once there is room", async 
 const canMount = spawnSync("unshare", ["-Urm", "mount", "-t", "tmpfs", "disk", "/mnt"]).status === 0;
 
 // CONV-N03
-test("a file system that is really full gives `quota-exceeded` at a write and at an opening", {
+test("writing and opening fail with `quota-exceeded` on a real file system that is full", {
   skip: !canMount && "no mount namespace",
 }, () => {
   const folder = new URL("../../target/client-package/dist/hosts/node/", import.meta.url);
@@ -262,7 +262,7 @@ test("a file system that is really full gives `quota-exceeded` at a write and at
   assert.deepEqual(said.trim().split("\n"), ["ENOSPC", ...Array(3).fill("quota-exceeded"), "ok", "ok"]);
 });
 
-test("a connection cannot write after another has written, or after its file is deleted", async () => {
+test("a database connection cannot write after another one has written or its file is deleted", async () => {
   const file = machine.file("fenced.db");
   const write = (database) =>
     database.transact(true, ["rows"], [], () => [["rows", [crypto.randomUUID()], Uint8Array.of()]]);
@@ -276,7 +276,7 @@ test("a connection cannot write after another has written, or after its file is 
   for (const database of [first, second]) database.close();
 });
 
-test("a copied folder that is used elsewhere ends the original with key-used-elsewhere", async () => {
+test("an endpoint closes with `key-used-elsewhere` when a copy of its store sends a post", async () => {
   await machine.member("witness");
   const first = await machine.member("twin", { store: "original/twin.db" });
   await first.run(send, ["agent:witness", "one"]);
@@ -289,7 +289,7 @@ test("a copied folder that is used elsewhere ends the original with key-used-els
   assert.equal(await original.run(async (endpoint) => (await endpoint.closed).code), "key-used-elsewhere");
 });
 
-test("an agent moves from a file to a browser and back, with its history", async (t) => {
+test("an agent can be transferred from a file to a browser and back with its history", async (t) => {
   const passphrase = "there and back again";
   await machine.member("resident");
   const options = { url: machine.url, store: machine.file("nomad.db") };

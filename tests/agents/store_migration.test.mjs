@@ -1,5 +1,5 @@
-// The migrations of an invented next release, killed half way, in a file and in a Durable Object.
-// `browser/store_migration.test.mjs` does the same in IndexedDB.
+// Tests migrations to a simulated next release that are killed partway through, in a file and in a Durable Object.
+// `browser/store_migration.test.mjs` does the same for IndexedDB.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -31,14 +31,14 @@ before(async () => {
 });
 after(folder.remove);
 
-/** The recorded store, with values that the next release migrates. */
+/** Returns the recorded store fixture with `drafts` added as values that the next release migrates. */
 function storeWithDrafts(drafts) {
   const content = recordedStore();
   content.stores.local.push(...drafts.map((draft, at) => [["note", `drafts/${at}`], JSON.stringify(draft)]));
   return content;
 }
 
-describe("in a file", () => {
+describe("store migration in a file", () => {
   function fileOf(name, content) {
     const store = path.join(folder.path, `${name}.db`);
     SqliteDatabase.upgrade(fileBacking(store), content.version, Object.keys(content.stores), rowsOf(content)).close();
@@ -50,7 +50,7 @@ describe("in a file", () => {
     return database.prepare(`SELECT count(*) AS rows FROM ${table}`).get().rows;
   }
 
-  /** Runs in a process of its own: opens the store, and dies just before the commit of that number. */
+  /** Opens the store and kills the process just before write commit number `fatalCommit`. Runs in a child process. */
   const openAndDie = async ([entry, options, fatalCommit]) => {
     const { prototype } = process.getBuiltinModule("node:sqlite").DatabaseSync;
     const { exec } = prototype;
@@ -76,9 +76,10 @@ describe("in a file", () => {
   }
 
   // CONV-G14
-  test("a store gets a new table, whichever commit of its migration is killed", async () => {
+  test("a migration that adds a table recovers from a crash before any of its commits", async () => {
     const seen = [];
-    // Two commits make the backup, one adds the table, and one rewrites the rows. Then the agent starts.
+    // Two commits create the backup, one adds the table, and one rewrites the rows. The fifth happens as the agent
+    // starts.
     for (const fatalCommit of [1, 2, 3, 4, 5]) {
       const store = fileOf(`killed-${fatalCommit}`, withoutTombstones(recordedStore()));
       kill(store, fatalCommit);
@@ -89,7 +90,7 @@ describe("in a file", () => {
     assert.deepEqual(seen, ["migrate", "migrate", "migrate", "migrate", "reopen"]);
   });
 
-  test("an opening for reading only migrates its snapshot, and leaves the store as it is", async () => {
+  test("opening with `readOnly` migrates a snapshot and leaves the file unchanged", async () => {
     const store = fileOf("read", storeWithDrafts(["Dear Bob"]));
     const bytes = fs.readFileSync(store);
     await using endpoint = await Next.open({ ...OFFLINE, store, readOnly: true });
@@ -98,14 +99,14 @@ describe("in a file", () => {
     assert.ok(fs.readFileSync(store).equals(bytes));
   });
 
-  test("a value that cannot be migrated is named, and the opening frees the store", async () => {
+  test("a failed value migration reports the value's key and releases the store", async () => {
     const store = fileOf("unreadable", storeWithDrafts(["Dear Bob", 7]));
     for (const _ of ["first", "again"])
       await assert.rejects(postsIn(store), { code: "migration-failed", message: /drafts\/1/ });
   });
 
   // CONV-G14
-  test("a killed rewrite is continued or undone, and the older release refuses the store meanwhile", async () => {
+  test("an interrupted row rewrite can be resumed or rolled back, and locks out the older release", async () => {
     const content = withManyCursors(recordedStore());
     const store = fileOf("rewritten", content);
     kill(store, 5);
@@ -121,10 +122,10 @@ describe("in a file", () => {
   });
 });
 
-describe("in a Durable Object", () => {
+describe("store migration in a Durable Object", () => {
   /**
-   * Starts the Worker, with an object `alice` whose store has `content`. Its rows have no summaries, so it shows no
-   * history.
+   * Starts the Worker with an object named `alice` whose store contains `content`. The object shows no history, because
+   * the rows include no conversation summaries.
    */
   async function objectWith(t, content) {
     const entry = path.join(NEXT, "dist/migrating.js");
@@ -143,7 +144,7 @@ describe("in a Durable Object", () => {
   }
 
   // CONV-G14
-  test("a store gets a new table after a reset, and its history is neither read nor copied", async (t) => {
+  test("a migration adds a table after an object reset, without reading or copying the history", async (t) => {
     const { call, killIn } = await objectWith(t, withoutTombstones(recordedStore()));
     await killIn(1);
     assert.equal(await call("rows", "tombstones"), null);
@@ -160,7 +161,7 @@ describe("in a Durable Object", () => {
   });
 
   // CONV-G14
-  test("a rewrite keeps its finished pages across resets", async (t) => {
+  test("a row rewrite keeps its progress across object resets", async (t) => {
     const content = withManyCursors(recordedStore());
     const { call, killIn } = await objectWith(t, content);
     const rewritten = async () =>
@@ -173,7 +174,7 @@ describe("in a Durable Object", () => {
     assert.equal(await rewritten(), content.stores.transport_cursors.length);
   });
 
-  test("a migration of values keeps its finished pages across a reset", async (t) => {
+  test("a migration of stored values keeps its progress across an object reset", async (t) => {
     const drafts = Array(900).fill("old");
     const { call, killIn } = await objectWith(t, storeWithDrafts(drafts));
     const migrated = async () => (await call("rows", "local")).filter((text) => text === '{"words":["old"]}').length;

@@ -1,4 +1,5 @@
-// Where a store is, and who can read it: memory, the home folder, mount points, and files that exist already.
+// Tests where a store is located and who can read it: in memory, in the home folder, on mount points, and in existing
+// files.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -18,7 +19,7 @@ after(() => machine.stop());
 const open = (name, store, options) => Endpoint.open({ url: machine.url, name, store, ...options });
 const modeOf = (file) => fs.statSync(file).mode & 0o777;
 
-test("the key is in the main file before its name is registered", async () => {
+test("the agent's key is written to the main database file before its name is registered", async () => {
   const store = machine.file("early.db");
   let main;
   const onOpening = ({ phase }) => phase === "registering" && (main = fs.readFileSync(store, "latin1"));
@@ -28,7 +29,7 @@ test("the key is in the main file before its name is registered", async () => {
 
 const cannotMount = spawnSync("unshare", ["-rm", "true"]).status !== 0 && "this machine allows no mount namespace";
 
-test("a file that is mounted alone is refused, and its mounted folder works", { skip: cannotMount }, async () => {
+test("a bind-mounted store file is rejected, but a bind-mounted folder works", { skip: cannotMount }, async () => {
   for (const folder of ["host", "in side"]) fs.mkdirSync(machine.file(folder));
   for (const file of ["host/a.db", "in side/a.db"]) machine.project.write(file, "");
   const mounted = (from, to) => {
@@ -42,7 +43,7 @@ test("a file that is mounted alone is refused, and its mounted folder works", { 
   await mounted("host", "in side");
 });
 
-test("a key never goes into a file that others can read, or have opened", async (t) => {
+test("the key is never written to a file that other users can read or have already opened", async (t) => {
   const store = machine.file("prepared.db");
   fs.writeFileSync(store, "");
   fs.chmodSync(store, 0o666);
@@ -61,7 +62,9 @@ test("a key never goes into a file that others can read, or have opened", async 
 const cannotGiveAway = process.geteuid() !== 0 && "only root can give a file to another user";
 const giveAway = (file) => fs.chownSync(file, 65_534, 65_534);
 
-test("a file of another user is refused and left unchanged, whatever is in it", { skip: cannotGiveAway }, async () => {
+test("a store file owned by another user is rejected and left unchanged, whatever it contains", {
+  skip: cannotGiveAway,
+}, async () => {
   const empty = (file) => fs.writeFileSync(file, "");
   const emptyDatabase = (file) => {
     using database = new DatabaseSync(file);
@@ -86,20 +89,22 @@ test("a file of another user is refused and left unchanged, whatever is in it", 
   }
 });
 
-test("no process follows an address that another user has put beside the store", { skip: cannotGiveAway }, async () => {
+test("readAddress() ignores a socket address whose file and folder belong to another user", {
+  skip: cannotGiveAway,
+}, async () => {
   const store = machine.file("lured.db");
   await using _ = await open("lured", store);
   for (const part of [path.dirname(readAddress(store)), `${store}.owner`]) giveAway(part);
   assert.equal(readAddress(store), undefined);
 });
 
-test("two names that differ in a lone surrogate do not select one store", async () => {
+test("open() rejects a store name or path that contains a lone surrogate", async () => {
   for (const options of [{ storageName: "of \ud800" }, { store: machine.file("of \ud801.db") }])
     await assert.rejects(open("halved", undefined, options), { code: "invalid-options", message: /well-formed/ });
 });
 
 for (const [index, title] of ["Node", "Bun"].entries()) {
-  test(`agents in memory talk, share, move and leave no file, in ${title}`, async () => {
+  test(`in ${title}, in-memory agents can send, share a store and transfer without creating files`, async () => {
     const files = () =>
       fs.readdirSync(machine.file(""), { recursive: true }).filter((name) => /memory|\.db/.test(name));
     const before = files();
@@ -125,7 +130,7 @@ for (const [index, title] of ["Node", "Bun"].entries()) {
   });
 }
 
-test("~ is the home folder, also for the programs of serve, and name-taken names the store", async () => {
+test("`~` in a store path expands to the home folder, also in `serve` programs and error messages", async () => {
   const env = { HOME: machine.file("home") };
   const program = `cd / && "${process.execPath}" "${AGENT}" status --json`;
   const server = machine.startCommand("homely", ["serve", "--store", "~/a.db", "--reply", "--exec", program], env);
@@ -142,7 +147,7 @@ test("~ is the home folder, also for the programs of serve, and name-taken names
   assert.match(message, /home\/state\/conclave\/agents\/.*homely\.db.*--store/);
 });
 
-test("the last message that was handed out is noted beside the store, wherever that is", async () => {
+test("`wait` records the last delivered message next to the store when the path contains `~`", async () => {
   const env = { HOME: machine.file("noted"), XDG_STATE_HOME: "~/state" };
   assert.equal(await machine.startCommand("noter", ["status"], env).ended, 0);
   const reader = machine.startCommand("noter", ["wait"], env);
@@ -152,7 +157,7 @@ test("the last message that was handed out is noted beside the store, wherever t
   assert.ok(!fs.existsSync(machine.file("~")));
 });
 
-test("a path that only a shell or another library understands is refused", async (t) => {
+test("open() rejects a store path with shell variables or another library's URL syntax", async (t) => {
   const folder = process.cwd();
   process.chdir(machine.file(""));
   t.after(() => process.chdir(folder));
@@ -174,7 +179,7 @@ test("a path that only a shell or another library understands is refused", async
   assert.ok(fs.existsSync(machine.file("url.db")));
 });
 
-test("processes share an agent although the temporary folder is too long for a socket", async () => {
+test("processes can share an agent even if TMPDIR is too long for a socket path", async () => {
   const env = { TMPDIR: machine.file("t".repeat(120)) };
   fs.mkdirSync(env.TMPDIR);
   const command = [process.execPath, "member.mjs", JSON.stringify({ url: machine.url, name: "deep" })];

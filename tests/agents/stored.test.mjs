@@ -1,5 +1,5 @@
-// Tests what resolves as soon as it is stored, over a link that can be held or cut. Two endpoints of one name are two
-// tabs of one store.
+// Tests sends that resolve as soon as the post is stored locally, over a network link that can be paused or cut. Two
+// endpoints with the same name simulate two tabs that share a store.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -29,7 +29,7 @@ async function startLink(context) {
   return link;
 }
 
-test("a post is stored without the network right after a start, and is sent after the next one", async (context) => {
+test("a post is stored offline right after opening, and is sent after the endpoint reopens", async (context) => {
   const link = await startLink(context);
   const bob = await open(context, "bob");
   const first = await open(context, "alice", link);
@@ -58,7 +58,7 @@ test("a post is stored without the network right after a start, and is sent afte
   );
 });
 
-test("a tab stores its posts once and in order while the store's owner changes", async (context) => {
+test("a tab stores its posts exactly once and in order while it takes over the store", async (context) => {
   const link = await startLink(context);
   const dave = await open(context, "dave");
   const owner = await open(context, "carol", link);
@@ -67,7 +67,7 @@ test("a tab stores its posts once and in order while the store's owner changes",
   const release = link.hold();
   await tab.send(dave.address, "one", STORED);
   await owner.close();
-  // The tab has no owner yet, so these wait until it has opened the store itself.
+  // No tab owns the store at this point, so these sends wait until this tab has opened the store itself.
   await Promise.all(["two", "three"].map((text) => tab.send(dave.address, text, STORED)));
   assert.equal(tab.state.role, "owner");
   release();
@@ -75,7 +75,7 @@ test("a tab stores its posts once and in order while the store's owner changes",
   assert.deepEqual(await texts(tab, dave.address), ["hello", "one", "two", "three", "four"]);
 });
 
-test("a first post fails without the network, and stores nothing", async (context) => {
+test("a conversation's first post fails while offline, and nothing is stored", async (context) => {
   const link = await startLink(context);
   const frank = await open(context, "frank");
   const erin = await open(context, "erin", link);
@@ -89,7 +89,7 @@ test("a first post fails without the network, and stores nothing", async (contex
 
 const lines = async (opened) => (await opened.load()).rows.map(({ text, status }) => `${text} ${status}`);
 
-test("a view's send resolves while the network is held, and the post has its row at once", async (context) => {
+test("a view's send() resolves and adds a row immediately while the network is stalled", async (context) => {
   const link = await startLink(context);
   const iris = await open(context, "iris");
   const hank = await open(context, "hank", link);
@@ -103,7 +103,7 @@ test("a view's send resolves while the network is held, and the post has its row
   await until("both posts", async () => (await texts(iris, hank.address)).join() === "hello,one,two");
 });
 
-test("a text that is sent during an upload has its row at once, and survives a restart", async (context) => {
+test("a text sent during an upload appears in the view immediately and survives a restart", async (context) => {
   const link = await startLink(context);
   const kate = await open(context, "kate");
   const first = await open(context, "jack", link);
@@ -123,7 +123,7 @@ test("a text that is sent during an upload has its row at once, and survives a r
   await until("the text", async () => (await lines(reader)).join() === "hello certified,the text certified");
 });
 
-test("`settled` waits for a view's post that is still being dated", async (context) => {
+test("`settled` waits for a view's post that is still waiting for its timestamp", async (context) => {
   const mia = await open(context, "mia");
   const leo = await open(context, "leo");
   await leo.send(mia.address, "hello");
@@ -135,7 +135,7 @@ test("`settled` waits for a view's post that is still being dated", async (conte
     .send("goodbye")
     .then(() => order.push("stored"));
   const settled = leo.settled({ quietMs: 0 }).then(() => order.push("settled"));
-  // By the end of this lookup, a `settled` that overlooks the post has resolved.
+  // Wait for one round trip, by which time `settled` would have resolved if it ignored the pending post.
   await leo.isRegistered("agent:nobody");
   time.resolve(leo.now());
   await Promise.all([sent, settled]);

@@ -1,4 +1,5 @@
-// Users with devices, through the client: opening without a name, looking users up, retiring, and exports.
+// Tests the client's support for users and their devices: opening an endpoint without a name, looking up users,
+// retiring devices and exporting conversations.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -31,10 +32,10 @@ before(async () => {
 });
 after(() => machine.stop());
 
-/** Opens a user's default store. */
+/** Opens an endpoint for `user` on that user's default store. */
 const open = async (user, options) =>
   Endpoint.open({ url: machine.url, credential: await loginToken(user), ...options });
-/** Opens a store of its own, like another browser. */
+/** Opens a device of `user` with a separate store, as if the user had logged in from another browser. */
 const device = (user, browser, options) => open(user, { storageName: `${user} ${browser}`, ...options });
 const program = (name, options) =>
   Endpoint.open({ url: machine.url, name, credential: PROGRAM_KEY, store: ":memory:", ...options });
@@ -42,13 +43,16 @@ const checkOf = async (reader, { address: author }, position, options) =>
   (await checkAuthor(reader, author, { author, position }, options)).device;
 const states = (devices) => Object.fromEntries(devices.map(({ agent, state }) => [agent, state]));
 
-/** The device of a user with which `endpoint` would begin a conversation. */
+/** Returns the address of the device of `user` that `endpoint` would choose for a new conversation. */
 async function chosenDevice(endpoint, user) {
   const names = (await addressWith(endpoint, [user])).slice("group:".length).split(",");
   return `agent:${names.find((name) => name !== endpoint.name)}`;
 }
 
-/** A `fetch` that counts lookups of users, and lets a test answer a call in the deployment's place. */
+/**
+ * Returns an object whose `fetch` counts `LookupUser` calls. A test can set `answer` to replace the deployment's
+ * response to a request.
+ */
 function intercepted() {
   const network = {
     lookups: 0,
@@ -65,7 +69,7 @@ function unreachable() {
   throw new TypeError("there is no network");
 }
 
-test("each user of one machine has a device, and gets a new one after the store is deleted", async () => {
+test("each user on a machine has a separate device, and gets a new one after the store is deleted", async () => {
   const id = "auth0|5f7c Dana/é\0";
   const first = await open(id);
   await using other = await open("erin").finally(first.close);
@@ -76,7 +80,7 @@ test("each user of one machine has a device, and gets a new one after the store 
   await again.close();
   assert.equal(again.address, first.address);
 
-  // After signing out there is no credential.
+  // Identify the store by its user, because an app has no credential after sign-out.
   await Endpoint.deleteStore({ url: machine.url, user: first.user });
   assert.equal(await Endpoint.inspect({ url: machine.url, credential: await loginToken(id) }), "create");
   await using fresh = await open(id);
@@ -84,7 +88,7 @@ test("each user of one machine has a device, and gets a new one after the store 
   await assert.rejects(fresh.transferOut("a passphrase that is long enough"), { code: "invalid-options" });
 });
 
-test("without a login, with a program's key or with another user's store, opening has one clear error", async () => {
+test("open() rejects a missing login, a program's key, a wrong `user` and another user's store", async () => {
   const { url } = machine;
   await assert.rejects(Endpoint.open({ url }), { code: "unauthenticated" });
   await assert.rejects(Endpoint.open({ url, credential: PROGRAM_KEY }), { code: "no-user" });
@@ -96,7 +100,7 @@ test("without a login, with a program's key or with another user's store, openin
   await assert.rejects(open("erin", { storageName: "frank laptop" }), { code: "wrong-store" });
 });
 
-test("offline, a device opens only for an app that says whom it expects", async () => {
+test("opening a device offline fails unless the app passes the `user` option", async () => {
   const online = await open("gina");
   await online.close();
   await assert.rejects(open("gina", { fetch: unreachable }), { code: "network-unavailable" });
@@ -104,7 +108,7 @@ test("offline, a device opens only for an app that says whom it expects", async 
   assert.equal(offline.address, online.address);
 });
 
-test("an endpoint ends when another user's login takes the place of its own", async () => {
+test("an endpoint closes with `unauthenticated` when its requests carry another user's token", async () => {
   const network = intercepted();
   await using hana = await open("hana", { fetch: network.fetch });
   await using shop = await program("hanas-shop");
@@ -120,7 +124,7 @@ test("an endpoint ends when another user's login takes the place of its own", as
   assert.deepEqual(await shop.conversations(), []);
 });
 
-test("a storageName gives a user a second device in memory", async () => {
+test("`storageName` gives a user a second in-memory device", async () => {
   const inMemory = (storageName) => open("nora", { store: ":memory:", storageName });
   await using laptop = await inMemory(undefined);
   await using phone = await inMemory("phone");
@@ -132,7 +136,10 @@ test("a storageName gives a user a second device in memory", async () => {
   await assert.rejects(open("nora", withFile), { code: "invalid-options" });
 });
 
-/** Opens `user`'s device over a link of its own. It gets whatever token `login.token` is at the moment. */
+/**
+ * Opens a device of `user` that connects through its own relay. Its credential callback returns the current value of
+ * `login.token`.
+ */
 async function deviceWithLogin(t, user) {
   const relay = await Relay.start(machine.url);
   t.after(() => relay.stop());
@@ -145,7 +152,7 @@ async function deviceWithLogin(t, user) {
   return { endpoint, login, relay, options, becomes };
 }
 
-test("a device does not keep the token of a user who has signed out, although it is still valid", async (t) => {
+test("a device closes instead of reusing its still valid token after another user logs in", async (t) => {
   const { endpoint, login } = await deviceWithLogin(t, "kim");
   await using shop = await program("kims-shop");
   login.token = await loginToken("leo");
@@ -154,7 +161,7 @@ test("a device does not keep the token of a user who has signed out, although it
   assert.deepEqual(await shop.conversations(), []);
 });
 
-test("a device whose token is out of date is offline, and goes on when it gets a new one", async (t) => {
+test("a device goes offline when its token expires, and reconnects when it gets a new token", async (t) => {
   const { endpoint, login, relay, options, becomes } = await deviceWithLogin(t, "mia");
   await using shop = await program("mias-shop");
   await shop.accept(endpoint.address);
@@ -172,7 +179,7 @@ test("a device whose token is out of date is offline, and goes on when it gets a
   await until("the post that waited", async () => (await texts(shop, endpoint.address)).includes("waited"));
 });
 
-test("a device that dropped out is active again when it is opened", async () => {
+test("a device that became idle because of the device limit is active again after reopening", async () => {
   const first = await device("jon", 0);
   await first.close();
   for (let browser = 1; browser <= 5; browser++) await (await device("jon", browser)).close();
@@ -183,7 +190,7 @@ test("a device that dropped out is active again when it is opened", async () => 
   await until("the report", async () => (await deviceOf(shop, first.address, NOW)).state === "active", undefined, 200);
 });
 
-test("a new device needs only the login, is known like the old one, causes no `key-change` and gets no old post", async () => {
+test("a known user's new device is accepted without a key change and receives no earlier posts", async () => {
   await using shop = await program("kais-shop", { accept: "none" });
   await using laptop = await device("kai", "laptop");
   await shop.send(await chosenDevice(shop, laptop.user), "earlier");
@@ -195,7 +202,7 @@ test("a new device needs only the login, is known like the old one, causes no `k
   assert.deepEqual(await texts(thief, shop.address), ["later"]);
 });
 
-test("`known` can name a user who has no device yet, and a stranger's invitation causes no lookup", async () => {
+test("`known` admits a user who registers later, and a stranger's invitation causes no lookup", async () => {
   const network = intercepted();
   await using shop = await program("veras-shop", { accept: "none", known: ["user:vera"], fetch: network.fetch });
   await using stranger = await device("vince", "laptop");
@@ -214,7 +221,7 @@ test("`known` can name a user who has no device yet, and a stranger's invitation
   assert.equal(network.lookups, 1);
 });
 
-test("a retired device is not among a user's devices, and neither `accept` nor `known` lets it in", async () => {
+test("neither `accept` nor `known` admits a retired device, and devicesOf() omits it", async () => {
   const store = machine.file("rosas-shop.db");
   await using stolen = await device("rosa", "laptop");
   await using phone = await device("rosa", "phone");
@@ -232,7 +239,7 @@ test("a retired device is not among a user's devices, and neither `accept` nor `
     known: [phone.user],
     fetch: network.fetch,
   });
-  // Rita's invitation comes later, and is admitted although her lookup fails once.
+  // Rita's invitation arrives after the stolen device's, and is admitted even though looking her up fails once.
   await rita.send(shop.address, "hello");
   const waiting = await shop.invitations();
   assert.deepEqual(
@@ -243,7 +250,7 @@ test("a retired device is not among a user's devices, and neither `accept` nor `
   assert.deepEqual(await shop.contacts(), []);
 });
 
-test("`accept` can ask for a user's devices, and is asked again after a reply has made her known", async () => {
+test("the `accept` callback can call devicesOf(), and runs again for a user who is already known", async () => {
   const asked = [];
   async function accept({ from, members, devicesOf }) {
     asked.push([await devicesOf("user:wanda"), await devicesOf("user:nobody")]);
@@ -263,7 +270,7 @@ test("`accept` can ask for a user's devices, and is asked again after a reply ha
   await until("the direct post", async () => (await texts(shop, wanda.address)).length === 1);
 });
 
-test("a block holds after the user has cleared the browser", async () => {
+test("blocking a device also blocks the same user's other device", async () => {
   await using shop = await program("kims-shop");
   await using laptop = await device("kim", "laptop");
   await using cleared = await device("kim", "cleared");
@@ -275,7 +282,7 @@ test("a block holds after the user has cleared the browser", async () => {
   assert.equal(delivery.contactStatus, "blocked");
 });
 
-test("a peer asks about a user once a minute, uses the stored answer offline, and fails if it needs a fresh one", async () => {
+test("device lookups are cached, and fail offline only when the cached answer cannot be used", async () => {
   const network = intercepted();
   await using shop = await program("leas-shop", { fetch: network.fetch });
   assert.deepEqual(await listDevices(shop, "user:lea"), []);
@@ -298,7 +305,7 @@ test("a peer asks about a user once a minute, uses the stored answer offline, an
   await assert.rejects(listDevices(shop), { code: "no-user" });
 });
 
-test("the first post to a user takes one lookup of her devices, which `addressWith` and the view share", async () => {
+test("addressWith() and the view share one device lookup for the first post to a user", async () => {
   const network = intercepted();
   await using shop = await program("idas-shop", { fetch: network.fetch });
   await using ida = await open("ida-1");
@@ -308,7 +315,7 @@ test("the first post to a user takes one lookup of her devices, which `addressWi
   assert.equal(network.lookups, 1);
 });
 
-test("an unknown device's card and its user's list are asked for together, and once", async () => {
+test("deviceOf() fetches an unknown device's card concurrently with a single lookup of its user", async () => {
   const network = intercepted();
   await using shop = await program("ivos-shop", { fetch: network.fetch });
   await using ivo = await open("ivo-1");
@@ -319,7 +326,7 @@ test("an unknown device's card and its user's list are asked for together, and o
   assert.equal(network.lookups, 1);
 });
 
-test("an answer that lists another user's device sends nothing to it", async () => {
+test("a lookup response that lists another user's device fails with `registry-untrusted`", async () => {
   const network = intercepted();
   await using shop = await program("mias-shop", { fetch: network.fetch });
   await using eve = await open("eve");
@@ -333,9 +340,9 @@ test("an answer that lists another user's device sends nothing to it", async () 
   await assert.rejects(userOf(shop, eve.address), { code: "registry-untrusted" });
 });
 
-test("with `newDevices: ask`, a new device gets nothing and its posts do not count until it is accepted", async () => {
+test("with `newDevices: ask`, a new device is flagged and not chosen until it is accepted", async () => {
   await using shop = await program("noas-shop", { newDevices: "ask" });
-  // A late report that it is open would put the laptop before the phone.
+  // Close the laptop first. Otherwise a late activity report could rank it ahead of the phone.
   const laptop = await device("noa", "laptop");
   await laptop.close();
   assert.equal(await chosenDevice(shop, laptop.user), laptop.address);
@@ -349,7 +356,7 @@ test("with `newDevices: ask`, a new device gets nothing and its posts do not cou
   assert.equal((await deviceOf(shop, phone.address)).isNew, true);
 });
 
-test("a retired device keeps its history and sends no more, and peers mark its later posts", async () => {
+test("a retired device keeps its history but cannot send, and peers flag its later posts", async () => {
   await using shop = await program("oles-shop");
   await using phone = await device("ole", "phone");
   await using stolen = await device("ole", "laptop");
@@ -375,11 +382,13 @@ test("a retired device keeps its history and sends no more, and peers mark its l
   assert.equal(reopened.state.connection.state, "offline");
 });
 
-/** The texts of an author's posts that a reader has, certified or not. */
+/**
+ * Returns the text of each post in the conversation of `reader` with `author`, whether or not the post is certified.
+ */
 const rowTexts = async (reader, author) =>
   (await conversation(reader, author.address).load()).rows.map(({ text }) => text);
 
-test("a first post that is only stored, and its invitation, leave before a sign-out", async () => {
+test("a first post that is only stored locally is still delivered when the device signs out", async () => {
   await using reader = await program("first-reader");
   await using leaver = await open("yara");
   await leaver.send(reader.address, "goodbye", { until: "stored" });
@@ -388,7 +397,7 @@ test("a first post that is only stored, and its invitation, leave before a sign-
   await until("the post", async () => (await rowTexts(reader, leaver)).includes("goodbye"));
 });
 
-test("a sign-out also waits for a plain `send` of another tab, and refuses one that comes too late", async () => {
+test("signing out waits for another tab's pending send() and rejects a send() that starts too late", async () => {
   const network = intercepted();
   const store = machine.file("last-reader.db");
   const away = await program("last-reader", { store });
@@ -403,7 +412,7 @@ test("a sign-out also waits for a plain `send` of another tab, and refuses one t
     if (url.endsWith("/RetireDevice")) late = await send("too late").catch(({ code }) => code);
   };
   const sending = send("goodbye");
-  // The owner takes a tab's calls in order.
+  // The owning tab handles another tab's calls in order, so it has received the send once this call returns.
   await tab.contacts();
   const retiring = retireDevice(leaver);
   const isRejected = () => tab.send("nobody", "probe").catch(({ code }) => code !== "invalid-address");
@@ -415,7 +424,7 @@ test("a sign-out also waits for a plain `send` of another tab, and refuses one t
   await until("the post", async () => (await rowTexts(reader, leaver)).join() === "goodbye");
 });
 
-test("a device sends again after a sign-out that has failed", async () => {
+test("a device can still send after retireDevice() fails", async () => {
   const network = intercepted();
   network.answer = (url) => (url.endsWith("/RetireDevice") ? new Response(null, { status: 503 }) : undefined);
   await using stayer = await open("stan", { fetch: network.fetch });
@@ -424,14 +433,14 @@ test("a device sends again after a sign-out that has failed", async () => {
   await stayer.send(reader.address, "still here");
 });
 
-test("`close` waits for a send that nobody has awaited", async () => {
+test("close() waits for a send() that was not awaited", async () => {
   await using reader = await program("unawaited-reader");
   const script = await program("unawaited");
   await Promise.all([script.send(reader.address, "last words", { until: "stored" }), script.close()]);
   await until("the post", async () => (await rowTexts(reader, script)).includes("last words"));
 });
 
-test("a device that retires itself knows it, and its user starts again after a reset", async () => {
+test("a self-retired device reports `isRetired`, and deleting its store allows a new device", async () => {
   await using shared = await open("quinn");
   await retireDevice(shared);
   await until("the device to learn it", () => shared.state.connection.isRetired);
@@ -441,7 +450,7 @@ test("a device that retires itself knows it, and its user starts again after a r
   assert.deepEqual(states(await listDevices(next)), { [shared.address]: "retired", [next.address]: "active" });
 });
 
-test("an export names the user, and its report gives the device's date of registration", async () => {
+test("an export names the user, and its report gives the device's registration date", async () => {
   await using shop = await program("danas-shop");
   await using dana = await open("dana@example.org");
   await dana.send(shop.address, "Agreed");
@@ -468,7 +477,7 @@ test("an export names the user, and its report gives the device's date of regist
   assert.equal(findings.find(({ topic }) => topic === "devices").support, "none");
 });
 
-test("an excerpt fails if the Registry cannot name one of its users", async () => {
+test("excerpt() fails with `unavailable` if the Registry lookup of a member's user fails", async () => {
   const network = intercepted();
   await using shop = await program("uwes-shop", { fetch: network.fetch });
   await using uwe = await device("uwe@example.org", "laptop");
@@ -481,7 +490,7 @@ test("an excerpt fails if the Registry cannot name one of its users", async () =
   assert.match(await (await excerpt()).file.text(), /"users":\["uwe@example\.org"\]/);
 });
 
-test("two logins get a green export, whose summary says that the same people may have other devices", async () => {
+test("an export between two users verifies, and its summary warns that they may have other devices", async () => {
   await using ann = await device("ann@example.org", "seller");
   await using laptop = await device("ben@example.org", "laptop");
   await using phone = await device("ben@example.org", "phone");
@@ -498,7 +507,7 @@ test("two logins get a green export, whose summary says that the same people may
     /The file covers only these two devices, and the same people may have others\. Anything said on another/;
   assert.match(formatReport(report).split("\n\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
-  // This test has signed in as both, and nothing in the file can show that.
+  // The export cannot reveal that one party (this test) logged in as both users, so the report needs this caveat.
   assert.match(formatReport(report).split("\n\n")[1], /Only the server vouches for the names/);
   for (const { user, issuedAt } of report.result.members)
     assert.ok(report.summary.includes(`the device of ${user.slice("user:".length)} on ${formatTime(issuedAt)}`));
@@ -508,7 +517,7 @@ test("two logins get a green export, whose summary says that the same people may
   assert.deepEqual(missing, [`ann@example.org (on ${ann.address}) did not confirm in time.`]);
 });
 
-test("no date from after a device's retirement makes its export green, and an earlier one keeps it green", async () => {
+test("an export verifies if timestamped before a device's retirement, but has warnings if after", async () => {
   await using laptop = await device("uma@example.org", "laptop");
   await using vic = await open("vic@example.org");
   await laptop.send(vic.address, withContext("I buy your car", { at: laptop.now(), after: null }));
@@ -518,7 +527,7 @@ test("no date from after a device's retirement makes its export green, and an ea
   const check = (text) => checkExport(new Blob([text]), { key });
   await retireDevice(laptop);
 
-  // A thief can sign all lines but the last at any time.
+  // A thief who has the device can sign every line except the last, the timestamp, at any time.
   const signed = honest.replace(/.*\n$/, "");
   const { members } = await verify(honest, key);
   const idsOf = (...endpoints) =>

@@ -26,7 +26,7 @@ async function open(name, store = ":memory:") {
   return opened.at(-1);
 }
 
-test("two tabs agree on a value, hear of each other's writes, and keep them when the owner leaves", async () => {
+test("two tabs share values and change events, and the values survive when the owning tab closes", async () => {
   const owner = await open("alice");
   const attached = await open("alice");
   const changes = [];
@@ -53,7 +53,7 @@ test("two tabs agree on a value, hear of each other's writes, and keep them when
   await until("the change of owner", () => changes.at(-1).kind === "missed");
 });
 
-test("a list has exactly the keys with its prefix, over several pages", async () => {
+test("values.list() returns exactly the keys with the given prefix, across several pages", async () => {
   const { values } = await open("bob");
   const keys = ["b/", ...Array.from({ length: 130 }, (_, index) => `b/${1000 + index}`)];
   await Promise.all(["a", "b", ...keys, "b0", "c"].map((key) => values.put(key, { key })));
@@ -74,7 +74,7 @@ test("a list has exactly the keys with its prefix, over several pages", async ()
     await assert.rejects(values.put(key, value), { name: "ConclaveError", code: "invalid-options" });
 });
 
-test("values move with their agent, and a reset deletes them", async () => {
+test("values are transferred with their agent, and deleteStore() deletes them", async () => {
   const store = path.join(folder.path, "agent.db");
   const passphrase = "a passphrase that is long enough";
   const carol = await open("carol", store);
@@ -88,7 +88,7 @@ test("values move with their agent, and a reset deletes them", async () => {
   assert.deepEqual(await (await open("dave", store)).values.list(""), []);
 });
 
-test("full values refuse only a write that needs more room", async () => {
+test("a full value store rejects a write that needs more space, but allows a deletion", async () => {
   const database = await memory.upgrade("memory:values", 1, ["local"], () => []);
   const write = (key, json) => new ValueRowStore(database, { bytesMax: 10 }).write({ key, json }, ALWAYS);
   await write("a", "123456789");
@@ -97,7 +97,7 @@ test("full values refuse only a write that needs more room", async () => {
   assert.deepEqual(await write("b", "123456789"), { before: null, after: "123456789" });
 });
 
-test("a store that knows its size is limited by it, and a write changes only its own row", async () => {
+test("ValueRowStore checks the quota against the store's reported size and writes a single row", async () => {
   const changed = [];
   const database = {
     transact: async (_isWrite, _tables, lookups, decide) => changed.push(...decide(lookups.map(() => []))),
@@ -109,7 +109,7 @@ test("a store that knows its size is limited by it, and a write changes only its
   assert.equal(changed.length, 1);
 });
 
-test("a list reads no row that lacks its prefix", async () => {
+test("ValueRowStore.list() reads only the rows that match the prefix", async () => {
   const database = await memory.upgrade("memory:ranges", 1, ["local"], () => []);
   for (const key of ["a/1", "a/2", "a0", "b"]) await new ValueRowStore(database).write({ key, json: "1" }, ALWAYS);
   let read;

@@ -1,5 +1,5 @@
-// Holds ordinary conversations to their verdict. If honest files were yellow, readers would learn to ignore the colour.
-// Dishonest files are in misleading.test.mjs and announced_posts.test.mjs.
+// Checks the verdicts for exports of ordinary conversations. If honest files were yellow, readers would learn to ignore
+// the colour. misleading.test.mjs and announced_posts.test.mjs cover dishonest files.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -21,13 +21,13 @@ before(() => copyCommand(CLI));
 const kindsOf = ({ messages }) => messages.map(({ marks }) => marks.map(({ kind }) => kind));
 const photo = (name) => new File([`the pixels of ${name}`], name, { type: "image/jpeg" });
 
-/** Waits until each view has exactly this many rows, all of them certified. */
+/** Waits until each view has exactly `count` rows, all of them certified. */
 function allCertified(views, count) {
   const isDone = ({ rows }) => rows.length === count && rows.every(({ status }) => status === "certified");
   return Promise.all(views.map((view) => view.when(`${count} certified posts`, isDone)));
 }
 
-/** Opens a device and a view for each user. The first one says hello, and the others accept. */
+/** Opens a device and a view for each user. The first user sends a greeting, and the others accept the conversation. */
 async function meet(...users) {
   const endpoints = await Promise.all(users.map((user) => device(user, "phone")));
   const views = endpoints.map((endpoint) => watchView(conversation(endpoint, groupAddress(...endpoints))));
@@ -40,7 +40,10 @@ async function meet(...users) {
   return { endpoints, views, key: await endpoints[0].registryKey() };
 }
 
-/** Every member starts typing before any of them sends. */
+/**
+ * Sends concurrent posts, as if every member had started typing before any of them sent, and waits until all are
+ * certified.
+ */
 async function writeAtOnce(views, contentOf) {
   const shown = views.map((view) => view.get().rows);
   await Promise.all(views.map((view, index) => view.send(contentOf(index), { shown: shown[index] })));
@@ -63,7 +66,7 @@ async function runCheckers(file, key, ...flags) {
   return cli;
 }
 
-test("messages that cross in a pair are green, with a note on the second", async () => {
+test("an export of two members' concurrent messages verifies, with a note on the second message", async () => {
   const { views, key } = await meet("ann", "ben");
   await writeAtOnce(views, (index) => ["Pizza?", "Sushi?"][index]);
   await views[0].send("Sushi, then");
@@ -77,7 +80,7 @@ test("messages that cross in a pair are green, with a note on the second", async
   );
 });
 
-test("messages that cross in a group of four are green, and an absent member makes the file grey", async () => {
+test("an export of four members' concurrent messages verifies, but is `open-ended` if one is offline", async () => {
   const { endpoints, views, key } = await meet("cem", "dora", "eva", "finn");
   await writeAtOnce(views, (index) => `I would like pizza number ${index + 1}`);
   const report = await checkExport(await exportOf(views[0]), { key });
@@ -96,11 +99,11 @@ test("messages that cross in a group of four are green, and an absent member mak
   assert.match(unsigned.headline, /not every member has signed the whole conversation/);
 });
 
-test("two quick messages to an assistant are green, with a note on its first reply", async (t) => {
+test("an export of two quick messages to an assistant verifies, with a note on the first reply", async (t) => {
   const [gus, assistant] = await Promise.all([device("gus", "phone"), open("assistant")]);
   const view = watchView(conversation(gus, assistant.address));
   const stop = new AbortController();
-  // Like a model, the handler takes longer than the user needs for a second message.
+  // Like a language model, the handler is slow enough for the user to send a second message before it replies.
   const thinking = Promise.withResolvers();
   const serving = serve(assistant, () => thinking.promise, { signal: stop.signal });
   t.after(() => (stop.abort(), serving));
@@ -112,7 +115,7 @@ test("two quick messages to an assistant are green, with a note on its first rep
   assert.deepEqual([report.verdict, kindsOf(report)], ["verified", [[], [], ["crossed"], []]]);
 });
 
-test("photos that the reader was not given are green, with a note on their message", async () => {
+test("an export verifies without its attached photos, with a note for each unchecked photo", async () => {
   const { views, key } = await meet("hal", "ida");
   await views[1].send("The damage", { files: [photo("front.jpg"), photo("back.jpg")] });
   await allCertified(views, 2);
@@ -120,7 +123,7 @@ test("photos that the reader was not given are green, with a note on their messa
   assert.deepEqual([report.verdict, kindsOf(report)], ["verified", [[], ["unchecked-file", "unchecked-file"]]]);
 });
 
-test("both commands show every message of a green file with its notes, and exit with 6 for an open end", async () => {
+test("both verify commands print all messages and notes, and exit with 6 for an open-ended file", async () => {
   const { endpoints, views, key } = await meet("jon", "kim");
   const shown = views[1].get().rows;
   await views[0].send("Is it this one?", { files: [photo("bicycle.jpg")] });
@@ -154,7 +157,7 @@ test("both commands show every message of a green file with its notes, and exit 
   }
 });
 
-test("deeply nested data does not inflate the JSON, and a red file has the same fields", async () => {
+test("`verify --json` is compact for deeply nested data, and keeps its format if verification fails", async () => {
   const { endpoints, views, key } = await meet("lea", "max");
   const value = JSON.parse(`${"[".repeat(60)}${Array(15_000).fill(0)}${"]".repeat(60)}`);
   await endpoints[1].send(groupAddress(...endpoints), [{ type: "data", value }]);
@@ -172,7 +175,7 @@ test("deeply nested data does not inflate the JSON, and a red file has the same 
   );
 });
 
-test("a checker that fails does not exit with the status of a verdict", async () => {
+test("when a verify command itself fails, its exit status differs from those of the verdicts", async () => {
   /** Returns Node's options for running `code` before the checker. */
   const preloading = (code) => ["--import", `data:text/javascript,${encodeURIComponent(code)}`];
   const failures = {

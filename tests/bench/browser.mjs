@@ -1,4 +1,5 @@
-// `cargo xtask bench browser`: what a person's page costs in Chromium. tests/bench/README.md explains the rows.
+// `cargo xtask bench browser`: measures the client's performance in a Chromium page. tests/bench/README.md explains the
+// result rows.
 
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { WITH_USERS } from "../support/users.mjs";

@@ -1,5 +1,6 @@
-// `cargo xtask bench growth`: what publishes wait for while one shard becomes four. tests/bench/README.md explains the
-// rows. `CONCLAVE_BENCH_PARTS` chooses among `CASES`, and `CONCLAVE_BENCH_SCALE` multiplies their numbers of envelopes.
+// `cargo xtask bench growth`: measures how long publishes wait during a reshard from one shard to four.
+// tests/bench/README.md explains the result rows. `CONCLAVE_BENCH_PARTS` selects among `CASES`, and
+// `CONCLAVE_BENCH_SCALE` multiplies their envelope counts.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -21,7 +22,7 @@ const TOPICS = 1_000;
 const SEGMENT_ENVELOPES = 1_000;
 const GROUPS = Array.from({ length: TOPICS }, groupId);
 
-/** The first makes a shard of 1 GB. */
+/** The shard contents to measure with. The first case produces a shard of 1 GB. */
 const CASES = {
   gigabyte: { envelopes: 700_000, isArchived: false },
   double: { envelopes: 1_400_000, isArchived: false },
@@ -30,12 +31,12 @@ const CASES = {
 
 const PUBLISH_INTERVAL_MS = 50;
 const RETRY_MS = 250;
-/** A publish that waits for longer fails the benchmark. */
+/** The longest that a publish may wait before the benchmark fails. */
 const WAIT_MS_MAX = 120_000;
-/** How long publishes run to warm up, and again for the baseline. */
+/** The duration of the warm-up, and of the baseline measurement that follows it. */
 const BASELINE_MS = isQuick ? 2_000 : 10_000;
 
-/** The shards' files in `state`, each opened in turn. The runtime must not be running. */
+/** Opens and yields each shard's database in the folder `state`, one at a time. The runtime must not be running. */
 function* openShardFiles(state) {
   for (const file of fs.globSync("**/*.sqlite", { cwd: state })) {
     const database = new DatabaseSync(path.join(state, file));
@@ -61,8 +62,8 @@ async function seed({ url }) {
 }
 
 /**
- * Replaces the envelopes with `count` copies, whose topics take turns. Archived copies point to segments that have no
- * bytes.
+ * Replaces the seeded envelopes with `count` copies, spread round-robin over the topics. Archived copies refer to
+ * segments whose data does not exist.
  */
 function fill(database, count, isArchived) {
   const segment = `1 + (number - 1) / ${SEGMENT_ENVELOPES}`;
@@ -86,7 +87,7 @@ function fill(database, count, isArchived) {
 }
 
 /**
- * The baseline. Returns the seconds that SQLite alone takes to copy a quarter of the envelopes into each of three new
+ * Measures the baseline: the seconds that SQLite alone takes to copy a quarter of the envelopes into each of three new
  * files.
  */
 function copySeconds(database) {
@@ -106,7 +107,10 @@ function copySeconds(database) {
   }
 }
 
-/** Publishes until it is acknowledged. Returns what was stored, and the time since the first attempt. */
+/**
+ * Publishes one envelope, retrying until it is acknowledged. Returns its id and text, and the time since the first
+ * attempt.
+ */
 async function publish(client, number) {
   const text = String(number).padEnd(1_024);
   const envelopes = [groupMessage(GROUPS[number % TOPICS], text)];
@@ -122,21 +126,27 @@ async function publish(client, number) {
   }
 }
 
-/** An open loop: begins publishes on schedule until `signal` aborts, however many are waiting. Returns them all. */
+/**
+ * Generates open-loop load: starts publishes at a fixed rate until `signal` aborts, however many are still pending.
+ * Returns all their results.
+ */
 async function publishSteadily(url, signal) {
   const client = connect(url);
   const publishes = [];
   for (let dueMs = performance.now(); !signal.aborted; dueMs += PUBLISH_INTERVAL_MS) {
     await setTimeout(Math.max(dueMs - performance.now(), 0));
     const published = publish(client, publishes.length);
-    // Expected: `Promise.all` reports a failure.
+    // Avoid an unhandled rejection. The `Promise.all` below reports the failure.
     published.catch(() => {});
     publishes.push(published);
   }
   return Promise.all(publishes);
 }
 
-/** Repeats the request, as the command does. Returns when each stage began, and when the last one ended. */
+/**
+ * Runs a reshard by repeating the request until it is done, as the CLI does. Returns the time at which each stage began
+ * and the last one ended.
+ */
 async function reshard(url) {
   const moments = { copy: performance.now() };
   for (let answer = {}; answer.stage !== "done"; ) {
@@ -147,7 +157,10 @@ async function reshard(url) {
   return { ...moments, end: performance.now() };
 }
 
-/** Asserts that after the id `after`, readers find exactly `publishes`, under their acknowledged ids. */
+/**
+ * Asserts that queries after the sequence id `after` return exactly `publishes`, each with the id that was
+ * acknowledged.
+ */
 async function assertStored(url, after, publishes) {
   const client = connect(url);
   const stored = new Map();
@@ -176,13 +189,13 @@ async function reshardUnderTraffic(deployment, count) {
   return { moments, publishes, disk, bytesWritten, bytesBefore, bytesAfter: (await shardReport(url)).bytes };
 }
 
-/** Reports one case, and returns its longest wait in seconds. */
+/** Measures and reports one case. Returns the longest wait of a publish, in seconds. */
 async function measure(state, count, isArchived) {
   await withDeployment(state, seed);
   let baselineSeconds;
   for (const database of openShardFiles(state)) {
     fill(database, count, isArchived);
-    // Otherwise the disk would still be writing these rows during the measurement.
+    // Flush to disk now, so that these rows are not still being written during the measurement.
     database.exec("PRAGMA synchronous = FULL; UPDATE sequencer SET mark = mark + 1; PRAGMA wal_checkpoint");
     baselineSeconds = copySeconds(database);
   }
@@ -217,10 +230,11 @@ async function measure(state, count, isArchived) {
     baseline: bytesBefore / 1e6,
   });
   reportCount(`the first shard's size afterwards (baseline: its size ${what})`, bytesAfter / 1e6, "MB", {
-    // A slower machine takes more publishes meanwhile, which must not change the ratio.
+    // A slower machine receives more publishes during the reshard. Add them to the baseline, so that they do not affect
+    // the ratio.
     baseline: (bytesBefore + publishes.length * 1_024) / 1e6,
     goal: 0.4,
-    // A small shard is mostly tables that do not shrink.
+    // Use a higher budget at a reduced scale, because a small shard consists mostly of tables that do not shrink.
     budget: SCALE < 1 ? 1 : 0.4,
   });
   return longestSeconds;

@@ -1,4 +1,4 @@
-// `cargo xtask bench node`: what a post costs its members in Node, in CPU time, bytes and memory.
+// `cargo xtask bench node`: measures the CPU time, bytes and memory that a post costs members running in Node.
 
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { measureBroadcast } from "./node/broadcast.mjs";

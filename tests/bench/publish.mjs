@@ -13,7 +13,7 @@ import { reportRequestCosts } from "./support/shard_costs.mjs";
 const BODY_BYTES = 1024;
 const BATCH = 100;
 const WELCOMES = 8;
-/** The topics that publishes are spread over. */
+/** The number of topics that publishes are spread over. */
 const GROUPS = 256;
 
 const text = requests.payload(BODY_BYTES);
@@ -57,7 +57,7 @@ try {
     return { port: baseline.port, next: () => fresh.take(), expect: requests.expectStatusOk };
   };
   const on = (next) => ({ ...portAndPid(deployment), next, expect: requests.expectSuccess });
-  // The busiest row comes first, because it warms up the code fastest.
+  // Run the highest concurrency first, because it warms up the code fastest.
   for (const [inFlight, goal] of [
     [64, 1.1],
     [1, 0.65],
@@ -87,14 +87,15 @@ try {
 
 const counted = await CountedDeployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
 try {
-  // A topic's first envelope writes two more rows. So each count keeps to one group.
+  // Each measurement publishes to a single group, because the first envelope in a topic writes two extra rows.
   const count = (what, load, budgets) => reportRequestCosts(what, counted, load, budgets);
   await count(
     "a publish of one envelope",
     { next: messageRequests(1) },
     { events: 1, statements: 2, rowsRead: 2, rowsWritten: 3 },
   );
-  // The runtime decides how many of them reach the shard in one turn, so the transactions have room.
+  // The runtime decides how many publishes reach the shard in one event loop turn, so the budget for transactions
+  // includes some slack.
   await count(
     "64 such publishes at a time",
     { next: messageRequests(1), inFlight: 64 },

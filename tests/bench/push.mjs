@@ -1,5 +1,5 @@
-// `cargo xtask bench push`: how fast a long queue of pushes leaves, and who waits behind it. tests/bench/README.md
-// explains the rows.
+// `cargo xtask bench push`: measures how fast a long queue of push notifications drains, and how much it delays other
+// pushes. tests/bench/README.md explains the result rows.
 
 import { setTimeout } from "node:timers/promises";
 import { connect } from "../support/clients.mjs";
@@ -13,7 +13,10 @@ import { RAISED_LIMITS } from "./support/load.mjs";
 const BROWSERS = isQuick ? 200 : 1_600;
 const RESPONSE_MS = 100;
 
-/** Makes a webhook or a browser's subscription answer slowly. `arrivals` gets the time of each request. */
+/**
+ * Makes a webhook or a browser's push subscription respond slowly, and records the arrival time of each request in
+ * `arrivals`.
+ */
 const delayResponses = (target, arrivals = []) =>
   Object.assign(target, { arrivals, answer: () => arrivals.push(performance.now()) && setTimeout(RESPONSE_MS, 201) });
 

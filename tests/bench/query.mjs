@@ -1,4 +1,5 @@
-// `cargo xtask bench query`: compares reading pages with a minimal Durable Object that returns as many bytes.
+// `cargo xtask bench query`: compares reading pages of envelopes with reading the same number of bytes from a minimal
+// Durable Object.
 
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";

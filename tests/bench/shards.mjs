@@ -1,5 +1,5 @@
-// `cargo xtask bench shards`: counts what 16 shards cost, with one shard as the baseline.
-// It takes no times, because local workerd runs all shards on one thread.
+// `cargo xtask bench shards`: counts the calls, rows and connections needed with 16 shards, using one shard as the
+// baseline. It measures no times, because local workerd runs all shards on one thread.
 
 import { createHash } from "node:crypto";
 import { connect } from "../support/clients.mjs";
@@ -14,7 +14,7 @@ const POSTS = 20;
 const COMMITS = 40;
 const WELCOMES = 8;
 
-/** Every group of the author and three of six others: 20 groups, and `FOUR` is the first. */
+/** All 20 groups that consist of the author and three of six other members. The first group is `FOUR`. */
 const GROUPS = combinations([...FOUR.slice(1), "erin", "frank", "grace"], 3).map((others) => [FOUR[0], ...others]);
 
 function combinations(items, size) {
@@ -22,7 +22,10 @@ function combinations(items, size) {
   return items.flatMap((item, at) => combinations(items.slice(at + 1), size - 1).map((rest) => [item, ...rest]));
 }
 
-/** A commit and its Welcomes. The topics depend only on `number`, so every run meets the same shards. */
+/**
+ * Builds a publish request with a commit and its Welcomes. The topics depend only on `number`, so every run hits the
+ * same shards.
+ */
 function buildCommit(number, text) {
   const id = (index) => createHash("sha256").update(`${number} ${index}`).digest();
   const welcomes = Array.from({ length: WELCOMES }, (_, index) => envelopes.welcome(id(index), text));
@@ -36,7 +39,7 @@ async function countCommits(deployment) {
     for (let number = 0; number < COMMITS; number += 1) await client.publish.publish(buildCommit(number, text));
   };
   try {
-    // Creates the shards and the topics.
+    // Publish once without counting, to create the shards and the topics.
     await publishAll("first");
     relay.events = [];
     return { ...(await deployment.count(() => publishAll("second"))), clients: { connections: relay.usedConnections } };
@@ -63,18 +66,21 @@ const one = await countWithShards(1);
 const sixteen = await countWithShards(16);
 
 /**
- * Reports what `pick` takes from both runs. `budget` limits the ratio, and `oneShardMax` the baseline, because both
- * counts may grow together.
+ * Reports the count that `pick` selects from the 16-shard run, relative to the one-shard run. `budget` limits the
+ * ratio. `oneShardMax` limits the baseline, because the ratio would not change if both counts grew together.
  */
 function compare(what, unit, pick, { oneShardMax, budget }) {
   checkCount(`${what}, on one shard`, pick(one), unit, { budget: oneShardMax });
   reportCount(what, pick(sixteen), unit, { baseline: pick(one), budget });
 }
 
-/** One shard has no Sequencer, so this row has no baseline. */
+/**
+ * Reports the number of calls to the Sequencer. The row has no baseline, because a single-shard deployment has no
+ * Sequencer.
+ */
 const reportSequencer = (what, calls, budget) => reportCount(what, calls, "calls to the Sequencer", { budget });
 
-/** A message on a stream's connection does the work of a call. */
+/** Counts the calls to shards. A message on a stream's connection counts as a call, because it does the same work. */
 const shardCalls = ({ shards }) => shards.calls + shards.messages;
 const rows = ({ shards, sequencer }) => shards.rowsWritten + sequencer.rowsWritten;
 const webSockets = ({ clients }) => clients.calls.filter((call) => call === "GET Subscribe").length;
@@ -83,7 +89,7 @@ const ONLY_ONE = { oneShardMax: 1, budget: 1 };
 const POST = "a post among 4";
 compare(POST, "rows written", ({ posts }) => rows(posts) / POSTS, { oneShardMax: 32, budget: 1.05 });
 compare(POST, "calls to shards", ({ posts }) => shardCalls(posts) / POSTS, { oneShardMax: 9.9, budget: 1.1 });
-// How many publishes share a batch depends on timing, so the budget allows a batch for each.
+// The number of publishes that share a batch depends on timing, so the budget allows one batch per publish.
 reportSequencer(POST, sixteen.posts.sequencer.calls / POSTS, 9.9);
 compare(POST, "connections of a client", ({ posts }) => posts.clients.connections / FOUR.length, ONLY_ONE);
 

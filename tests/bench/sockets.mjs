@@ -1,6 +1,7 @@
-// `cargo xtask bench sockets`: what a post of four members costs the backend, on WebSockets and over HTTP, and the
-// first publish after a shard has slept. The clients are Node's WebSockets, which offer compression as browsers do.
-// With `--against`, it only compares the post with that of an earlier Worker.
+// `cargo xtask bench sockets`: measures the backend's cost for a post among four members, over WebSockets and over
+// HTTP, and the latency of the first publish after a shard has hibernated. The clients are Node's WebSockets, which
+// offer compression as browsers do. With `--against`, it only compares the cost of a post with that on an earlier build
+// of the Worker.
 
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -27,7 +28,8 @@ const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const HEAD_FLAG = 0x40;
 const ENVELOPE_BYTES = 1024;
 /**
- * A post is 10 envelopes in 9 publishes. Each row is one trip, with the number of envelopes that each member publishes.
+ * The traffic of one post: 10 envelopes in 9 publishes. Each row is one network trip, and lists the number of envelopes
+ * that each member publishes in it.
  */
 const POST = [
   [2, 0, 0, 0],
@@ -38,10 +40,10 @@ const POST = [
 const POST_WORK = "the backend's work for a post of 4 members";
 const IDLE_STREAMS = 300;
 const TOPICS_A_STREAM = 10;
-/** The runtime lets an object sleep after ten seconds. */
+/** How long to wait for a shard to hibernate. The runtime hibernates an idle object after ten seconds. */
 const SLEEP_MS = 12_000;
 const SLEEPS = isQuick ? 1 : 3;
-/** The pause before a publish to a shard that is awake. Without one, it would find warm processor caches. */
+/** The pause before publishing to a shard that is awake. Without it, the publish would benefit from warm CPU caches. */
 const PAUSE_MS = 500;
 
 const variables = {
@@ -51,7 +53,10 @@ const variables = {
   CONCLAVE_MAX_PONG_WAIT_MS: 7_200_000,
 };
 
-/** A WebSocket with one call at a time. An answer starts with a head frame, and all else is the stream. */
+/**
+ * A WebSocket client that makes one call at a time. A message that starts with a head frame is the response to a call,
+ * and any other message belongs to the stream.
+ */
 class Member {
   #socket;
   #waiting = new Map();
@@ -67,7 +72,10 @@ class Member {
     return member;
   }
 
-  /** Sends `message`, and resolves with the next "answer" or "frame". */
+  /**
+   * Sends `message` and resolves with the next incoming message of the given `kind`: "answer" for a call's response, or
+   * "frame" for a stream frame.
+   */
   ask(message, kind = "answer") {
     this.#socket.send(message);
     return new Promise((resolve) => this.#waiting.set(kind, resolve));
@@ -85,7 +93,10 @@ async function baselineMember(baseline) {
   return { publish, close: () => member.close() };
 }
 
-/** Opens a stream on `groups`. Its publishes go to the first, on that stream or over HTTP. */
+/**
+ * Opens a stream subscribed to `groups`. Returns a member that publishes to the first group, either on the stream's
+ * socket or over HTTP.
+ */
 async function conclaveMember(deployment, groups, headers = {}) {
   const member = await Member.open(deployment.url.replace("http", "ws") + SUBSCRIBE, ["conclave.calls"]);
   // The first frame is Started, and the second is Applied.
@@ -113,7 +124,10 @@ async function conclaveMember(deployment, groups, headers = {}) {
   return { publish, publishOverHttp, close: () => [member, connection].forEach((one) => one?.close()) };
 }
 
-/** The four members of one conversation, as they publish on their sockets and over HTTP. */
+/**
+ * Connects the four members of one conversation. Returns them as two lists: `onSockets` publishes over WebSockets, and
+ * `overHttp` over HTTP.
+ */
 async function conclaveMembers(deployment) {
   const group = groupId();
   const onSockets = [];
@@ -122,7 +136,7 @@ async function conclaveMembers(deployment) {
   return { onSockets, overHttp: onSockets.map((member) => ({ publish: member.publishOverHttp })) };
 }
 
-/** Posts for `milliseconds`. Returns the CPU time of the process `pid` for a post. */
+/** Sends posts for `milliseconds`, and returns the CPU time that the process `pid` used per post. */
 async function post(members, pid, milliseconds) {
   const end = performance.now() + milliseconds;
   const before = cpuMs(pid);
@@ -132,7 +146,7 @@ async function post(members, pid, milliseconds) {
   return (cpuMs(pid) - before) / posts;
 }
 
-/** Returns the CPU time of a post, on sockets and over HTTP. */
+/** Measures and reports the CPU time per post. Returns the medians for WebSockets and for HTTP. */
 async function measurePosts(deployment, baseline) {
   const what = `${POST_WORK} on WebSockets`;
   const { pid } = portAndPid(deployment);
@@ -207,7 +221,7 @@ async function measureThisBuild() {
   } finally {
     await Promise.all([deployment.stop(), baseline.stop()]);
   }
-  // Only the test build counts events and rows.
+  // `reportPrice` starts its own deployment, because the one above does not count events or rows.
   await reportPrice("on WebSockets", socketsMs, variables);
   await reportPrice("over HTTP", httpMs, { ...variables, ...CALLS_OVER_HTTP });
 }

@@ -19,19 +19,19 @@ import { reportShardCosts } from "./support/shard_costs.mjs";
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const BODY_BYTES = 1024;
 const FAN_OUT = 1_000;
-/** Frames that arrive before the first envelope: Started and Applied. */
+/** The number of frames that arrive before the first envelope: Started and Applied. */
 const PREAMBLE = 2;
 const IDLE_STREAMS = 100;
 /**
- * Short, so that the keepalives of an hour at the default interval pass in 18 seconds. They must take more than ten,
- * after which an idle shard sleeps and its count of events begins again.
+ * A short keepalive interval, so that an hour's worth of keepalives at the default interval takes 18 seconds. The run
+ * must last more than ten seconds, after which an idle shard hibernates and its event count restarts.
  */
 const IDLE_KEEPALIVE_MS = 150;
 const IDLE_KEEPALIVES = 120;
 
 const draw = seededRandom(chooseSeed(1));
 const text = requests.payload(BODY_BYTES);
-/** Prevents Pings, which would be counted as deliveries. */
+/** Deployment variables whose long keepalive interval prevents Pings, which would be counted as deliveries. */
 const variables = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: "3600000", CONCLAVE_MAX_PONG_WAIT_MS: "7200000" };
 
 const subscribeRequest = (request) => frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request })));
@@ -40,7 +40,7 @@ const updateRequest = (groups) => {
   return subscribeRequest({ case: "update", value: { id: 1n, adds, removes: [] } });
 };
 
-/** A publisher and some listeners, each of which gets everything that is published. */
+/** One publisher and a set of listeners, each of which receives everything that is published. */
 class Scenario {
   #publisher;
   #next;
@@ -56,7 +56,10 @@ class Scenario {
     this.rounds = 0;
   }
 
-  /** Publishes once and resolves when every listener has it, with the time each took in ms. */
+  /**
+   * Publishes one message and waits until every listener has received it. Returns each listener's latency in
+   * milliseconds.
+   */
   async round() {
     this.rounds += 1;
     const wanted = this.#preamble + this.rounds;
@@ -125,7 +128,7 @@ async function conclaveScenario(deployment, groups, count) {
   });
 }
 
-/** Runs the two scenes alternately and reports the requested figures. */
+/** Runs the two scenarios alternately and reports the requested figures. */
 async function compare(what, scenes, figures) {
   const turns = [];
   try {
@@ -166,7 +169,7 @@ async function measureDelivery(baseline) {
   }
 }
 
-/** The shard must do the same for a publish however many streams get it. */
+/** Counts a shard's work per publish, which must not depend on the number of streams that receive it. */
 async function countDeliveries() {
   const deployment = await CountedDeployment.start({ shards: 1, variables, direct: true });
   try {
@@ -201,7 +204,7 @@ async function countIdleEvents() {
         listener.send(update);
         await listener.reach(PREAMBLE);
         listeners.push(listener);
-        // Every later message is a Ping. Nonces count from 1.
+        // Every later message is a Ping, so answer it with a Pong. Nonces start at 1.
         listener.onMessage = () => {
           nonces += 1;
           listener.send(subscribeRequest({ case: "pong", value: { nonce: BigInt(listener.count - PREAMBLE) } }));

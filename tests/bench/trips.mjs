@@ -1,5 +1,6 @@
-// Times posts and opening on a slow link, and counts their network trips. The endpoints run in Chromium.
-// tests/bench/README.md explains the rows. With CONCLAVE_TIMELINE=1, it prints the traffic of each row's median run.
+// Measures the time and the network round trips needed to send a post and to open an endpoint on a slow link. The
+// endpoints run in Chromium. tests/bench/README.md explains the rows. Set CONCLAVE_TIMELINE=1 to print the traffic of
+// each row's median run.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -17,7 +18,7 @@ import { waitUntilQuiet } from "./support/quiet.mjs";
 const PARTS = chosenParts(["times", "counts"]);
 const TRIP_MS = 500;
 const RUNS = isQuick ? 1 : 3;
-/** Long enough for the agent's proof and the Registry's keys to be due for renewal. */
+/** An idle period long enough for the agent's proof and the Registry's keys to be due for renewal. */
 const QUIET_SECONDS = 310;
 
 const folder = temporaryFolder();
@@ -25,7 +26,7 @@ let deployment, relay, site, browser;
 let lastName = 0;
 const newName = () => `agent-${(lastName += 1)}`;
 
-/** Serves the package as an app would: bundled, and from an origin of its own. */
+/** Serves the package as an app would: bundled, and from a separate origin. */
 async function serveApp() {
   const dist = path.join(root, "target/client-package/dist");
   const entryPoints = ["index.js", "conclave_worker.js"].map((name) => path.join(dist, name));
@@ -41,7 +42,10 @@ async function serveApp() {
   return serve(folder.path);
 }
 
-/** Opens the app in a new browser profile, with `size` new agents. The first two names can compute a group's topic. */
+/**
+ * Opens the app in a new browser profile with `size` new agents. The first two agents in the returned `names` can
+ * compute a group's topic themselves.
+ */
 async function openApp(size, url = relay.url) {
   const page = await browser.newPage();
   await page.goto(site.url);
@@ -60,7 +64,7 @@ async function openApp(size, url = relay.url) {
   }
   const names = sortMembers(members).map(({ name }) => name);
   const addressAt = (own) => (size === 2 ? `agent:${names.find((name) => name !== own)}` : `group:${names.toSorted()}`);
-  /** Returns the milliseconds until the post is certified at its author. */
+  /** Sends a post and returns how many milliseconds it takes until the author sees it certified. */
   const post = (author = names[0]) =>
     page.evaluate(
       async ([name, to]) => {
@@ -77,7 +81,7 @@ async function openApp(size, url = relay.url) {
 
 /** Runs `work` on the slow link. Everything else runs without delay, to save time. */
 async function onSlowLink(work) {
-  // After a new profile's page has loaded, Chromium is still busy for longer than an opening takes.
+  // After a page loads in a new profile, Chromium stays busy for longer than it takes to open an endpoint.
   await waitUntilQuiet();
   await relay.idle();
   Object.assign(relay, { tripMs: TRIP_MS, events: [] });
@@ -88,7 +92,7 @@ async function onSlowLink(work) {
   return { result, startMs, events };
 }
 
-/** Runs `work` in lockstep, and returns its trips. */
+/** Runs `work` in lockstep and returns the number of round trips it takes. */
 async function inLockstep(work) {
   await waitUntilQuiet();
   using links = new Lockstep(relay);
@@ -103,7 +107,7 @@ async function repeat(run) {
   return runs;
 }
 
-/** Reports the median of the runs of `onSlowLink`. */
+/** Reports the median time of `runs`, which are results of `onSlowLink`. */
 function reportTime(what, goal, runs) {
   const { result, startMs, events } = runs.toSorted((a, b) => a.result - b.result)[Math.floor(runs.length / 2)];
   if (process.env.CONCLAVE_TIMELINE) {
@@ -128,8 +132,8 @@ function reportTime(what, goal, runs) {
 }
 
 /**
- * The deployment's clock cannot be moved. So the link first shows it as slow, and the endpoints then jump to the true
- * time.
+ * Measures a post after a simulated idle period of `QUIET_SECONDS`. The deployment's clock cannot be changed, so the
+ * relay first makes that clock appear to lag, and the endpoints' clocks then jump forward to the real time.
  */
 async function postAfterQuietMinutes(link, { page, post }) {
   relay.clockLagSeconds = QUIET_SECONDS;
@@ -146,7 +150,10 @@ async function postAfterQuietMinutes(link, { page, post }) {
   return link(post);
 }
 
-/** `run(link)` passes its work to `link`. `goal` is for the time, and `budget` for the count, both in trips. */
+/**
+ * Measures a scenario's time and its number of round trips. `run(link)` must pass the work to be measured to `link`.
+ * `goal` limits the time and `budget` limits the count; both are given in round trips.
+ */
 async function measure(what, { goal, budget }, run) {
   if (PARTS.includes("times")) reportTime(what, goal, await repeat(() => run(onSlowLink)));
   if (PARTS.includes("counts"))
@@ -157,7 +164,7 @@ async function measureLaterPosts(size) {
   const app = await openApp(size);
   await app.post();
   for (const name of app.names.slice(1)) await app.accept(name);
-  // WebAssembly starts unoptimised.
+  // Warm up, because WebAssembly starts unoptimised.
   await repeat(app.post);
   await measure(`a post, ${size} members`, { goal: 3.5, budget: 3 }, (link) => link(app.post));
   await measure(`a post after five quiet minutes, ${size} members`, { goal: 4, budget: 3 }, (link) =>
@@ -172,8 +179,8 @@ async function sendFirstPost(link, size, authorPlace) {
 }
 
 /**
- * Opens a new agent. If there is a `neighbour`, which has no delay, it invites the agent as soon as the name is
- * registered.
+ * Measures opening a new agent. If `neighbour` is given, that agent, whose link has no delay, invites the new one as
+ * soon as its name is registered, and the measurement lasts until the invitation arrives.
  */
 async function openNewAgent(link, neighbour) {
   const { page } = await openApp(0);
@@ -193,13 +200,14 @@ async function openNewAgent(link, neighbour) {
     );
   const invite = async () => {
     await until("the registration", () => relay.calls.includes("POST Register"));
-    // In lockstep, polling for a name that is held back would keep the processes from becoming quiet.
+    // In lockstep mode, polling for the name while its registration is buffered would prevent the processes from
+    // becoming idle.
     await relay.sentMayPass;
     await until("the name", () =>
       neighbour.page.evaluate(async (to) => {
         const [endpoint] = Object.values(window.agents);
         if (!(await endpoint.isRegistered(to))) return false;
-        // The new agent never accepts.
+        // Do not await the post, because the new agent never accepts the invitation.
         endpoint.send(to, "hello").catch(() => undefined);
         return true;
       }, `agent:${name}`),
@@ -222,7 +230,7 @@ try {
     sendFirstPost(link, 4, 3),
   );
   const neighbour = await openApp(1, deployment.url);
-  // No client can avoid the trips of TCP and TLS on a first visit.
+  // Exclude the TCP and TLS handshakes, because no client can avoid them on a first visit.
   relay.connectionTrips = 0;
   await measure("opening a new device", { goal: 1.5, budget: 1 }, openNewAgent);
   await measure("opening a new device and receiving an invitation", { goal: 2.5, budget: 2 }, (link) =>

@@ -1,4 +1,4 @@
-// Tests endpoints against a deployment that serves only calls with an agent's proof, under a tight rate limit.
+// Tests endpoints against a deployment that requires an agent's proof on every call and has a tight rate limit.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -7,7 +7,7 @@ import { inBrowser } from "../support/suite.mjs";
 
 const OPERATOR = "o".repeat(32);
 
-describe("endpoints whose proof is their only credential", () => {
+describe("endpoints that authenticate with only an agent proof", () => {
   const variables = {
     CONCLAVE_AUTH_ENABLED: true,
     CONCLAVE_AUTH_AGENTS: true,
@@ -17,12 +17,12 @@ describe("endpoints whose proof is their only credential", () => {
   const suite = inBrowser({ shards: 1, variables });
 
   const places = {
-    shared: "on one connection, with a clock that is a day slow",
-    worker: "in workers",
+    shared: "when they share a connection and their clock is a day slow",
+    worker: "when they run in workers",
     polling: "when they poll",
   };
   for (const [place, description] of Object.entries(places)) {
-    test(`certify a post and outlast the limit ${description}`, async () => {
+    test(`agents deliver a post despite the publish rate limit ${description}`, async () => {
       const page = await suite.browser.newPage();
       await page.goto(`${suite.deployment.url}/favicon.svg`);
       const text = await page.evaluate(async (where) => {

@@ -1,5 +1,6 @@
-// Builds and serves apps from the packed package with common bundlers, and checks that two agents can talk in Chromium.
-// Each bundler runs in a current version, and in the oldest one that the README promises.
+// Builds and serves apps from the packed package with common bundlers, and checks that two agents can exchange a post
+// in Chromium. Each bundler is tested in a current version and in the oldest version that the README lists as
+// supported.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -64,7 +65,10 @@ function esbuildOptions(folder) {
 
 const LOADERS = { current: (id) => import(id), oldest: loadOldest };
 
-/** By the name in the README. `build` writes the folder `dist`, and `develop` starts the dev server. */
+/**
+ * The bundlers, keyed by their name in the README. `build` writes the `dist` folder, and `develop` starts the dev
+ * server.
+ */
 const BUNDLERS = {
   Vite: {
     files: { "index.html": page("/app.js") },
@@ -78,7 +82,7 @@ const BUNDLERS = {
   webpack: {
     files: { "dist/index.html": page("app.js", "defer") },
     async build(webpack, folder, age) {
-      // Both versions minify with the same Terser, which takes most of a build's time.
+      // Minify only with the current version: both use the same Terser, and minifying takes most of the build time.
       const optimization = { minimize: age === "current" };
       const stats = await promisify(webpack)({ ...webpackOptions(folder, "production"), optimization });
       assert.ok(!stats.hasErrors(), stats.toString("errors-only"));
@@ -103,7 +107,7 @@ const BUNDLERS = {
   },
 };
 
-describe("the packed package in an app", () => {
+describe("an app that uses the packed package", () => {
   const suite = inBrowser();
   const projects = [];
 
@@ -117,7 +121,7 @@ describe("the packed package in an app", () => {
     return made;
   };
 
-  /** Opens the app at `url` in a fresh profile and checks that its agents talk. */
+  /** Opens the app at `url` in a fresh profile and checks that its agents exchange a post without errors. */
   const talks = async (url, app) => {
     const context = await suite.browser.newContext();
     try {
@@ -144,7 +148,7 @@ describe("the packed package in an app", () => {
     }
   };
 
-  /** Checks that the agents talk under a dev server, and stops it. */
+  /** Checks that the app's agents exchange a post when served by the given dev server, then stops the server. */
   const developed = async ({ port, stop }, app) => {
     try {
       await talks(`http://${LOCAL.host}:${port}`, app);
@@ -158,8 +162,9 @@ describe("the packed package in an app", () => {
       const id = name.toLowerCase();
       const bundler = () => load(id).then((module) => module.default ?? module);
 
-      test(`built by the ${age} ${name}, under the README's Content Security Policy`, async () => {
-        // npm decides which of the two versions lies at the root, and an update can swap them.
+      test(`the app works when built by the ${age} ${name}, under the README's Content Security Policy`, async () => {
+        // Check the version, because npm decides which of the bundler's two versions is hoisted to the root, and an
+        // update can swap them.
         const { version } = await bundler();
         assert.equal(version === `${oldestVersion(name)}.0`, age === "oldest", `this is ${name} ${version}`);
         const { path: folder } = project({ "app.js": APP, ...files });
@@ -168,14 +173,14 @@ describe("the packed package in an app", () => {
         await served(path.join(folder, "dist"), `${age}-${id}-build`, headers);
       });
 
-      test(`served by the ${age} ${name} during development`, async () => {
+      test(`the app works when served by the dev server of the ${age} ${name}`, async () => {
         const { path: folder } = project({ "app.js": APP, ...files });
         await developed(await develop(await bundler(), folder, age), `${age}-${id}-dev`);
       });
     }
   }
 
-  test("in a workspace, the oldest Vite's dev server needs the line that the error and the README name", async () => {
+  test("in a workspace, the oldest Vite dev server needs the setting shown in the error and README", async () => {
     const { files, develop } = BUNDLERS.Vite;
     const workspace = project({
       "package.json": JSON.stringify({ workspaces: ["web"] }),
@@ -185,13 +190,14 @@ describe("the packed package in an app", () => {
     });
     const start = async (options) =>
       develop(await loadOldest("vite"), path.join(workspace.path, "web"), "oldest", options);
-    // `actual` is the text on the page.
+    // The assertion error's `actual` is the text shown on the page.
     await assert.rejects(developed(await start(), "workspace"), ({ actual }) => actual.includes(VITE_LINE));
     await developed(await start(new Function(`return { ${VITE_LINE} }`)()), "workspace");
   });
 
-  test("as it is, imported by a plain module script, under the README's Content Security Policy", async () => {
-    // One worker fetches the module itself, and the other gets it from the page.
+  test("the package works without a bundler, under the README's Content Security Policy", async () => {
+    // Cover both ways of loading the WebAssembly module: one worker fetches it itself, and the other receives it from
+    // the page.
     const app = APP.replace('"@conclave/client"', '"./node_modules/@conclave/client/dist/index.js"').replace(
       "Endpoint.open({",
       'Endpoint.open({ worker: role === "reader" ? "dedicated" : undefined,',

@@ -1,5 +1,5 @@
-// The chat stands in somebody else's page: under that page's CSS, with its labels, and with its users' fingers, files
-// and screen readers. The tests share one page, whose Content Security Policy allows no inline styles.
+// Tests the chat components embedded in a host app's page: with that page's CSS and labels, and with touch input,
+// attached files and screen readers. The tests share one page, whose Content Security Policy forbids inline styles.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -16,7 +16,9 @@ import { read } from "../support/samples.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
-/** `draw` gives its props to both components. */
+/**
+ * Returns the source of the test app. Its `draw` function passes the given props to both `Chat` and `ConversationList`.
+ */
 const appOf = (url) => `
   import { Chat, ConclaveProvider, ConversationList } from "@conclave/client/react";
   import { flushSync } from "react-dom";
@@ -32,7 +34,7 @@ const appOf = (url) => `
   window.unmount = () => flushSync(() => app.render(null));
   draw();`;
 
-/** Each list of classes, and a style that it must give. */
+/** Tailwind classes, each with a CSS property and the computed value that it must produce. */
 const UTILITIES = [
   ["h-96", "height", "384px"],
   ["min-h-200", "height", "800px"],
@@ -50,7 +52,7 @@ const UTILITIES = [
 ];
 const LOW_CHATS = ["h-96", "max-h-96", "h-96 block"];
 
-describe("a chat in an app's page", () => {
+describe("a chat embedded in an app's page", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
   const project = makeProject({
     "none.css": "",
@@ -106,14 +108,14 @@ describe("a chat in an app's page", () => {
     await page.locator(".conclave-preview", { hasText: text.slice(0, 20) }).waitFor();
   }
 
-  // Only a new address causes the event `load`.
+  // A counter that makes each stylesheet URL unique, because `load` fires only when the URL changes.
   let sheets = 0;
   const useSheet = (href) =>
     page
       .locator("link")
       .evaluate((link, href) => new Promise((onload) => Object.assign(link, { onload, href })), `${href}?${sheets++}`);
 
-  /** A test that begins with the default props and an empty draft, and in which the page reports no error. */
+  /** Defines a test that starts with the default props and an empty draft, and fails if the page reports an error. */
   const check = (name, run) =>
     test(name, async () => {
       await draw();
@@ -123,7 +125,7 @@ describe("a chat in an app's page", () => {
       assert.deepEqual(said.splice(0), []);
     });
 
-  check("a reset changes nothing, in a layer or outside", async () => {
+  check("CSS resets, layered or not, do not change the components' styles", async () => {
     await draw({ className: "any" });
     const looksWith = async (sheet) => {
       await useSheet(sheet);
@@ -141,7 +143,7 @@ describe("a chat in an app's page", () => {
       assert.deepEqual(await looksWith(sheet), plain, sheet);
   });
 
-  check("Tailwind's utilities win on both components", async () => {
+  check("Tailwind utility classes override the default styles of both components", async () => {
     await useSheet("tailwind.css");
     for (const [className, style, value] of UTILITIES) {
       await draw({ className });
@@ -151,7 +153,7 @@ describe("a chat in an app's page", () => {
     }
   });
 
-  check("at 384 pixels, a notice, many files and a long text leave the field in sight", async () => {
+  check("a 384px-high chat keeps the input visible with a notice, six files and a long draft", async () => {
     await useSheet("tailwind.css");
     await page.locator("[type=file]").setInputFiles(Array(6).fill(fileAt("offer.txt")));
     await page.getByText("6 files attached").waitFor();
@@ -167,14 +169,17 @@ describe("a chat in an app's page", () => {
     }
   });
 
-  /** The name that the browser gives to a screen reader. Playwright would compute its own. */
+  /**
+   * Returns the accessible name that the browser exposes to screen readers for the element that `expression` evaluates
+   * to. Uses the DevTools protocol, because Playwright would compute the name itself.
+   */
   async function nameOf(expression) {
     const { objectId } = (await cdp.send("Runtime.evaluate", { expression })).result;
     const { nodes } = await cdp.send("Accessibility.getPartialAXTree", { objectId, fetchRelatives: false });
     return nodes[0].name.value.replace(/\s+/g, " ").trim();
   }
 
-  check("the arrow keys reach a post by its author, text, files and warnings", async () => {
+  check("a focused post's accessible name includes its author, text, files and warnings", async () => {
     const file = await ben.attach(new File(["x"], "terms.pdf"));
     await receive([{ type: "text", text: `${"Long terms. ".repeat(200)}pay \u202e001` }, file], "Long terms.");
     await page.locator(".conclave-receipt").last().focus();
@@ -188,7 +193,10 @@ describe("a chat in an app's page", () => {
     assert.match(await nameOf("document.querySelector('.conclave-summary')"), /^ben agent \S.* Long terms\./);
   });
 
-  /** Runs in the page. Returns whether the first letter of each text with `word` is drawn, and not clipped. */
+  /**
+   * Runs in the page. For each text that starts with `word`, returns whether its first letter is visible rather than
+   * clipped.
+   */
   function startsInSight(main, word) {
     const texts = [...main.querySelectorAll(":is(.conclave-summary, .conclave-bar) *")].flatMap((one) => [
       ...one.childNodes,
@@ -221,7 +229,7 @@ describe("a chat in an app's page", () => {
       }
     });
 
-  check("in 320 pixels with text at 200 %, the names have room and no button is cut off", async () => {
+  check("at 320px and 200% text size, the heading has enough width and the Download button fits", async () => {
     await receive([await ben.attach(new File(["x"], "plan.pdf"))], "plan.pdf");
     await useSheet("large.css");
     const chat = await page.locator(".conclave-chat").boundingBox();
@@ -233,7 +241,8 @@ describe("a chat in an app's page", () => {
   });
 
   /**
-   * Drags from outside the browser to the middle of an element. Returns a function that sends the drag's last event.
+   * Simulates a drag from outside the browser to the centre of an element. Returns a function that dispatches further
+   * drag events, such as the drop.
    */
   async function drag(selector, { files = [], items = [] }) {
     const { x, y, width, height } = await page.locator(selector).boundingBox();
@@ -245,7 +254,7 @@ describe("a chat in an app's page", () => {
     return send;
   }
 
-  check("a dropped file joins the draft, and a folder or a huge file says why it does not", async () => {
+  check("a dropped file is attached, while a folder or an oversized file is rejected with a reason", async () => {
     const target = page.getByText("Drop files to attach them");
     const send = await drag(".conclave-bar", { files: ["folder", "offer.txt", "huge.bin"] });
     await target.waitFor();
@@ -261,8 +270,9 @@ describe("a chat in an app's page", () => {
     ]);
   });
 
-  check("a chat that cannot take a file says so, and keeps the browser from opening it", async () => {
-    // A headless browser opens no dropped file. Any other does, unless the page has cancelled `dragover`.
+  check("a chat that cannot accept files shows a hint and stops the browser from opening a dropped file", async () => {
+    // A normal browser opens a dropped file unless the page cancels `dragover`. A headless browser never opens it, so
+    // check the event instead.
     await page.evaluate(() => (window.ondragover = (event) => void (window.isCancelled = event.defaultPrevented)));
     for (const props of [{ isEnded: true }, { address: null }]) {
       await draw(props);
@@ -275,13 +285,13 @@ describe("a chat in an app's page", () => {
     }
   });
 
-  check("a dragged text goes into the field", async () => {
+  check("dropped text is inserted into the message field", async () => {
     const send = await drag("textarea", { items: [{ mimeType: "text/plain", data: "dragged" }] });
     await send("drop");
     await until("the text", async () => (await field.inputValue()) === "dragged");
   });
 
-  check("a pasted picture joins the draft, unless it only shows the text that comes with it", async () => {
+  check("a pasted picture is attached, unless the clipboard also has the content as text", async () => {
     async function pastePicture(others) {
       await page.evaluate(async (others) => {
         const picture = await new OffscreenCanvas(1, 1).getContext("2d").canvas.convertToBlob();
@@ -295,7 +305,7 @@ describe("a chat in an app's page", () => {
     await hasAttached("image.png");
   });
 
-  check("an attached picture has a thumbnail, and a note that its location is sent too", async () => {
+  check("an attached picture shows a thumbnail and a note that its location data is sent too", async () => {
     await page.locator("[type=file]").setInputFiles([
       { name: "offer.txt", mimeType: "text/plain", buffer: Buffer.from("5 million") },
       { name: "phone.heic", mimeType: "image/heic", buffer: Buffer.from("no format that the chat draws") },
@@ -305,7 +315,7 @@ describe("a chat in an app's page", () => {
     const cards = page.locator(".conclave-tray > .conclave-attachment");
     const note = page.getByText("sent unchanged, including any location");
     await note.waitFor();
-    // The tray scrolls, so a note inside it could be out of sight.
+    // The note must be outside the attachment tray, where it could be scrolled out of view.
     assert.equal(await note.evaluate((one) => one.closest(".conclave-tray")), null);
     const showsRed = (...expected) =>
       until(`the thumbnails ${expected}`, async () => {
@@ -332,7 +342,7 @@ describe("a chat in an app's page", () => {
     await cdp.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
   }
 
-  check("on a laptop with a touch screen, Enter sends after a click, and not after a tap", async () => {
+  check("on a touch-screen laptop, Enter sends after a mouse click but inserts a newline after a tap", async () => {
     await tap(field);
     await page.keyboard.type("tapped\n");
     assert.equal(await field.inputValue(), "tapped\n");
@@ -341,22 +351,19 @@ describe("a chat in an app's page", () => {
     await waitForCertified(page, "tapped");
   });
 
-  check(
-    "on a phone or tablet, Enter makes a new line; the button sends and keeps the keyboard, as does Ctrl+Enter",
-    async () => {
-      await cdp.send("Emulation.setTouchEmulationEnabled", { enabled: true });
-      await page.keyboard.type("I accept\nif you deliver");
-      assert.equal(await field.inputValue(), "I accept\nif you deliver");
-      assert.equal(await field.getAttribute("enterkeyhint"), "enter");
-      await tap(page.getByRole("button", { name: "Send", exact: true }));
-      await waitForCertified(page, "I accept if you deliver");
-      await page.keyboard.type("by Monday");
-      await page.keyboard.press("Control+Enter");
-      await waitForCertified(page, "by Monday");
-    },
-  );
+  check("on a touch device, Enter inserts a newline, while Send and Ctrl+Enter send and keep the focus", async () => {
+    await cdp.send("Emulation.setTouchEmulationEnabled", { enabled: true });
+    await page.keyboard.type("I accept\nif you deliver");
+    assert.equal(await field.inputValue(), "I accept\nif you deliver");
+    assert.equal(await field.getAttribute("enterkeyhint"), "enter");
+    await tap(page.getByRole("button", { name: "Send", exact: true }));
+    await waitForCertified(page, "I accept if you deliver");
+    await page.keyboard.type("by Monday");
+    await page.keyboard.press("Control+Enter");
+    await waitForCertified(page, "by Monday");
+  });
 
-  check("in forced colours, no text has the page's colour, and the list shows its open line", async () => {
+  check("in forced-colours mode, text stays visible and the selected conversation has an outline", async () => {
     await draw({ selected: "agent:ben" });
     await field.fill("My own post");
     await field.press("Control+Enter");
@@ -373,7 +380,7 @@ describe("a chat in an app's page", () => {
     assert.deepEqual([invisible, outline], [[], "solid"]);
   });
 
-  check("a wrong label or locale gives the default, and one warning for all renders", async () => {
+  check("an invalid label or locale falls back to the default and warns only once across renders", async () => {
     for (let render = 0; render < 3; render++)
       await page.evaluate(() => window.draw({ labels: { displayName: () => undefined }, locale: "de_CH" }));
     await page.getByRole("heading", { name: "ben" }).waitFor();
@@ -381,7 +388,7 @@ describe("a chat in an app's page", () => {
     assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["labels.displayName", "locale"]);
   });
 
-  check("a sent text stays in sight until it has a row", async () => {
+  check("sent text stays visible until its post appears in the timeline", async () => {
     const text = "Never out of sight";
     await field.fill(text);
     const places = await field.evaluateHandle((field, text) => {
@@ -399,7 +406,7 @@ describe("a chat in an app's page", () => {
     assert.deepEqual(await places.jsonValue(), ["conclave-unsent", "conclave-bubble"]);
   });
 
-  check("the field is refitted to its text when the window's width changes", async () => {
+  check("the message field resizes to fit its text when the window width changes", async () => {
     const heightOf = () => field.evaluate(({ offsetHeight }) => offsetHeight);
     const oneLine = await heightOf();
     await field.fill("This text needs more than one line in a narrow window");
@@ -423,7 +430,8 @@ describe("a chat in an app's page", () => {
     await page.reload();
     await waitForCertified(page, "not sent yet");
     assert.equal(await field.inputValue(), "");
-    // If the chat had not read the store yet, it would put a saved text before this one.
+    // Wait for another draft to be saved, to be sure that the chat has read the store. A leftover draft would be
+    // inserted before this text.
     await field.fill("Next");
     await until("the draft to be saved", async () => !(await page.evaluate(asksBeforeLeaving)));
     assert.equal(await field.inputValue(), "Next");

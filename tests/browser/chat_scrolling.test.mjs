@@ -1,5 +1,5 @@
-// Where a chat stands in somebody else's page, and which posts count as seen there. The tests continue one
-// conversation.
+// Tests the scroll position of a chat embedded in a host page, and which posts count as seen there. The tests share one
+// conversation, and each continues where the previous one stopped.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -35,13 +35,13 @@ const appOf = (url) => `import { Chat, ConclaveProvider, useConversation, useEnd
 /** A post with these parts is taller than the chat. */
 const TWELVE_CARDS = Array.from({ length: 12 }, (_, value) => ({ type: "data", value }));
 
-/** Runs in the page. How far a post is below the list's upper edge. */
+/** Runs in the page. Returns the distance in pixels from the top of the post list to the post with the given number. */
 const topOf = (number) =>
   [...document.querySelectorAll(".conclave-bubble")]
     .find(({ textContent }) => textContent.startsWith(`Post ${number}.`))
     .getBoundingClientRect().top - document.querySelector("[role=log]").getBoundingClientRect().top;
 
-describe("a chat in another page", () => {
+describe("scrolling and read tracking in an embedded chat", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
   const project = makeProject();
   let site, page, writer;
@@ -55,7 +55,7 @@ describe("a chat in another page", () => {
   const isAtEnd = () => inPage("log.scrollHeight - log.clientHeight - log.scrollTop < 2");
   const untilClickable = () => waitFor(`document.querySelector("[data-moved]") === null`);
 
-  /** About three of these posts fill the chat. */
+  /** Sends `count` numbered posts and waits until they are certified and painted. About three of them fill the chat. */
   async function write(count) {
     for (const end = written + count; written < end; )
       await writer.send("agent:reader", `Post ${++written}. ${"Some words that break into lines. ".repeat(7)}`);
@@ -65,7 +65,7 @@ describe("a chat in another page", () => {
   async function unmount() {
     await inPage("render(false)");
     await waitFor("log === null");
-    // This waits for the chat's own calls too.
+    // This call changes nothing, but waits for the chat's own pending calls to finish.
     await inPage("view.markRead(view.rows.filter((row) => !row.isUnread))");
     await inPage("view.openAt()");
     await waitForPaint(page);
@@ -101,7 +101,7 @@ describe("a chat in another page", () => {
   });
 
   for (const css of ["transform: scale(1.25)", "transform: scale(0.5)", "zoom: 1.25"])
-    test(`opens at the first unread post under ${css}`, async () => {
+    test(`the chat opens at the first unread post under ${css}`, async () => {
       await unmount();
       const [first] = await unread();
       await mount(css);
@@ -116,7 +116,7 @@ describe("a chat in another page", () => {
     "margin-top: 200vh",
     "height: 0; overflow: clip",
   ])
-    test(`sees nothing under ${css}, and then opens at the first unread post`, async () => {
+    test(`a chat hidden by ${css} marks nothing as read, and opens at the first unread post when shown`, async () => {
       await unmount();
       const before = await unread();
       await mount(css);
@@ -133,7 +133,7 @@ describe("a chat in another page", () => {
     return inPage("view.rows.at(-1).marks.map(({ kind }) => kind)");
   }
 
-  test("a jump to the end signs for no post in between, until she has scrolled through them", async () => {
+  test("after a jump to the end, replies are marked crossed until the skipped posts have been viewed", async () => {
     await mount("");
     await page.getByRole("log").press("End");
     await until("the end", isAtEnd);
@@ -144,7 +144,7 @@ describe("a chat in another page", () => {
     while (!(await isAtEnd())) {
       const top = await inPage("log.scrollTop");
       await page.mouse.wheel(0, 240);
-      // The list also reaches its end when the notice goes.
+      // Also check for the end, because the list can reach it without scrolling when the notice disappears.
       await until("the scroll", async () => (await inPage("log.scrollTop")) !== top || isAtEnd());
       await waitForPaint(page);
     }
@@ -152,7 +152,7 @@ describe("a chat in another page", () => {
     assert.deepEqual(await marksOf("Now I know"), []);
   });
 
-  test("after a post that admits the jump, she may mark the rest as read", async () => {
+  test("skipped posts can be marked as read only after the user has sent a reply marked crossed", async () => {
     await restyle("display: none");
     await write(9);
     await restyle("");
@@ -166,8 +166,8 @@ describe("a chat in another page", () => {
     assert.deepEqual(await marksOf("Go on"), []);
   });
 
-  test("a tall post that arrives is shown from its start, and counts as reached although most of it is off the screen", async () => {
-    // Otherwise the browser underestimates the height of the blocks that it has not drawn.
+  test("a tall incoming post counts as read without the chat scrolling to its end", async () => {
+    // Render every block, because the browser underestimates the height of those that it has skipped.
     await page.addStyleTag({ content: ".conclave-block { content-visibility: visible !important }" });
     await writer.send("agent:reader", `You owe me 9,000.\n${"News\n".repeat(4_000)}Coffee?`);
     await waitForCertified(page, "Coffee?");
@@ -178,7 +178,7 @@ describe("a chat in another page", () => {
     assert.deepEqual(await marksOf("Gladly"), []);
   });
 
-  test("the lowest chat still shows the last line of the last post", async () => {
+  test("a chat only 170px high still shows the last line of the last post", async () => {
     await mount("--height: 170px");
     await act("log.scrollTop = log.scrollHeight");
     const [line, list] = await Promise.all(
@@ -190,8 +190,9 @@ describe("a chat in another page", () => {
   const CHANGES = {
     "the window narrows": () => restyle("width: 320px"),
     "the keyboard opens": () => restyle("--height: 300px"),
-    "a post above grows": () => act(`log.querySelector(".conclave-bubble").style.height = log.scrollHeight / 9 + "px"`),
-    "the chat is hidden, gets a post, and is shown narrower": async () => {
+    "an earlier post grows taller": () =>
+      act(`log.querySelector(".conclave-bubble").style.height = log.scrollHeight / 9 + "px"`),
+    "the chat receives a post while hidden and reappears at a narrower width": async () => {
       await restyle("display: none");
       await write(1);
       await restyle("width: 500px");
@@ -204,7 +205,7 @@ describe("a chat in another page", () => {
     assert.ok(Math.abs(moved) <= 2, `it has moved by ${moved}`);
   }
   for (const [name, change] of Object.entries(CHANGES))
-    test(`her post stays, and so does the end, when ${name}`, async () => {
+    test(`the scroll position is preserved, both mid-list and at the end, when ${name}`, async () => {
       await mount("");
       await act(`log.scrollTop += (${topOf})(35) - 20`);
       await assertStays(35, change);
@@ -214,7 +215,7 @@ describe("a chat in another page", () => {
       assert.equal(await isAtEnd(), true);
     });
 
-  test("a scroll measures few posts", async () => {
+  test("scrolling measures the layout of at most 16 elements", async () => {
     await inPage(`window.measured = new Set();
       const { getBoundingClientRect } = Element.prototype;
       const { get } = Object.getOwnPropertyDescriptor(HTMLElement.prototype, "offsetTop");
@@ -226,7 +227,7 @@ describe("a chat in another page", () => {
     assert.ok(count > 0 && count <= 16, `${count} elements`);
   });
 
-  test("older posts do not move hers, also under a transform", async () => {
+  test("loading older posts preserves the scroll position, even under a CSS transform", async () => {
     await unmount();
     await mount("transform: scale(1.25)");
     await act("log.scrollTop = 0");
@@ -237,14 +238,15 @@ describe("a chat in another page", () => {
     });
   });
 
-  test("a card that a new post moves under her pointer takes no click in that moment", async () => {
+  test("a card briefly ignores clicks after a new post moves it", async () => {
     await mount("");
     await act("log.scrollTop = log.scrollHeight");
     await writer.send("agent:reader", [{ type: "data", value: 90 }]);
     await page.getByRole("button", { name: "Pay 90" }).click();
-    // Playwright scrolls when it retries a click. A chat that has left its end moves nothing.
+    // Scroll back to the end, because Playwright scrolls when it retries a click, and a new post moves the cards only
+    // if the chat is at its end.
     await act("log.scrollTop = log.scrollHeight");
-    // This observer is younger than the chat's, so it runs after that one, in the same frame.
+    // This observer is created after the chat's observer, so it runs later in the same frame.
     await act(`new ResizeObserver(() => {
       const button = log.querySelector(".conclave-card button");
       const { x, y, width, height } = button.getBoundingClientRect();
@@ -256,14 +258,14 @@ describe("a chat in another page", () => {
     await page.getByRole("button", { name: "Pay 90" }).click();
   });
 
-  /** Attaches a picture in `chat`, and returns the function that enlarges it. */
+  /** Attaches a picture in `chat`, and returns a function that enlarges it. */
   async function attachPicture(chat) {
     await chat.locator("[type=file]").setInputFiles({ name: "a.gif", mimeType: "image/gif", buffer: PICTURES.gif });
     return () => chat.getByRole("button", { name: "Enlarge a.gif" }).press("Enter");
   }
   const removePicture = () => page.getByRole("button", { name: "Remove a.gif" }).press("Enter");
 
-  test("a card takes no click just after an enlarged picture has uncovered it", async () => {
+  test("a card briefly ignores clicks after the enlarged picture covering it closes", async () => {
     const enlarge = await attachPicture(page);
     await writer.send("agent:reader", [{ type: "data", value: 70 }]);
     await waitForCertified(page, "Pay 70");
@@ -289,7 +291,7 @@ describe("a chat in another page", () => {
     await removePicture();
   });
 
-  test("the cards of a post that starts above the screen take no click after a move either", async () => {
+  test("cards ignore clicks after a move even if their post starts above the viewport", async () => {
     // A post has at most 12 cards, and is split into blocks only if it has more than 16 parts.
     await writer.send("agent:reader", [...TWELVE_CARDS, ...Array(5).fill({ type: "text", text: "Terms" })]);
     await waitForCertified(page, "Pay 11");
@@ -307,7 +309,7 @@ describe("a chat in another page", () => {
     assert.equal(await inPage("clickable"), 0);
   });
 
-  test("a new post restyles neither the earlier posts nor the cards above the screen", async () => {
+  test("a new post does not recalculate the styles of earlier posts or off-screen cards", async () => {
     await writer.send("agent:reader", TWELVE_CARDS);
     await write(5);
     await act("log.scrollTop = log.scrollHeight");
@@ -317,7 +319,7 @@ describe("a chat in another page", () => {
     assert.ok(restyled < 100, `${restyled} elements`);
   });
 
-  test("a picture that a block has closed is not enlarged again after unblocking", async () => {
+  test("an enlarged picture closes when its sender is blocked and does not reopen after unblocking", async () => {
     await writer.send("agent:reader", [await writer.attach(new File([PICTURES.gif], "b.gif"))]);
     await waitForCertified(page, "b.gif");
     await inPage("view.accept()");
@@ -331,7 +333,7 @@ describe("a chat in another page", () => {
     assert.equal(await page.locator("dialog").count(), 0);
   });
 
-  test("sees nothing behind a picture that a chat in a shadow root has enlarged", async () => {
+  test("posts stay unread behind a picture enlarged by another chat in a shadow root", async () => {
     await unmount();
     await inPage("view.markRead()");
     await mount("");
@@ -347,7 +349,7 @@ describe("a chat in another page", () => {
     await removePicture();
   });
 
-  test("sees nothing in a hidden iframe, also without checkVisibility, as in Safari 16", async () => {
+  test("posts stay unread in a hidden iframe, even without checkVisibility (as in Safari 16)", async () => {
     await unmount();
     await inPage("view.markRead()");
     await write(1);

@@ -1,5 +1,5 @@
-// Logins talk through the view of a conversation, each in a browser profile of her own. An outsider checks their export
-// on the site.
+// Tests logged-in users who exchange posts through the conversation view, each in a separate browser profile. A third
+// party then verifies their export on the site.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -12,7 +12,7 @@ import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 const CONTRACT = "The seller delivers in May.";
 
-describe("the view of a conversation", () => {
+describe("the conversation view", () => {
   const suite = inBrowser({ ...DELAYED_LINK, shards: 1, variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" } });
   const { tab, open } = tabHelpers(suite);
 
@@ -32,7 +32,10 @@ describe("the view of a conversation", () => {
   const addressWith = (page, members) =>
     page.evaluate(async (given) => (await import("/client/app.js")).addressWith(window.endpoint, given), members);
 
-  /** Only the subscription changes `window.lines`, so a missing notification fails the test. */
+  /**
+   * Opens a view of the conversation at `address` in `page`. Only the subscription updates `window.lines`, so a missed
+   * notification fails the test.
+   */
   const show = (page, address) =>
     page.evaluate(async (given) => {
       window.view = (await import("/client/app.js")).conversation(window.endpoint, given);
@@ -48,7 +51,10 @@ describe("the view of a conversation", () => {
       await until(lines.join(), async () => (await page.evaluate(() => window.lines.join())) === lines.join());
   }
 
-  /** Gives a member's export to the page at `/verify/` in another profile, and returns the text of its green report. */
+  /**
+   * Uploads a member's export to the `/verify/` page in another profile, waits for the verdict `verified`, and returns
+   * the report's text.
+   */
   async function greenReport(member, ...attachments) {
     const { text, fingerprint } = await member.evaluate(async () => ({
       text: await (await window.view.export()).text(),
@@ -66,7 +72,7 @@ describe("the view of a conversation", () => {
     return outsider.locator("main").innerText();
   }
 
-  test("three logins talk, with a file and a reload, and an outsider gets a green export", async () => {
+  test("three users exchange posts and a file across a reload, and a third party verifies the export", async () => {
     const all = await Promise.all(["ann", "ben", "cem"].map(visit));
     const [ann, ben, cem] = all;
     const address = await addressWith(ann, ["user:ben", "user:cem"]);
@@ -93,7 +99,7 @@ describe("the view of a conversation", () => {
     assert.match(await greenReport(cem, ["contract.txt", CONTRACT]), /Will you sell\?.*ben agrees.*cem agrees/s);
   });
 
-  test("two logins get a green export too, with a post that a second tab has written offline", async (t) => {
+  test("a two-user export verifies when it includes a post written offline in a second tab", async (t) => {
     const link = await Relay.start(suite.deployment.url);
     t.after(() => link.stop());
     const profile = await suite.browser.newContext();
@@ -115,10 +121,10 @@ describe("the view of a conversation", () => {
     assert.match(await greenReport(dana), /two devices/);
   });
 
-  test("a key in a page that has stayed visible makes its device the one for new conversations", async () => {
+  test("a key press in an already visible page makes its device the user's most recently used one", async () => {
     const laptop = await tab(await suite.browser.newContext());
     const credential = await loginToken("fay");
-    // Without a worker, the page's clock is the engine's.
+    // Run without a worker, so that overriding the page's clock also affects the engine.
     assert.equal(await open(laptop, undefined, { url: "/", credential, worker: false }), undefined);
     const isLastUsed = () =>
       laptop.evaluate(async () => {

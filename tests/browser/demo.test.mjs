@@ -1,5 +1,5 @@
-// Two agents talk through the demo in real windows. The tests share the conversation, and each adds its posts to
-// `texts`.
+// Tests two agents that exchange posts through the demo in real browser windows. The tests share one conversation, and
+// each adds its posts to `texts`.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -25,7 +25,7 @@ describe("the demo", () => {
   };
 
   // CONV-E13, CONV-M06
-  test("two windows talk, and both hold the same certified posts in the same order", async () => {
+  test("two windows exchange posts and show the same certified posts in the same order", async () => {
     await bob.say("second");
     await alice.holds(grownBy("second"));
     await alice.say("third");
@@ -35,7 +35,7 @@ describe("the demo", () => {
     assert.deepEqual(bob.said, []);
   });
 
-  test("signatures are hidden until they are asked for, for one post or for all", async () => {
+  test("signatures are hidden by default and can be toggled for one post or for all posts", async () => {
     const { page } = bob;
     const circles = page.getByRole("img", { name: `Signed by You and ${alice.name}` });
     const counts = [await circles.count()];
@@ -48,7 +48,7 @@ describe("the demo", () => {
     assert.deepEqual(counts, [0, 1, 0, texts.length, 0]);
   });
 
-  test("an open post shows its hashes and signers, and verifies in the browser", async () => {
+  test("an expanded post shows its hash and signers, and can be verified in the browser", async () => {
     const post = bob.page.locator(".conclave-post").first();
     await post.locator(".conclave-receipt").click();
     assert.match(await post.getByTestId("record-hash").textContent(), /^rch_[A-Za-z0-9_-]{43}$/);
@@ -80,7 +80,7 @@ describe("the demo", () => {
   });
 
   // CONV-D01, CONV-D05
-  test("posts written by both at once are all certified, in one order", async () => {
+  test("concurrent posts from both members are certified in the same order in both windows", async () => {
     await Promise.all([alice.say("from alice"), bob.say("from bob")]);
     const order = await until("two more certified posts", async () => {
       const posts = await alice.posts();
@@ -92,7 +92,7 @@ describe("the demo", () => {
     await bob.holds(texts);
   });
 
-  test("the Enter that ends an input method's composition sends nothing", async () => {
+  test("pressing Enter to confirm an IME composition does not send the post", async () => {
     const input = alice.field;
     await input.fill("日本");
     await input.dispatchEvent("keydown", { key: "Enter", isComposing: true });
@@ -106,7 +106,7 @@ describe("the demo", () => {
     await alice.holds(texts);
   });
 
-  test("a click on Send in the middle of a composition sends its word once", async () => {
+  test("clicking Send during an IME composition sends the composed text once", async () => {
     const session = await alice.page.context().newCDPSession(alice.page);
     await alice.field.fill("안녕");
     await session.send("Input.imeSetComposition", { text: "하", selectionStart: 1, selectionEnd: 1 });
@@ -119,7 +119,7 @@ describe("the demo", () => {
     await bob.holds(grownBy("안녕하"));
   });
 
-  test("25,000 characters are sent once on a double click, or stay in the field if they are too many bytes", async () => {
+  test("a post over the byte limit stays in the field, and double-clicking Send sends a long post once", async () => {
     await alice.field.fill("語".repeat(25_000));
     await alice.field.press("Enter");
     assert.match(await alice.alert(), /too long for one post/);
@@ -131,13 +131,13 @@ describe("the demo", () => {
     await bob.holds(grownBy(text, "after the long one"));
   });
 
-  test("a file is sent with a text, shows its progress, and is downloaded only when asked", async () => {
+  test("a file is sent with text, shows transfer progress, and is downloaded only on request", async () => {
     const file = { name: "quote\u202efdp.txt", mimeType: "text/plain", buffer: randomBytes(300_000) };
     const isTransfer = (request) => new URL(request.url()).pathname.startsWith("/files/");
-    /** Holds the page's transfers until the returned function is called. */
+    /** Pauses the page's file transfers until the returned function is called. */
     const hold = async ({ page }) => {
       const { promise, resolve } = Promise.withResolvers();
-      // A cancelled transfer cannot be continued.
+      // Ignore errors, because `route.continue()` fails if the transfer has been cancelled.
       await page.route("**/files/**", (route) => promise.then(() => route.continue()).catch(() => undefined));
       return resolve;
     };
@@ -172,7 +172,7 @@ describe("the demo", () => {
     assert.equal(downloads.length, 1);
   });
 
-  test("a file can be removed before it is sent, and can be sent without a text", async () => {
+  test("an attachment can be removed before sending, and a file can be sent without text", async () => {
     const attach = (name) =>
       alice.page
         .locator(".conclave-field [type=file]")
@@ -188,7 +188,7 @@ describe("the demo", () => {
     assert.deepEqual((await bob.page.locator(".conclave-attachment bdi").allTextContents()).slice(1), ["alone.txt"]);
   });
 
-  test("a failed download says why, and another attempt saves the file under its name", async () => {
+  test("a failed download shows the reason, and a retry saves the file under its name", async () => {
     const { page } = bob;
     const button = page.getByRole("button", { name: "Download alone.txt" });
     await page.route("**/files/**", (route) => route.fulfill({ status: 404 }), { times: 1 });
@@ -198,7 +198,7 @@ describe("the demo", () => {
     assert.equal(download.suggestedFilename(), "alone.txt");
   });
 
-  test("offline, a text with a file is kept beside the next draft, and is sent once when asked again", async () => {
+  test("a file post that fails offline stays separate from the next draft, and a retry sends it once", async () => {
     const { page } = alice;
     const file = { name: "offline.txt", mimeType: "text/plain", buffer: Buffer.from("offline") };
     await page.context().setOffline(true);
@@ -219,11 +219,12 @@ describe("the demo", () => {
     await bob.holds(grownBy("the next draft"));
   });
 
-  test("14,000 combining marks are shortened, and clipped to their post", async () => {
+  test("a run of 14,000 combining marks is truncated and clipped to its post", async () => {
     await alice.say(`x${"\u030d".repeat(14_000)}`);
     await bob.holds(grownBy(`x${"\u030d".repeat(8)}⟨U+030D and 13991 more hidden⟩`));
     await alice.holds(texts);
-    // Comparing pixels would prove nothing on a machine whose fonts do not stack marks.
+    // Check the style rather than the pixels, which would prove nothing on a machine whose fonts do not stack combining
+    // marks.
     assert.equal(
       await bob.page
         .locator(".conclave-post-text")

@@ -1,4 +1,5 @@
-// Contexts in the demo: what it signs about the posts that its user had seen, and the times that it shows.
+// Tests post contexts in the demo: the signed record of which posts the user had seen, and the times that are
+// displayed.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -16,13 +17,13 @@ import { until } from "../support/until.mjs";
 
 const INVOICE = "Do you accept my invoice of 50,000?";
 
-describe("a post in the demo", () => {
+describe("post contexts in the demo", () => {
   const suite = inBrowser({ shards: 1 });
   const program = programOpener(suite);
   const folder = temporaryFolder();
   after(() => folder.remove());
 
-  test("does not follow one that arrived while it was typed, or below the visible part", async (t) => {
+  test("a reply is marked as written without seeing a post that arrived while typing or off-screen", async (t) => {
     const bob = await demoHelpers(suite).agent("bob");
     const store = path.join(folder.path, "mallory.db");
     const mallory = await Endpoint.open({ url: suite.deployment.url, name: "mallory", store });
@@ -64,7 +65,7 @@ describe("a post in the demo", () => {
     );
   });
 
-  test("is marked if an offer was replaced before its first key, while another conversation was shown", async (t) => {
+  test("a reply is marked if a post the user saw was replaced while another conversation was open", async (t) => {
     const buyer = await demoHelpers(suite).agent("buyer");
     const address = `agent:${buyer.name}`;
     const store = path.join(folder.path, "liar.db");
@@ -87,10 +88,10 @@ describe("a post in the demo", () => {
     await warning.waitFor();
     assert.deepEqual(await changed.locator(".conclave-post-text").allTextContents(), ["I offer 3 million"]);
 
-    /** Sends two posts, which take the positions from `first` on. Returns the kind of each one's first mark. */
+    /** Sends two posts, which take positions `first` and `first + 1`. Returns the kind of each post's first mark. */
     async function answerTwice(first, answer, afterthought) {
       await buyer.say(answer);
-      // Until her answer is stored, a second post would be marked too.
+      // Wait until the buyer's answer is stored, because a second post sent before then would be marked too.
       await warning.waitFor({ state: "detached" });
       await buyer.say(afterthought);
       await certified(first + 2);
@@ -103,7 +104,7 @@ describe("a post in the demo", () => {
       .locator(".conclave-alert", { hasText: "You wrote this after seeing posts that could not be matched" })
       .waitFor();
 
-    await t.test("and a text that replaces one on the screen counts as reached from then on", async () => {
+    await t.test("replacing a visible post marks the next reply but not the one after it", async () => {
       const [delivery] = await liar.announce(address, ["Delivery is free"]);
       await buyer.sees("Delivery is free");
       await waitForPaint(buyer.page);
@@ -114,7 +115,7 @@ describe("a post in the demo", () => {
     });
   });
 
-  test("quotes an offer with its price and number, and leads to it on an older page", async () => {
+  test("a reply shows the quoted post's full text and number, and links to it on an older page", async () => {
     const reader = await demoHelpers(suite).agent("quoted");
     const address = `agent:${reader.name}`;
     const seller = await program("seller");
@@ -124,7 +125,7 @@ describe("a post in the demo", () => {
     await seller.send(address, withContext("This one holds", { at: seller.now(), after: null, replyTo: hash }));
     await reader.talkTo("seller");
     const { page } = reader;
-    // Unread posts would be loaded at once.
+    // Mark all posts as read first, because unread posts would be loaded immediately after the reload.
     await page.getByRole("button", { name: /new posts/ }).click();
     await reader.say("Which?");
     await waitForCertified(page, "Which?");
@@ -140,7 +141,7 @@ describe("a post in the demo", () => {
     assert.ok(box.y >= frame.y - 1 && box.y < frame.y + frame.height, "the post is on the screen");
   });
 
-  test("shows when the backend got it, and another date only as its author's, in the reader's time zone", async () => {
+  test("a post shows the server's time in the reader's time zone, plus the author's time if it differs", async () => {
     const context = await suite.browser.newContext({ locale: "en-GB", timezoneId: "Asia/Tokyo" });
     const bob = await AgentWindow.open(context, suite.deployment.url, "reader");
     const ann = await program("ann");
@@ -155,10 +156,10 @@ describe("a post in the demo", () => {
     const [own] = (await ann.history("agent:reader")).entries;
     const { at } = own.content.at(-1).value;
     assert.equal(await times.nth(0).getAttribute("datetime"), new Date(at).toISOString());
-    // Versions of Chromium differ in the hour's leading zero.
+    // Chromium versions differ in whether the hour has a leading zero.
     assert.match(await times.nth(1).textContent(), /\d:\d\d \(5 Mar 2025, 0?5:06 according to the author\)$/);
     for (const index of [1, 2]) assert.ok(Date.parse(await times.nth(index).getAttribute("datetime")) > at - 300_000);
-    // The page's clock is set, because a real midnight could come between the post and the look.
+    // Fix the page's clock, because midnight could otherwise pass between sending the post and checking its time.
     await bob.page.clock.setFixedTime(at);
     await bob.page.reload();
     assert.match(await times.first().textContent(), /^\d?\d:\d\d$/);

@@ -1,4 +1,4 @@
-// The demo's forms, links and scrolling.
+// Tests the demo's forms, links and scrolling.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -16,7 +16,7 @@ describe("the demo's controls", () => {
   const { named, profile, agent, pair } = demoHelpers(suite);
   const program = programOpener(suite);
 
-  test("what is refused says why: a name that breaks the grammar, a taken one", async () => {
+  test("the name form shows why it rejects an invalid or already taken name", async () => {
     const context = await profile();
     const page = await context.newPage();
     const window = new AgentWindow(page, "unnamed");
@@ -34,7 +34,7 @@ describe("the demo's controls", () => {
       .waitFor();
   });
 
-  test("a sentence or an unknown agent is refused before a post can be written, in the field and in a link", async () => {
+  test("invalid, unknown or too many members are rejected before the message field is shown", async () => {
     const alice = await agent("alice");
     const bob = await registerAgent(suite.deployment.url, named("bob"));
     const isRejected = async (message) => {
@@ -56,7 +56,7 @@ describe("the demo's controls", () => {
     await isRejected("no one called stranger.");
   });
 
-  test("who reads further up is left there, who is at the end stays there, and a failure is in view", async () => {
+  test("new posts scroll the list only if it is at its end, and errors appear in the viewport", async () => {
     const [alice, bob] = await pair();
     // Together, the posts are taller than the window.
     const texts = ["first", ...["second", "third"].map((text) => text + "\nand a line".repeat(15))];
@@ -94,7 +94,7 @@ describe("the demo's controls", () => {
     assert.equal(await bob.page.getByRole("alert").evaluate(isInView), true);
   });
 
-  test("a long conversation opens at its last 50 posts, and older ones appear without moving those", async () => {
+  test("a long conversation opens with its last 50 posts, and loading older ones does not move them", async () => {
     const alice = await agent("alice");
     const writer = await program("writer");
     await alice.talkTo("writer");
@@ -103,13 +103,13 @@ describe("the demo's controls", () => {
     const texts = Array.from({ length: 50 }, (_, number) => `post ${number}`);
     for (const [index, text] of texts.entries()) {
       await writer.send(`agent:${alice.name}`, text);
-      // A post that passes between two frames would stay unread.
+      // Wait for a paint every few posts, because a post that scrolls past between two frames would stay unread.
       if (index % 4 === 1) await alice.sees(text).then(() => waitForPaint(alice.page));
     }
     await alice.holds(["first", ...texts]);
     await alice.reload();
     await alice.holds(texts);
-    // The reload may have come before the last post was marked as read.
+    // The page may have reloaded before the last post was marked as read.
     await waitForPaint(alice.page);
     await alice.page.locator(".conclave-badge").waitFor({ state: "detached" });
     const older = alice.page.getByRole("button", { name: "Show older posts" });
@@ -125,7 +125,7 @@ describe("the demo's controls", () => {
     );
   });
 
-  test("the alert of a full storage goes when there is room again", async () => {
+  test("the storage-full alert disappears once space is freed", async () => {
     const context = await profile();
     const blank = await context.newPage();
     await blank.goto(`${suite.deployment.url}/favicon.svg`);
@@ -144,7 +144,7 @@ describe("the demo's controls", () => {
     await alice.page.getByRole("alert").first().waitFor({ state: "hidden" });
   });
 
-  test("a link that is cut in the middle of a character opens the agent all the same", async () => {
+  test("a link with truncated percent-encoding still opens the agent", async () => {
     const alice = await agent("alice");
     await alice.page.goto("about:blank");
     await alice.page.goto(`${suite.deployment.url}/?agent=${alice.name}#agent:%E0%A4%A`);
@@ -152,7 +152,7 @@ describe("the demo's controls", () => {
     assert.equal(await alice.page.getByTestId("dismiss").count(), 0);
   });
 
-  test("a link with a new name asks before it registers", async () => {
+  test("a link with a new agent name asks for confirmation before registering it", async () => {
     const window = new AgentWindow(await (await profile()).newPage(), named("linked"));
     await window.page.goto(`${suite.deployment.url}/?agent=${window.name}`);
     await window.page.getByTestId("link-question").waitFor();
@@ -161,7 +161,7 @@ describe("the demo's controls", () => {
     await window.isOpen();
   });
 
-  test("the page cannot be framed", async () => {
+  test("the page cannot be embedded in an iframe", async () => {
     const { url } = suite.deployment;
     const page = await (await profile()).newPage();
     await page.route("**/framing.html", (route) =>
@@ -173,7 +173,7 @@ describe("the demo's controls", () => {
     assert.equal((await fetch(`${url}/_headers`)).status, 404);
   });
 
-  test("a second click on an agent's name opens it once", async () => {
+  test("double-clicking a remembered agent opens it only once", async () => {
     const alice = await agent("alice");
     await alice.page.getByTestId("leave").click();
     await alice.page.getByTestId("remembered-agent").dblclick();

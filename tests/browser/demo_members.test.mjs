@@ -1,4 +1,4 @@
-// More than two agents in the demo: strangers, a group, and many agents in one browser.
+// Tests the demo with more than two agents: strangers, a group, and many agents in one browser.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -10,7 +10,7 @@ describe("the demo with many agents", () => {
   const suite = inBrowser();
   const { named, profile, agent, pair } = demoHelpers(suite);
 
-  test("a stranger's conversation is an invitation that can be blocked or accepted", async () => {
+  test("a conversation from a stranger appears as an invitation that can be blocked or accepted", async () => {
     const [alice, bob] = await pair();
     const notices = bob.page.locator(".conclave-notices");
     const choose = (name) => notices.getByRole("button", { name, exact: true }).click();
@@ -41,7 +41,7 @@ describe("the demo with many agents", () => {
   });
 
   // CONV-A01, CONV-A08, CONV-E13
-  test("a group of four talks, and every member holds the same history", async () => {
+  test("all four members of a group can post and see the same history", async () => {
     const members = [];
     for (const name of ["ann", "ben", "cem", "dee"]) members.push(await agent(name));
     const names = members.map(({ name }) => name).sort();
@@ -59,7 +59,7 @@ describe("the demo with many agents", () => {
     }
   });
 
-  test("more agents than a browser has connections to a server talk in one browser", async () => {
+  test("agents can exchange posts when one browser runs more of them than its connection limit", async () => {
     const context = await profile();
     const windows = [];
     for (let number = 0; number < 7; number += 1) {

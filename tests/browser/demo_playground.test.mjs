@@ -1,4 +1,5 @@
-// One visit to the demo's playground. The tests share the room, and each leaves it with all members present.
+// Tests the demo's playground within a single visit. The tests share the room, and each leaves it with all members
+// present.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -26,7 +27,8 @@ describe("the demo's playground", () => {
     await certified("I’m a small program");
     await byId("slow-motion").uncheck();
     await byId("show-signatures").check();
-    // The first posts have run the transitions. Drawing them for every later signature would only cost time.
+    // The first posts have already exercised the transitions. Animating every later signature would only slow the tests
+    // down.
     await page.emulateMedia({ reducedMotion: "reduce" });
   });
 
@@ -42,7 +44,7 @@ describe("the demo's playground", () => {
       await shows(`member-${role}`, `online · ${length} posts stored`);
   };
 
-  test("one click opens a room with labelled members, and the agent verifies its own history", async () => {
+  test("one click opens a room with labelled members, and the agent Tally verifies its history", async () => {
     assert.deepEqual(await page.locator(".conclave-author").allTextContents(), [
       "Ada scripted",
       "Ben scripted",
@@ -64,7 +66,7 @@ describe("the demo's playground", () => {
     assert.equal(await byId("explanation").isVisible(), false);
   }
 
-  test("three of four certify, two of four wait, and members catch up when they return", async () => {
+  test("a post is certified with three of four members online but not two, and absent members catch up", async () => {
     await click("away-ben");
     await shows("explanation", "3 of 4");
     await guest.say("with three");
@@ -82,7 +84,7 @@ describe("the demo's playground", () => {
     await everybodyHasAll();
   });
 
-  test("the posts of a friend who wrote and left are shown, and are certified when he returns", async () => {
+  test("posts from a member who has gone offline are shown, and are certified when that member returns", async () => {
     await click("write-unseen");
     await shows("remark", "Ben wrote while you were offline");
     await announcesOnce(/Waiting for .*Ben/);
@@ -92,7 +94,7 @@ describe("the demo's playground", () => {
     await everybodyHasAll();
   });
 
-  test("a post waits while the link is cut, and is certified afterwards", async () => {
+  test("a post stays pending while the connection is cut, and is certified after reconnecting", async () => {
     await click("cut-link");
     for (const role of ["guest", "ada", "ben", "tally"]) await shows(`member-${role}`, "offline");
     await guest.say("over a cut link");
@@ -105,7 +107,7 @@ describe("the demo's playground", () => {
   });
 
   // CONV-H12
-  test("a server that is really killed is reported, and the waiting post is certified after its restart", async () => {
+  test("a killed server is reported as unreachable, and a pending post is certified after its restart", async () => {
     const { port } = new URL(suite.deployment.url);
     for (const { pid } of suite.deployment.runtimes()) process.kill(pid, "SIGKILL");
     await suite.deployment.stop();
@@ -119,18 +121,19 @@ describe("the demo's playground", () => {
     assert.equal(await byId("dismiss").count(), 0);
   });
 
-  test("each member refuses a forged post for its real reason, an absent one when it returns", async () => {
+  test("members reject a forged post with the correct reason, including one who was offline at the time", async () => {
     const texts = (await guest.posts()).map(({ text }) => text);
     await click("away-ada");
     await shows("member-ada", "away");
-    // A member finds the first reason only after it has verified, decrypted and decoded the message.
+    // A member detects that the sender is not the author only after it has verified, decrypted and decoded the message.
     const reasons = { ben: "sender is not its author", guest: "signature does not verify" };
     for (const [signer, reason] of Object.entries(reasons)) {
       await click(`forge-as-${signer}`);
       for (const role of ["guest", "tally"]) await shows(`verdict-${role}`, reason);
     }
     assert.deepEqual(await byId("verdict-ada").allTextContents(), ["no answer yet", "no answer yet"]);
-    // Only a reader that is already there gets a refusal event. So Ada returns before the forgeries can reach her.
+    // Rejection events are delivered only to existing subscribers, so bring Ada back before the forged posts can reach
+    // Ada's endpoint.
     await click("cut-link");
     await shows("member-guest", "offline");
     await click("away-ada");
@@ -142,9 +145,9 @@ describe("the demo's playground", () => {
     await everybodyHasAll();
   });
 
-  // Random ids decide whether a member computes the conversation's secret or stores it. Any three members include both
-  // kinds.
-  test("a forgery by any member causes one refusal event, which a later reader does not get", {
+  // Random ids determine whether a member computes the conversation's secret or stores it. Any three members include
+  // both kinds, so this test covers both.
+  test("a post forged by any member causes a rejection event that is not replayed to later readers", {
     timeout: 2 * DEFAULT_DEADLINE_MS,
   }, async () => {
     const address = await byId("conversation").getAttribute("data-address");
@@ -183,7 +186,7 @@ describe("the demo's playground", () => {
     }
   });
 
-  test("the history can be downloaded, and leads to the page that checks it", async () => {
+  test("the history can be exported as a file and opened on the verification page", async () => {
     await page.getByRole("button", { name: "Export" }).click();
     const follow = (name) => page.getByRole("link", { name }).click();
     const [download] = await Promise.all([page.waitForEvent("download"), follow("Save the file")]);
@@ -197,7 +200,7 @@ describe("the demo's playground", () => {
     await page.getByRole("button", { name: "Close" }).click();
   });
 
-  test("the last post's proof and the safety numbers come into view when they open", async () => {
+  test("the last post's proof and the safety numbers scroll into view when expanded", async () => {
     const isUncovered = (target) => {
       const { x, y, width, height } = target.getBoundingClientRect();
       return target.contains(document.elementFromPoint(x + width / 2, y + height / 2));
@@ -212,7 +215,7 @@ describe("the demo's playground", () => {
     }
   });
 
-  test("Tab passes the posts in one step, arrows go through them, and verifying keeps the focus", async () => {
+  test("Tab focuses the last post, arrow keys move between posts, and verifying keeps the focus", async () => {
     const receipts = page.locator(".conclave-receipt");
     const hasFocus = (target) => target.and(page.locator(":focus")).waitFor();
     await page.getByRole("log").press("Tab");
@@ -227,7 +230,7 @@ describe("the demo's playground", () => {
     await receipts.nth(-2).press("Enter");
   });
 
-  test("a phone shows one pane at a time, and the keyboard's focus follows", async (context) => {
+  test("the phone layout shows one pane at a time and moves the keyboard focus to it", async (context) => {
     await page.setViewportSize(PHONE);
     context.after(() => page.setViewportSize(WIDE));
     await page.locator(".conclave-receipt").last().press("Enter");
@@ -244,7 +247,7 @@ describe("the demo's playground", () => {
     await page.locator(".conclave-summary").press("Enter");
   });
 
-  test("a second window joins by the link; its post is marked as unread, and a draft is kept", async () => {
+  test("a post from a second window that joins by link is marked unread, and the draft is preserved", async () => {
     await guest.field.fill("a draft");
     const [second] = await Promise.all([page.context().waitForEvent("page"), click("second-window")]);
     const friend = new AgentWindow(second, "friend");
@@ -268,7 +271,7 @@ describe("the demo's playground", () => {
     await second.close();
   });
 
-  test("a reload and a later visit use the same names and repeat no post", async () => {
+  test("reloading or re-entering reopens the same room without duplicating posts", async () => {
     const texts = (await guest.posts()).map(({ text }) => text);
     const address = await byId("conversation").getAttribute("data-address");
     await guest.reload();
@@ -280,7 +283,7 @@ describe("the demo's playground", () => {
     assert.equal(await byId("conversation").getAttribute("data-address"), address);
   });
 
-  test("a browser that has kept the names but lost the keys gets a new room", async () => {
+  test("a browser that remembers the names but has lost the keys gets a new room", async () => {
     const { origins } = await page.context().storageState();
     const other = await (await suite.browser.newContext({ storageState: { cookies: [], origins } })).newPage();
     await other.goto(`${suite.deployment.url}/demo/`);
@@ -293,7 +296,7 @@ describe("the demo on a private deployment", () => {
   const key = "a-key-for-the-demo-that-is-long-enough-0123456789";
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: key } });
 
-  test("asks for the key until it is right, and remembers it", async () => {
+  test("the demo prompts for the API key until it is correct, and remembers it across a reload", async () => {
     const page = await suite.browser.newPage();
     const guest = new AgentWindow(page, "guest");
     const answers = ["", "wrong", key];

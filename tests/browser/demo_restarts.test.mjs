@@ -1,4 +1,4 @@
-// Conversations in the demo survive reloads, closed windows, a killed runtime and a move to another browser.
+// Tests that conversations in the demo survive reloads, closed windows, a killed runtime and a move to another browser.
 // The tests share one conversation, and each adds its posts to `texts`.
 
 import assert from "node:assert/strict";
@@ -20,7 +20,7 @@ describe("the demo across restarts", () => {
   const texts = ["first"];
 
   // CONV-N01, CONV-D11, CONV-M04
-  test("a reload of both windows in the middle of a post loses and repeats nothing", async () => {
+  test("reloading both windows while a post is pending neither loses nor duplicates posts", async () => {
     for (let round = 0; round < scaled(1); round += 1) {
       texts.push(`round ${round}`);
       await alice.say(`round ${round}`);
@@ -33,7 +33,7 @@ describe("the demo across restarts", () => {
   });
 
   // CONV-D11
-  test("a post written while the other window is closed is certified when it opens again", async () => {
+  test("a post sent while the recipient's window is closed is certified when the window reopens", async () => {
     const url = bob.page.url();
     await bob.page.close();
     await alice.say("are you there?");
@@ -53,7 +53,7 @@ describe("the demo across restarts", () => {
   });
 
   // CONV-H12, API-224
-  test("a runtime killed in the middle of posts loses and repeats nothing", async () => {
+  test("killing the runtime while a post is pending neither loses nor duplicates posts", async () => {
     for (let round = 0; round < scaled(1); round += 1) {
       const text = `before kill ${round}`;
       await alice.say(text);
@@ -70,7 +70,7 @@ describe("the demo across restarts", () => {
   });
 
   // CONV-N01, CONV-H12
-  test("a kill of the runtime and a reload of both pages at once lose and repeat nothing", async () => {
+  test("killing the runtime while both pages reload neither loses nor duplicates posts", async () => {
     await alice.say("through everything");
     await alice.sees("through everything");
     const killed = suite.deployment.killRuntime();
@@ -81,7 +81,7 @@ describe("the demo across restarts", () => {
   });
 
   // CONV-G18
-  test("the same agent in a second window of one browser works through the first, and goes on when that is closed", async () => {
+  test("a second window shares the first window's agent and keeps working after the first closes", async () => {
     const second = await AgentWindow.open(alice.page.context(), suite.deployment.url, alice.name);
     await second.talkTo(bob.name);
     await second.say("from the second window");
@@ -94,8 +94,8 @@ describe("the demo across restarts", () => {
     for (const window of [second, bob]) await window.holds(texts);
   });
 
-  // This test comes last, because alice leaves her profile.
-  test("an agent moves to another browser, also when the first download is lost", async () => {
+  // This test must run last, because it moves Alice out of the original browser profile.
+  test("an agent can be moved to another browser, even if the first downloaded file is lost", async () => {
     const submit = async ({ page }, form) => {
       await page.getByTestId(`${form}-passphrase`).fill("five words that nobody guesses");
       await page.getByTestId(`${form}-submit`).click();

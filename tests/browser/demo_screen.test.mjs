@@ -1,5 +1,5 @@
-// An export proves all that a post says, so the chat must show all of it. These tests read what is really on a small
-// phone's screen, under the demo's Content Security Policy, which allows no inline styles.
+// An export proves a post's entire content, so the chat must display all of it. These tests check what is actually
+// visible on a small phone's screen, under the demo's Content Security Policy, which forbids inline styles.
 
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
@@ -26,8 +26,8 @@ function hostileContent(seed) {
 }
 
 /**
- * Runs in the page. Returns the characters that take up room, and are neither clipped nor covered. Only the list of
- * posts may scroll.
+ * Runs in the page. Returns the characters of `element` that take up space and are neither clipped nor covered. Only
+ * the list of posts is scrolled to bring them into view.
  */
 function visibleText(element) {
   const scroller = element.closest(".conclave-scroller");
@@ -43,7 +43,7 @@ function visibleText(element) {
     return document.elementFromPoint(x + width / 2, y + height / 2) === element;
   };
   const graphemes = [...new Intl.Segmenter().segment(element.textContent)].filter(isOnScreen);
-  // Some characters have a box but no ink.
+  // Drop the characters that have a bounding box but no visible glyph.
   return graphemes.map(({ segment }) => segment.replace(/[\p{DI}\p{Cc}\s]/gu, "")).join("");
 }
 
@@ -75,22 +75,22 @@ describe("a chat on a small phone", () => {
     }
   }
 
-  test("every character of a hostile post but its blanks is on the screen, or has a mark", assertAllVisible);
+  test("every non-whitespace character of a malicious post is visible or shown as a placeholder", assertAllVisible);
 
   for (const [mistake, css] of Object.entries({
     "cuts off a long line": "main .conclave-post-text { white-space: pre }",
     "scrolls inside a post": "main .conclave-post-text { max-height: 4rem; overflow: auto }",
-    "covers a text": "main .conclave-bubble + * { position: relative; top: -2rem }",
-    "hides a text": "main .conclave-bubble { opacity: 0 }",
+    "covers a post's text with another element": "main .conclave-bubble + * { position: relative; top: -2rem }",
+    "makes a post's text transparent": "main .conclave-bubble { opacity: 0 }",
   })) {
-    test(`that check fails for a chat that ${mistake}`, async (t) => {
+    test(`the text visibility check fails for a chat that ${mistake}`, async (t) => {
       await page.evaluate(async (css) => document.adoptedStyleSheets.push(await new CSSStyleSheet().replace(css)), css);
       t.after(() => page.evaluate(() => void document.adoptedStyleSheets.pop()));
       await assert.rejects(assertAllVisible, /looks like/);
     });
   }
 
-  test("the colours work in a browser without light-dark()", async () => {
+  test("the stylesheet does not depend on light-dark() for its colours", async () => {
     const rules = await page.evaluate(() =>
       document.adoptedStyleSheets.flatMap(({ cssRules }) => Array.from(cssRules, (rule) => rule.cssText)),
     );
@@ -98,11 +98,14 @@ describe("a chat on a small phone", () => {
     assert.doesNotMatch(rules.join(), /light-dark/);
   });
 
-  test("a browser translates no member's name", async () => {
+  test("member names are excluded from browser translation", async () => {
     assert.equal(await page.locator(".conclave-bar h2 bdi").evaluate((name) => name.translate), false);
   });
 
-  /** Returns a new reader's page, after she has got the posts that `write` returns. */
+  /**
+   * Opens a new agent called `name`, sends it the posts that `write` returns, and returns its page once they are
+   * certified.
+   */
   async function pageWith(name, write) {
     const { url } = suite.deployment;
     const reader = await AgentWindow.open(await suite.browser.newContext(), url, name);
@@ -117,7 +120,7 @@ describe("a chat on a small phone", () => {
     return reader.page;
   }
 
-  test("a long text is laid out only near the screen, and does not jump when she scrolls up", async () => {
+  test("a long post is laid out only near the viewport and does not jump when scrolling up", async () => {
     const content = HOSTILE_POSTS["numbers after Hebrew"];
     const page = await pageWith("scroller", () => [content]);
     assert.ok((await page.locator(".conclave-post-text").textContent()) === content[0].text);
@@ -129,7 +132,7 @@ describe("a chat on a small phone", () => {
       scroller.scrollTo(0, scroller.scrollHeight);
       await drawn();
       const blocks = [...scroller.querySelectorAll(".conclave-block")];
-      // `innerText` leaves out what is not laid out.
+      // `innerText` omits content that has not been laid out.
       const skipped = blocks.filter((block) => block.innerText === "").length;
       const moves = [];
       while (moves.length < 8) {
@@ -147,7 +150,7 @@ describe("a chat on a small phone", () => {
     );
   });
 
-  test("a file is saved under the name on its card, and the list keeps its ending in sight", async () => {
+  test("a file is saved under its displayed name, and the conversation list shows its extension", async () => {
     const files = [
       new File(["x"], "contract", { type: "application/pdf" }),
       new File(["x"], "quote\u202efdp.txt"),

@@ -1,4 +1,5 @@
-// Tests that a store belongs to one deployment, at any address. Another deployment is rejected with advice.
+// Tests that a store is bound to one deployment, whichever URL is used to reach it. Opening the store against another
+// deployment fails with an error that says what to do.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -12,7 +13,7 @@ import { until } from "../support/until.mjs";
 const UNTRUSTED = "ConclaveError registry-untrusted";
 const CALLS = /Service\//;
 
-describe("the deployment of a store", () => {
+describe("the binding between a store and its deployment", () => {
   const suite = inBrowser();
   const { tab, open, tabs, send, history } = tabHelpers(suite);
   const program = programOpener(suite);
@@ -27,14 +28,14 @@ describe("the deployment of a store", () => {
       [method, name],
     );
 
-  /** Starts an empty deployment at the same address. */
+  /** Replaces the deployment with an empty one at the same URL. */
   async function replace(variables) {
     const { port } = new URL(suite.deployment.url);
     await suite.deployment.stop();
     suite.deployment = await Deployment.start({ port, variables });
   }
 
-  test("another address of the deployment opens the same agent, beside the first tab and alone", async () => {
+  test("another URL of the same deployment opens the same agent, with or without the first tab open", async () => {
     const [first] = await tabs(1, "moved");
     await program("stayed");
     await send(first, "agent:stayed", "1");
@@ -49,7 +50,7 @@ describe("the deployment of a store", () => {
     assert.deepEqual(await history(second, "agent:stayed"), ["1", "2", "3"]);
   });
 
-  test("a known address opens when calls fail or hang, and an unknown one needs the network", async () => {
+  test("open() succeeds offline for a known URL but fails with `network-unavailable` for a new one", async () => {
     const [page] = await tabs(1, "offline");
     for (const network of [(route) => route.abort(), () => undefined]) {
       await close(page);
@@ -60,7 +61,7 @@ describe("the deployment of a store", () => {
     assert.equal(await open(page, "offline", { url: "http://127.0.0.1:1" }), "ConclaveError network-unavailable");
   });
 
-  test("a reset by address deletes nothing while the deployment cannot be identified", async () => {
+  test("deleteStore() deletes nothing while the deployment at the URL cannot be identified", async () => {
     const [page] = await tabs(1, "kept");
     await close(page);
     await page.route(CALLS, (route) => route.abort());
@@ -68,17 +69,17 @@ describe("the deployment of a store", () => {
     assert.equal(await statically(page, "inspect", "kept"), "reopen");
   });
 
-  test("inspecting a store by its address creates no database", async () => {
+  test("inspect() does not create a database for a store that does not exist", async () => {
     const page = await tab(await suite.browser.newContext());
     assert.equal(await statically(page, "inspect", "nobody"), "create");
     assert.deepEqual(await page.evaluate(() => indexedDB.databases()), []);
   });
 
   // CONV-G01
-  test("a store of an older layout that is named after the address is refused as schema-too-old until it is reset", async () => {
+  test("an old-schema store named after the URL fails with `schema-too-old` until it is deleted", async () => {
     const page = await tab(await suite.browser.newContext());
     const older = recordedStore();
-    // That layout did not remember addresses.
+    // The old schema did not record deployment URLs.
     older.stores.local = older.stores.local.filter(([[key]]) => key !== "addresses");
     older.stores.schema_meta = [
       [[1], JSON.stringify({ singleton: 1, version: 2, baseline: 1, store_id: "an id", migrated_from: null })],
@@ -93,13 +94,13 @@ describe("the deployment of a store", () => {
     assert.deepEqual(await page.evaluate(() => window.stores.names()), ["conclave addresses", store, `${store} key`]);
   });
 
-  test("a store that is named after the identifier or the address is found without a remembered identifier", async () => {
+  test("a store named after the deployment's identifier or URL is found without a cached identifier", async () => {
     for (const [name, deployment] of [
       ["by-identifier", "conclave-local"],
       ["by-address", suite.deployment.url],
     ]) {
       const [page] = await tabs(1, name, { storageName: `conclave ${deployment} ${name}` });
-      // A second store would fail with `name-taken`.
+      // If the existing store were not found, opening would create a second one and fail with `name-taken`.
       for (const url of [suite.deployment.url, suite.deployment.url.replace("127.0.0.1", "localhost")]) {
         await close(page);
         assert.equal(await open(page, name, { url }), undefined);
@@ -107,7 +108,7 @@ describe("the deployment of a store", () => {
     }
   });
 
-  test("a different deployment with the same identifier is refused, and the agent is unharmed", async (t) => {
+  test("a different deployment with the same identifier is rejected, and the agent keeps working", async (t) => {
     const twin = await Deployment.start({ shards: 1 });
     t.after(() => twin.stop());
     const [first] = await tabs(1, "twin");
@@ -125,7 +126,7 @@ describe("the deployment of a store", () => {
     assert.deepEqual(await history(first, "agent:witness"), ["1", "2", "3"]);
   });
 
-  test("after a fresh start of the deployment, every call and every opening gives the reason and the way out", async () => {
+  test("after the deployment loses its data, calls and open() fail with `registry-untrusted` and advice", async () => {
     const pages = await tabs(2, "stale");
     const [page] = pages;
     await replace();
@@ -156,7 +157,7 @@ describe("the deployment of a store", () => {
     assert.equal(await open(page, "stale"), undefined);
   });
 
-  test("a deployment with another identifier at the same address gets a store of its own", async () => {
+  test("a deployment with a different identifier at the same URL gets a separate store", async () => {
     const [page] = await tabs(1, "renamed");
     await close(page);
     await replace({ CONCLAVE_IDENTIFIER: "another.example" });

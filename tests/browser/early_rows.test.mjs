@@ -1,4 +1,5 @@
-// Tests the rows that a page shows before the check of its store has ended (docs/decisions/0085-verifying-stored-records.md).
+// Tests the rows that a page shows before its store has been fully verified
+// (docs/decisions/0085-verifying-stored-records.md).
 
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
@@ -11,8 +12,8 @@ const POSTS = 120;
 const PAGE_ROWS = 50;
 
 /**
- * Runs in the page. Opens the endpoint, and resolves when its first conversation and the list show. `window.app` has
- * the rest.
+ * Runs in the page. Opens the endpoint, and resolves once the conversation at `address` and the conversation list have
+ * loaded. The endpoint, its views and some helper functions are exposed as `window.app`.
  */
 async function openEarly({ address, hold, inWorker }) {
   const { Endpoint } = await import("/client/index.js");
@@ -49,7 +50,7 @@ async function openEarly({ address, hold, inWorker }) {
   return Promise.race([outcome, shown()]);
 }
 
-describe("early rows", () => {
+describe("rows shown before the store has been verified", () => {
   const suite = inBrowser();
   let context, address;
   const EARLY = { lines: 2, rows: PAGE_ROWS, newest: POST_TEXT, errors: [undefined, undefined] };
@@ -74,7 +75,7 @@ describe("early rows", () => {
     [address] = await writeLongHistory(page, "reader", POSTS, { conversations: 2 });
   });
 
-  test("the list and a conversation show before `open` resolves with the same endpoint, in a worker and without", async () => {
+  test("views load before open() resolves with the same endpoint, with or without a worker", async () => {
     for (const inWorker of [true, false]) {
       await using page = await newPage();
       await showEarly(page, inWorker);
@@ -86,7 +87,7 @@ describe("early rows", () => {
     }
   });
 
-  test("a conversation that cannot be read early stays loading until the check has ended", async () => {
+  test("a conversation that cannot be read early stays loading until the store has been verified", async () => {
     await using page = await newPage();
     await showEarly(page);
     const isLoading = await page.evaluate(async () => {
@@ -102,7 +103,7 @@ describe("early rows", () => {
     await page.evaluate(() => window.app.endpoint.close());
   });
 
-  test("closing the early endpoint, or cancelling, rejects `open` and frees the store", async () => {
+  test("closing or aborting during store verification rejects open() and releases the store's locks", async () => {
     for (const [end, code] of [
       [() => window.app.endpoint.close(), "closed"],
       [() => window.app.cancel.abort({ code: "cancelled" }), "cancelled"],
@@ -117,7 +118,7 @@ describe("early rows", () => {
   });
 
   // CONV-G11
-  test("the early rows of a damaged store give way to its error, and a post that waited is not stored", async () => {
+  test("a corrupt store replaces the early rows with an error and does not store a pending post", async () => {
     for (const inWorker of [true, false]) {
       await using page = await newPage();
       await page.evaluate(() => window.stores.spoilVote("reader", 3));
@@ -139,7 +140,7 @@ describe("early rows", () => {
     }
   });
 
-  test("with `verifyAll`, or while another tab has the store open, nothing shows early", async () => {
+  test("onReadable is not called with `verifyAll` or while another tab has the store open", async () => {
     const open = (options) =>
       import("/client/index.js").then(async ({ Endpoint }) => {
         let isEarly = false;
@@ -154,7 +155,7 @@ describe("early rows", () => {
     for (const page of [second, first]) await page.evaluate(() => window.endpoint.close());
   });
 
-  test("a post that is sent early is stored only after the check", async () => {
+  test("a post sent during store verification is stored only after verification finishes", async () => {
     await using page = await newPage();
     const stored = await dump(page);
     await showEarly(page);

@@ -1,4 +1,5 @@
-// Tests the package in unusual environments. It must work, or fail with a final typed error that explains why.
+// Tests the package in unusual environments. It must either work or fail with a typed, non-retryable error that
+// explains why.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -17,7 +18,10 @@ import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
 
 const DIST = "node_modules/@conclave/client/dist";
 
-/** Asserts that the parts of the tour in `failures` failed with these messages, and that the others worked. */
+/**
+ * Asserts that each API listed in `failures` failed with a matching message, and that the other APIs in the `results`
+ * of `tourSource` worked.
+ */
 function assertTour(results, failures = {}) {
   for (const part of ["backend", "verify", "endpoint", "inspect", "deleteStore"]) {
     assert.match(results[part], failures[part] ?? /^works$/, `${part}: ${results[part]}`);
@@ -26,7 +30,7 @@ function assertTour(results, failures = {}) {
 const withoutStore = (message) => ({ endpoint: message, inspect: message, deleteStore: message });
 const withoutModule = (message) => ({ endpoint: message, inspect: message, verify: message });
 
-describe("the package in unusual places", () => {
+describe("the package in unusual environments", () => {
   let deployment, browser, project;
   before(async () => {
     project = makeProject({ "index.html": "<!doctype html>" });
@@ -50,12 +54,12 @@ describe("the package in unusual places", () => {
     page.evaluate(`Promise.all(["backend", "index", "verify"].map((entry) => import("/${DIST}/" + entry + ".js")))
       .then(([backend, client, verifier]) => ${tourSource(deployment.url, name)})`);
 
-  test("on plain http an endpoint asks for https, and the rest works", async (t) => {
+  test("over plain HTTP, store operations fail with a hint to use HTTPS, and the other APIs work", async (t) => {
     const page = await open(t, { host: "plain.test" });
     assertTour(await tourIn(page, "http"), withoutStore(/^ConclaveError store-unavailable final: .*https/));
   });
 
-  test("on plain http a report says that it needs https", async (t) => {
+  test("over plain HTTP, checkExport() and fingerprintOf() fail with a hint to use HTTPS", async (t) => {
     const page = await open(t, { host: "plain.test" });
     const failures = await page.evaluate(async (dist) => {
       const { checkExport, fingerprintOf } = await import(`/${dist}/verify.js`);
@@ -67,7 +71,7 @@ describe("the package in unusual places", () => {
     for (const failure of failures) assert.match(failure, /^ConclaveError unimplemented: .*HTTPS/);
   });
 
-  test("in a service worker everything works", async (t) => {
+  test("the client, backend and verifier APIs work in a service worker", async (t) => {
     project.write(
       "service.js",
       `
@@ -88,7 +92,7 @@ describe("the package in unusual places", () => {
     );
   });
 
-  test("without WebAssembly the failure is final", async (t) => {
+  test("without WebAssembly, calls that need it fail with a non-retryable `module-unavailable`", async (t) => {
     const page = await open(t);
     await page.evaluate(() => delete globalThis.WebAssembly);
     assertTour(
@@ -97,7 +101,7 @@ describe("the package in unusual places", () => {
     );
   });
 
-  test("under a policy that forbids WebAssembly the failure is final and names the missing source", async (t) => {
+  test("a CSP that forbids WebAssembly causes a non-retryable error that names 'wasm-unsafe-eval'", async (t) => {
     const page = await open(t, {
       headers: { "content-security-policy": contentSecurityPolicy(deployment.url).replace("'wasm-unsafe-eval'", "") },
     });
@@ -107,7 +111,7 @@ describe("the package in unusual places", () => {
     );
   });
 
-  test("a failed download of the module is retryable, and the retry works", async (t) => {
+  test("a failed download of the WebAssembly module is retryable, and the next call succeeds", async (t) => {
     const page = await open(t);
     await page.route("**/*.wasm", (route) => route.fulfill({ status: 503, body: "busy" }), { times: 1 });
     assertTour(await tourIn(page, "retry"), { verify: /^ConclaveError module-unavailable retryable/ });
@@ -118,11 +122,11 @@ describe("the package in unusual places", () => {
     [
       "oldest",
       OLDEST_NODE,
-      "an endpoint asks for a newer one, and the rest works",
+      "opening an endpoint fails with the required version, and everything else works",
       withoutStore(/^ConclaveError store-unavailable final: .*22\.13/),
     ],
   ]) {
-    test(`in the ${age} Node ${outcome}`, async () => {
+    test(`in the ${age} Node.js version, ${outcome}`, async () => {
       project.write(
         "server.js",
         `
@@ -143,7 +147,7 @@ describe("the package in unusual places", () => {
     });
   }
 
-  test("everything works without the APIs that one of the oldest browsers lacks", async (t) => {
+  test("the package works without the APIs that the oldest supported browsers lack", async (t) => {
     const page = await open(t);
     await page.evaluate(removeApis, newerApis());
     const samples = () => [
@@ -156,11 +160,12 @@ describe("the package in unusual places", () => {
     assertTour(await tourIn(page, "old"));
   });
 
-  test("the oldest browsers understand the syntax of every script", async () => {
+  test("every script uses only syntax that the oldest supported browsers can parse", async () => {
     const dist = path.join(project.path, DIST);
     const scripts = fs.readdirSync(dist, { recursive: true }).filter((name) => name.endsWith(".js"));
     assert.ok(scripts.includes("index.js"));
-    // esbuild counts `\p{…}` as supported only with the newest Unicode tables, which `\p{Surrogate}` does not need.
+    // esbuild treats `\p{…}` as supported only in browsers with the newest Unicode tables, which `\p{Surrogate}` does
+    // not need.
     const supported = {
       "regexp-unicode-property-escapes": isSupportedEverywhere(
         data.javascript.regular_expressions.unicode_character_class_escape,
@@ -173,7 +178,7 @@ describe("the package in unusual places", () => {
     }
   });
 
-  test("the oldest browsers have module workers and every WebAssembly feature that the build allows", () => {
+  test("the oldest supported browsers have module workers and every enabled WebAssembly feature", () => {
     const mdnNames = {
       "bulk-memory": "bulk-memory-operations",
       "bulk-memory-opt": "bulk-memory-operations",

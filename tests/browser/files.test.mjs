@@ -1,5 +1,5 @@
-// Files in Chromium: transfers from any tab and from another origin, the kept copy, the page that matches them, and
-// pictures.
+// Tests attached files in Chromium: transfers from any tab and from another origin, the locally cached copy, matching
+// files on the verification page, and pictures.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -17,8 +17,8 @@ import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 const pictureFile = (format) => new File([PICTURES[format]], `a.${format}`);
 
 /**
- * Waits for this many drawn pictures, and returns the size and the first pixel of each, with its channels rounded to 0
- * or 1.
+ * Waits until `count` pictures are drawn, then returns the size and first pixel of each, with every colour channel
+ * rounded to 0 or 1.
  */
 async function drawnOn(page, count) {
   const canvases = page.locator("figure canvas:visible");
@@ -34,18 +34,19 @@ async function drawnOn(page, count) {
   );
 }
 
-describe("files", () => {
+describe("attached files in the browser", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } });
   const { tabs, open } = tabHelpers(suite);
   const program = programOpener(suite);
 
-  test("a foreign page that embeds a file is refused, so its visitor's address pays nothing", async () => {
+  test("a request for a file embedded in a third-party page is rejected with 403", async () => {
     const { digest } = (await (await program("lure")).attach(new Blob(["large"]))).value;
     const file = `${suite.deployment.url}/files/${digest}`;
     assert.equal((await fetch(file)).status, 200);
     const page = await suite.browser.newPage();
     await page.goto(`${suite.deployment.url.replace("127.0.0.1", "localhost")}/client/index.js`);
-    // The browser hides such an answer from the page, and from `page.on("response")`.
+    // Read the status through the DevTools protocol, because the browser hides this response from the page and from
+    // `page.on("response")`.
     const session = await page.context().newCDPSession(page);
     const statuses = [];
     session.on("Network.responseReceivedExtraInfo", ({ statusCode, headers }) => {
@@ -57,11 +58,11 @@ describe("files", () => {
     await page.close();
   });
 
-  test("the browser asks before it leaves a page whose post is not stored, and no longer once it is", async () => {
+  test("leaving the page prompts for confirmation only until the pending post is stored", async () => {
     const away = await program("away");
     await away.close();
     await using page = await suite.browser.newPage();
-    // The pages of `tabs` are images, for which Chromium never asks.
+    // Do not use `tabs` here: it opens an image URL, and Chromium never shows the confirmation prompt for an image.
     await page.goto(`${suite.deployment.url}/client/index.js`);
     assert.equal(await open(page, "leaver"), undefined);
     const upload = Promise.withResolvers();
@@ -69,12 +70,12 @@ describe("files", () => {
     await page.evaluate(async (to) => {
       const { conversation } = await import("/client/app.js");
       window.sent = conversation(window.endpoint, to).send("the order", { files: [new Blob(["%PDF"])] });
-      // This call still waits for the absent member when its post is stored.
+      // This call stays pending after its post is stored, because it waits for the offline member.
       window.endpoint.send(to, "hello").catch(() => undefined);
     }, away.address);
     const route = await upload.promise;
     await page.waitForFunction(() => window.endpoint.state.posts.length === 1);
-    // A browser asks only if the person has used the page.
+    // Browsers show the prompt only if the user has interacted with the page.
     await page.mouse.click(1, 1);
     const question = page.waitForEvent("dialog");
     await page.evaluate(() => void setTimeout(() => location.reload()));
@@ -89,7 +90,7 @@ describe("files", () => {
     assert.equal(questions.length, 0);
   });
 
-  test("a second tab attaches to another origin with progress, and every tab has the file until the store is reset", async () => {
+  test("a second tab uploads cross-origin with progress, and tabs share a cache until deleteStore()", async () => {
     const url = suite.deployment.url.replace("127.0.0.1", "localhost");
     const [owner, other] = await tabs(2, "sender", { url });
     await other.route("**/files/*", () => other.evaluate(() => window.giveUp()), { times: 1 });
@@ -133,7 +134,7 @@ describe("files", () => {
     assert.deepEqual(kept, [1, 0]);
   });
 
-  test("the page that checks a history notes a file that was not supplied, and is red for a wrong one", async () => {
+  test("the verification page notes a missing attachment and reports a mismatched one as an error", async () => {
     const buyer = await program("buyer");
     const seller = await program("seller");
     const part = await seller.attach(new File(["pay 5"], "contract.pdf", { type: "application/pdf" }));
@@ -171,7 +172,7 @@ describe("files", () => {
     assert.equal(await page.getByTestId("mark").getAttribute("data-kind"), "unchecked-file");
   });
 
-  test("the chat and the report draw a picture alike: by its bytes, upright, still and on white", async () => {
+  test("the chat and report draw pictures alike: format detected from bytes, upright, static, on white", async () => {
     const context = await suite.browser.newContext({ colorScheme: "dark", viewport: { width: 400, height: 2_000 } });
     const viewer = await AgentWindow.open(context, suite.deployment.url, "viewer");
     const { page } = viewer;
@@ -191,7 +192,7 @@ describe("files", () => {
     assert.deepEqual(await drawnOn(page, 4), expected);
     await assertAccessible(page);
 
-    // The first has the hash of a supplied file, but names another upload.
+    // This part has the content hash of a supplied file, but its digest refers to a different upload.
     const unsent = { ...parts[0], value: { ...parts[0].value, digest: parts[1].value.digest } };
     await painter.send("agent:viewer", [unsent, parts[1]]);
     const supplied = [new File([await painter.export("agent:viewer")], "deal.jsonl"), ...files];
@@ -202,7 +203,7 @@ describe("files", () => {
     assert.deepEqual(await page.getByText(/^See file/).allTextContents(), ["See file 2 of message 1."]);
   });
 
-  test("a picture is downloaded once, near the screen, and for a stranger only when asked", async () => {
+  test("a picture downloads once when near the viewport, but only on request if a stranger sent it", async () => {
     const context = await suite.browser.newContext({ viewport: { width: 1_280, height: 1_200 } });
     const member = await AgentWindow.open(context, suite.deployment.url, "member");
     const { page } = member;
@@ -246,7 +247,10 @@ describe("files", () => {
     let page, forger;
     const enlarge = () => page.getByRole("button", { name: "Enlarge a.png" });
 
-    /** Waits until the canvas in `frame` fills it with exactly the pixels that fit there, and returns its width. */
+    /**
+     * Waits until the canvas fills `frame` at exactly one canvas pixel per device pixel, and returns the canvas's
+     * width.
+     */
     const widthFitting = (frame) =>
       until("the picture to fit its frame", () =>
         frame.locator("canvas").evaluate(({ width, offsetWidth, parentElement: { clientWidth, clientHeight } }) => {
@@ -260,7 +264,8 @@ describe("files", () => {
       const payer = await AgentWindow.open(context, suite.deployment.url, "payer");
       page = payer.page;
       forger = await Endpoint.open({ url: suite.deployment.url, name: "forger", store: ":memory:" });
-      // Black, but for the lines that a browser would keep.
+      // Draw a picture that is black except for every fifth row. A browser's own downscaling would keep only those
+      // rows.
       const url = await page.evaluate(() => {
         const canvas = Object.assign(document.createElement("canvas"), { width: 1_200, height: 1_200 });
         for (let top = -2; top < 1_200; top += 5) canvas.getContext("2d").fillRect(0, top, 1_200, 4);
@@ -272,7 +277,7 @@ describe("files", () => {
     });
     after(() => forger?.close());
 
-    test("is redrawn when its frame grows or shrinks, and when the screen's density changes", async () => {
+    test("a picture is redrawn when its frame is resized or the device pixel ratio changes", async () => {
       const frame = page.locator("figure");
       const narrow = await widthFitting(frame);
       await page.setViewportSize({ width: 1_280, height: 1_200 });
@@ -294,16 +299,16 @@ describe("files", () => {
       assert.equal(await widthFitting(frame), narrow);
     });
 
-    test("has a line with the chat's own word below its name, which could otherwise pass for a text", () =>
+    test("an image's file name is followed by a `Picture` label, so it cannot be mistaken for post text", () =>
       page.locator(".conclave-attachment small", { hasText: /^Picture · \d/ }).waitFor());
 
-    test("is shrunk to its frame from all its pixels, so every fifth cannot show another one", async () => {
+    test("downscaling uses every pixel, so an image hidden in every fifth row does not replace a picture", async () => {
       await page.setViewportSize({ width: 1_280, height: 1_200 });
       await widthFitting(page.locator("figure"));
       assert.deepEqual(await drawnOn(page, 1), ["240x240 0,0,0,1"]);
     });
 
-    test("is enlarged in a dialog with the disclaimer, which Escape, its button and the backdrop close", async () => {
+    test("an enlarged picture shows a disclaimer and closes with Escape, Close or a backdrop click", async () => {
       await page.setViewportSize({ width: 1_280, height: 1_200 });
       const dialog = page.getByRole("dialog", { name: "a.png" });
       const disclaimer = page.getByText("may see this picture at a different size");
@@ -323,7 +328,7 @@ describe("files", () => {
       }
     });
 
-    test("covers the chat while it is enlarged, so a post that arrives meanwhile stays unread", async () => {
+    test("a post that arrives while an enlarged picture covers the chat stays unread", async () => {
       const badge = page.locator(".conclave-badge");
       await enlarge().click();
       await forger.send("agent:payer", "The price has doubled");
@@ -335,7 +340,7 @@ describe("files", () => {
       await badge.waitFor({ state: "detached" });
     });
 
-    test("stays if a redraw fails, unless it has too many pixels for its frame", async () => {
+    test("a failed redraw keeps the previous picture, unless it has too many pixels for its frame", async () => {
       const frame = page.locator("figure");
       await page.setViewportSize({ width: 300, height: 1_200 });
       await waitForPaint(page);

@@ -1,4 +1,5 @@
-// Tests invitations, blocks and quotas through the package's API, and the end of a store that was copied.
+// Tests invitations, blocks and quotas through the package's API, and how an endpoint fails when a copy of its store
+// has been used elsewhere.
 
 import assert from "node:assert/strict";
 import { afterEach, before, describe, test } from "node:test";
@@ -20,7 +21,7 @@ describe("invitations and blocks", () => {
   const contactsOf = async (name) =>
     (await page.call(name, "contacts")).map(({ agent, contactStatus }) => `${agent} ${contactStatus}`).sort();
 
-  test("an invitation shows who asks and the first post, survives a reload, and is signed only when accepted", async () => {
+  test("an invitation shows its sender and first post, and stays pending across a reopen until accepted", async () => {
     await page.join("ask-a");
     await page.joinWith({ accept: "none" }, "ask-b");
     await page.send("ask-a", "agent:ask-b", "may I?");
@@ -46,7 +47,7 @@ describe("invitations and blocks", () => {
     assert.deepEqual(await waitForContactStatuses(page, "ask-b", 1), ["known"]);
   });
 
-  test("by default a stranger is admitted, and an answer needs no lookup and makes it known", async () => {
+  test("a stranger is admitted by default, and replying marks the stranger as known without a lookup", async () => {
     await page.join("all-a", "all-b", "all-c");
     const group = "group:all-a,all-b,all-c";
     await page.call("all-a", "send", group, "hello");
@@ -63,7 +64,7 @@ describe("invitations and blocks", () => {
     assert.deepEqual(await page.call("all-b", "invitations"), []);
   });
 
-  test("a function decides about invitations while the endpoint runs in a worker", async () => {
+  test("an `accept` callback decides on invitations when the endpoint runs in a worker", async () => {
     await page.join("rule-yes", "rule-no", "rule-error");
     await page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -85,7 +86,7 @@ describe("invitations and blocks", () => {
     assert.deepEqual(invitations.sort(), ["agent:rule-error true", "agent:rule-no true"]);
   });
 
-  test("an agent named as known needs no acceptance, even if it registers later", async () => {
+  test("an agent listed in `known` is accepted automatically, even if it registers later", async () => {
     const lookup = page.page.waitForResponse("**/Lookup");
     await page.joinWith({ accept: "none", known: ["agent:later"] }, "sooner");
     await lookup;
@@ -94,7 +95,7 @@ describe("invitations and blocks", () => {
     assert.deepEqual(await waitForContactStatuses(page, "sooner", 1), ["known"]);
   });
 
-  test("a blocked agent is marked in a group, and its direct posts wait until it is unblocked", async () => {
+  test("a blocked agent's group posts are marked, and its direct posts are deferred until unblock()", async () => {
     await page.join("block-a", "block-b", "block-c");
     const group = "group:block-a,block-b,block-c";
     await page.call("block-a", "send", group, "before");
@@ -115,7 +116,7 @@ describe("invitations and blocks", () => {
     assert.deepEqual(await waitForContactStatuses(page, "block-a", 2), ["blocked", "known"]);
   });
 
-  test("both sides are told of a used-up quota, and its posts wait until the owner agrees", async () => {
+  test("both members report an exhausted stranger quota, and posts resume once the sender is accepted", async () => {
     await page.join("quota-a");
     await page.joinWith({ quotaBytes: { stranger: 60_000 } }, "quota-b");
     for (const letter of "abcd") await page.send("quota-a", "agent:quota-b", letter.repeat(20_000));
@@ -134,7 +135,7 @@ describe("invitations and blocks", () => {
       await until(`${name} to report room`, async () => (await stateOf(name)).quotas.length === 0);
   });
 
-  test("wrong options and addresses are refused with their codes", async () => {
+  test("invalid contact options and addresses are rejected with descriptive errors", async () => {
     for (const options of [
       { accept: "some" },
       { known: "agent:bob" },
@@ -152,7 +153,7 @@ describe("invitations and blocks", () => {
     await assert.rejects(page.call("wrong-a", "block", "agent:wrong-b"), { code: "closed" });
   });
 
-  test("a store whose copy has signed elsewhere ends with key-used-elsewhere, for good", async () => {
+  test("an endpoint fails permanently with `key-used-elsewhere` after a copy of its store has signed", async () => {
     await page.join("copied", "copy-peer");
     await page.call("copied", "send", "agent:copy-peer", "before the copy");
     const { ended, message, reopened } = await page.evaluate(async () => {

@@ -13,15 +13,15 @@ import { until } from "../support/until.mjs";
 const PASSPHRASE = "five words that nobody guesses";
 const variables = { ...CALLS_OVER_HTTP, CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, 7).toString("base64url") };
 
-describe("the keys of agents", () => {
+describe("agent keys", () => {
   const suite = inBrowser({ variables });
   const { tab, open, tabs, peer, send, listen, holds, history, beginSends, crash } = tabHelpers(suite);
 
   const emptyProfile = async () => tab(await suite.browser.newContext());
 
   /**
-   * Calls a method of `Endpoint` or of the page's endpoint. Files are passed as base64, and a failure gives its name
-   * and code.
+   * Calls a static method of `Endpoint` or a method of the page's endpoint. Files are passed as base64. If the call
+   * fails, returns the error's name and code.
    */
   const call = (page, method, ...args) =>
     page.evaluate(
@@ -44,7 +44,7 @@ describe("the keys of agents", () => {
   const keyChanges = (page) => page.evaluate(() => window.endpoint.state.keyChanges);
   const databases = (page) => page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name));
 
-  test("both ends have one safety number, before and after their first post", async () => {
+  test("both agents compute the same safety number, before and after their first post", async () => {
     const alice = await peer("same-a");
     const bob = await peer("same-b");
     const number = await call(alice, "safetyNumber", "agent:same-b");
@@ -60,8 +60,8 @@ describe("the keys of agents", () => {
       assert.equal(await call(alice, "safetyNumber", wrong), "ConclaveError invalid-address");
   });
 
-  test("a false key from the Registry gives different safety numbers, and an event when the real key appears", async (t) => {
-    // A second Registry with the same key signs the impostor's card.
+  test("a forged key from the Registry changes the safety number, and the real key triggers a warning", async (t) => {
+    // Start a second Registry with the same signing key, which signs an impostor's agent card.
     const liar = await Deployment.start({ shards: 1, variables });
     t.after(() => liar.stop());
     await tabs(1, "lied-b", { url: liar.url });
@@ -98,7 +98,7 @@ describe("the keys of agents", () => {
       .waitFor();
   });
 
-  test("the wrapping key cannot be exported, and a copy of the rows alone does not open", async () => {
+  test("the wrapping key cannot be exported, and a copy of the store does not open without it", async () => {
     const [page] = await tabs(1, "wrapped", { storageName: "original" });
     await page.evaluate(storesInPage);
     const rejection = await page.evaluate(async () => {
@@ -115,7 +115,7 @@ describe("the keys of agents", () => {
     assert.equal(await open(page, "wrapped", { storageName: "copy" }), "ConclaveError agent-lost");
   });
 
-  test("a move ends every tab, and history, unread messages and unsent posts continue elsewhere; the agent can move back", async () => {
+  test("a transfer closes all tabs, keeps history, unread messages and unsent posts, and is reversible", async () => {
     const bob = await peer("stays");
     const [first, second] = await tabs(2, "moves");
     await send(bob, "agent:moves", "unread");
@@ -145,7 +145,7 @@ describe("the keys of agents", () => {
     assert.deepEqual(await history(first, "agent:stays"), ["unread", "unsent", "there", "back"]);
   });
 
-  test("a crash during a move and a full disk during the arrival lose nothing", async () => {
+  test("a crash during transferOut() and a full disk during transferIn() lose no data", async () => {
     const store = { storageName: "crashes" };
     const [page] = await tabs(1, "crashes", { ...store, worker: false });
     await page.evaluate(
@@ -159,7 +159,7 @@ describe("the keys of agents", () => {
     await crash(page);
     const again = await tab(page.context());
     assert.equal(await call(again, "inspect", store), "moved");
-    // Enough rows for several pages.
+    // Add enough rows that the transfer file spans several pages.
     await again.evaluate(storesInPage);
     await again.evaluate(() =>
       window.stores.change("crashes", ["local"], (table, { bytes }) => {
@@ -191,7 +191,7 @@ describe("the keys of agents", () => {
     );
   });
 
-  test("a refused move or arrival has a typed error and changes nothing", async () => {
+  test("a rejected transferOut() or transferIn() fails with a typed error and changes nothing", async () => {
     const store = { storageName: "one store" };
     const [page] = await tabs(1, "refused", store);
     assert.equal(await call(page, "transferOut", "short"), "ConclaveError invalid-options");

@@ -1,4 +1,5 @@
-// Leaving a page between a post's proposal and its author's signature would stop the conversation (decision 0060).
+// Tests the prompt that warns the user before leaving a page. Leaving between a post's proposal and its author's
+// signature would stall the conversation (decision 0060).
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -8,9 +9,11 @@ import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
-/** Tries to reload the page, and returns whether the browser asked first. If it did, the page stays. */
+/**
+ * Tries to reload the page, and returns whether the browser asked for confirmation. If it did, the reload is cancelled.
+ */
 async function asksBeforeLeaving(page) {
-  // A browser asks only if the user has interacted with the page.
+  // Browsers show the confirmation prompt only if the user has interacted with the page.
   await page.mouse.click(1, 1);
   const asked = new Promise((resolve) => {
     page.once("dialog", (dialog) => resolve(dialog.dismiss().then(() => true)));
@@ -25,7 +28,7 @@ describe("leaving a page", () => {
   const { tabs, open, send } = tabHelpers(suite);
   const program = programOpener(suite);
 
-  test("the browser asks, and a post needs its author, until the author's signature is published", async () => {
+  test("the browser prompts before leaving until the author's signature on a post is published", async () => {
     const group = "group:ann,ben,cem,dan";
     const others = await Promise.all(["ann", "ben", "dan"].map(program));
     const [owner] = await tabs(1, "cem", { worker: false });
@@ -33,7 +36,8 @@ describe("leaving a page", () => {
     await Promise.all(others.map((other) => other.close()));
     await owner.evaluate(() => window.endpoint.settled({ quietMs: 0 }));
 
-    // This tab does not run the engine. The pages of `tabs` are images, for which Chromium never asks.
+    // Open a second tab, which does not run the engine. Do not use `tabs`: it opens an image URL, and Chromium never
+    // shows the confirmation prompt for an image.
     const page = await owner.context().newPage();
     await page.goto(`${suite.deployment.url}/client/index.js`);
     assert.equal(await open(page, "cem", { worker: false }), undefined);
@@ -62,7 +66,7 @@ describe("leaving a page", () => {
     await owner.route("**/Publish", (route) => route.continue());
     for (const route of publishes.slice(1)) await route.continue();
     await until("the signature to be published", async () => !(await second()).needsAuthor);
-    // The post that is queued behind it could wait for days, so it is no reason to ask.
+    // The next post in the queue could wait for days, so it must not trigger the prompt.
     assert.equal(await asksBeforeLeaving(page), false);
   });
 });

@@ -1,4 +1,4 @@
-// Tests pages that Chromium really freezes.
+// Tests how tabs recover when Chromium actually freezes a page, as opposed to firing simulated lifecycle events.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -8,7 +8,10 @@ import { eventually, setUpEngineSuite } from "../support/engines/suite.mjs";
 describe("in Chromium with a real page lifecycle", () => {
   const { newTab, open, post, texts, deployment } = setUpEngineSuite(startChromium);
 
-  /** Freezes `owner`, and waits until `heir` owns the store. No new timer fires in either tab meanwhile. */
+  /**
+   * Freezes the `owner` tab and waits until the `heir` tab owns the store. Timers set during the takeover do not fire
+   * in either tab until it is complete.
+   */
   async function takeOver(t, owner, heir) {
     await heir.evaluate(() => {
       const { setTimeout } = window;
@@ -32,10 +35,10 @@ describe("in Chromium with a real page lifecycle", () => {
 
   for (const [where, name, worker] of [
     ["the package's worker", "frozen-worker", undefined],
-    ["a worker that the app's function starts", "frozen-own", "own"],
+    ["a worker created by the app", "frozen-own", "own"],
   ]) {
     // CONV-G18
-    test(`another tab takes over from a frozen tab whose agent runs in ${where}, and serves it later`, async (t) => {
+    test(`a tab takes over from a frozen tab whose agent runs in ${where}, and serves it on resume`, async (t) => {
       const owner = await newTab();
       const heir = await newTab();
       await open(owner, name, worker);
@@ -49,7 +52,7 @@ describe("in Chromium with a real page lifecycle", () => {
   }
 
   // CONV-G18
-  test("a page that is frozen in the middle of a write blocks nobody, and its post is certified once", async (t) => {
+  test("a page frozen mid-write does not block other tabs, and its post is certified exactly once", async (t) => {
     const owner = await newTab();
     const heir = await newTab();
     await open(owner, "frozen-page", false);
@@ -63,7 +66,7 @@ describe("in Chromium with a real page lifecycle", () => {
             const begun = transaction.call(this, tables, mode, options);
             if (mode !== "readwrite") return begun;
             IDBDatabase.prototype.transaction = transaction;
-            // A transaction stays open while it has a request.
+            // Keep issuing requests, because a transaction stays open while a request is pending.
             const stay = () => (begun.objectStore(tables[0]).get(0).onsuccess = () => (isWriting(), stay()));
             stay();
             return begun;
@@ -78,14 +81,14 @@ describe("in Chromium with a real page lifecycle", () => {
     assert.deepEqual(await texts(owner), ["before", "during the freeze", "interrupted", "after it"]);
   });
 
-  test("a page that is frozen while it opens an agent blocks nobody, and finishes opening later", async () => {
+  test("a page frozen during open() does not block other tabs, and finishes opening when it resumes", async () => {
     const early = await newTab();
     const other = await newTab();
     await early.evaluate(async (url) => {
       const { Endpoint } = await import("/client/index.js");
       const { fetch } = window;
       const resumed = new Promise((resolve) => addEventListener("resume", resolve, true));
-      // The store's lock is held by the time the agent registers.
+      // Wait for the `registering` phase, by which time the endpoint holds the store's lock.
       await new Promise((isRegistering) => {
         let gate;
         const onOpening = ({ phase }) => phase === "registering" && ((gate = resumed), isRegistering());

@@ -14,7 +14,6 @@ import { until } from "../support/until.mjs";
 const HOUR_MS = 3_600_000;
 
 let sequence = 0;
-/** Returns a unique agent name. */
 const named = (name) => `${name}-${(sequence += 1)}`;
 
 describe("live state", () => {
@@ -22,7 +21,7 @@ describe("live state", () => {
   const suite = inBrowser({ state: state.path });
   after(() => state.remove());
 
-  /** An agent on a page of its own, whose clock can be stopped. */
+  /** Opens an agent on its own page, with a clock that the test can pause, and waits until it is online. */
   const agent = async (name) => {
     const before = async (opening) => {
       opening.framesSent = 0;
@@ -66,7 +65,7 @@ describe("live state", () => {
     assert.deepEqual(held[0], held[1]);
   };
 
-  /** Waits until the post with this text is recorded. */
+  /** Waits until the agent `of` reports that its post with this text has been recorded. */
   const recorded = (of, text) =>
     of.event(
       of.name,
@@ -75,14 +74,17 @@ describe("live state", () => {
       text,
     );
 
-  /** Playwright refuses a time that has passed when the page gets it. It stops the clock first, so a retry succeeds. */
+  /**
+   * Pauses the page's clock. Playwright rejects a target time that has already passed when the page receives it, but it
+   * stops the clock first, so a retry succeeds.
+   */
   const stopClock = (of) =>
     until("the clock to stop", () => of.page.clock.pauseAt(Date.now() + 1_000).then(() => true));
 
   const isOffline = (event) => event.kind === "connection" && event.state === "offline";
   const isOnline = (event) => event.kind === "connection" && event.state === "online";
 
-  test("a reader is told the present first, and a reader that comes late what is under way then", async () => {
+  test("events() starts by reporting the current connection state and any pending posts", async () => {
     const [alice, bob] = await pair();
     await bob.leave();
     await alice.send(alice.name, bob.address, "is under way");
@@ -115,7 +117,7 @@ describe("live state", () => {
   });
 
   // CONV-H12, CONV-N01
-  test("an endpoint that was offline says since when, and goes on at once where it stood when the browser is online", async () => {
+  test("an offline endpoint reports its state, and retries as soon as the browser is back online", async () => {
     const [alice, bob] = await pair();
     await alice.forget(alice.name);
     await alice.context.setOffline(true);
@@ -127,14 +129,15 @@ describe("live state", () => {
     await stopClock(alice);
     await alice.forget(alice.name);
     await Promise.all([alice.page.waitForRequest("**/GetConfiguration"), alice.context.setOffline(false)]);
-    // That attempt needed no timer. But it can fail, because Chromium fires `online` before its network works again.
+    // The endpoint tried to reconnect without waiting for a timer, but that attempt can fail because Chromium fires
+    // `online` before the network works again. Resume the clock to allow retries.
     await alice.page.clock.resume();
     await alice.event(alice.name, "that it is online", isOnline);
     await hold(3, alice, bob);
   });
 
   // CONV-H12, CONV-N01
-  test("an endpoint whose server was gone goes on at once when its page is shown again", async () => {
+  test("after a server outage, an endpoint reconnects as soon as its page becomes visible", async () => {
     const [alice, bob] = await pair();
     await alice.forget(alice.name);
     await suite.deployment.stop();
@@ -150,7 +153,7 @@ describe("live state", () => {
   });
 
   // CONV-N02
-  test("a page that slept for hours makes one attempt, makes sure of its stream, and says what it waits for until that comes", async () => {
+  test("after each long sleep, an endpoint probes its stream and resends a stalled proposal once", async () => {
     await suite.deployment.stop();
     suite.deployment = await Deployment.start({
       state: state.path,
@@ -159,23 +162,26 @@ describe("live state", () => {
     });
     const [alice, bob] = await pair();
     await bob.leave();
-    // Nothing of the first post may be counted below. A nudge follows a publish that was slow.
+    // Wait until the first post's traffic has finished, so that none of it is counted below. A slow publish is followed
+    // by a nudge (an empty envelope that wakes sleeping programs).
     await alice.call(alice.name, "settled", { quietMs: 0 });
-    // Only the page's clock jumps, so the deployment would refuse a proof that is signed after a jump.
+    // Reuse the first request's headers. Only the page's clock jumps forward, so the deployment would reject an
+    // authentication proof signed after a jump.
     let headers;
     await alice.page.route("**/Publish", (route) =>
       route.continue({ headers: (headers ??= route.request().headers()) }),
     );
     let published = 0;
-    // Count finished calls, because simulating sleep during a call would end it.
+    // Count completed requests, because simulating sleep during a request would abort it.
     alice.page.on("requestfinished", (request) => (published += /Publish/.test(request.url())));
     await stopClock(alice);
     await alice.send(alice.name, bob.address, "are you there?");
-    // The head with the proposal, and the author's own signature.
+    // Expect two publishes: one with the history head and the proposal, and one with the author's signature.
     await until("the proposal to be out", () => published === 2);
     await alice.evaluate(storesInPage);
     for (let sleep = 1; sleep <= 3; sleep += 1) {
-      // Nothing is resent while a copy is in the outbox. A read makes the endpoint commit the receipt.
+      // A message is not resent while a copy of it is still in the outbox. Reading from the endpoint makes it commit
+      // the publish receipt, which empties the outbox.
       await until("an empty outbox", async () => {
         await alice.call(alice.name, "conversations");
         return (await alice.evaluate((name) => window.stores.rows(name, "outbound_messages"), alice.name)).length === 0;
@@ -196,7 +202,7 @@ describe("live state", () => {
   });
 
   // CONV-J01
-  test("a conversation of another Router instance says what its recovery waits for, and that it is over", async () => {
+  test("after the Router instance changes, a conversation reports its recovery progress and completion", async () => {
     const [alice, bob] = await pair();
     await bob.leave();
     await alice.forget(alice.name);
@@ -225,7 +231,7 @@ describe("live state", () => {
     assert.deepEqual([afterwards.recoveries, afterwards.conversations], [[], []]);
   });
 
-  test("the storage is told at the opening, under pressure, and when it is full", async () => {
+  test("`storage` events report high usage on open and a full quota, without closing the endpoint", async () => {
     const name = named("hoarder");
     const page = await EndpointPage.open(suite.browser, suite.deployment.url, {
       before: ({ context }) =>
@@ -242,7 +248,7 @@ describe("live state", () => {
     const other = await agent("other");
     const isFull = (event) => event.kind === "storage" && event.pressure === "full";
     await quota.fill();
-    // Even the recipient's card cannot be stored, so the post is not recorded.
+    // There is no space even for the recipient's agent card, so the post is not recorded.
     await page.send(name, other.address, "no room for this");
     const full = await page.event(name, "that the storage is full", isFull);
     assert.deepEqual([full.usage, full.quota], [81, 100]);

@@ -1,4 +1,4 @@
-// A page's logger gets the lines of the worker, or of the other tab, that runs its endpoint.
+// Tests that a page's logger receives the log lines of the worker or other tab that runs its endpoint.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -10,7 +10,7 @@ import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 
-describe("the log in a browser", () => {
+describe("logging in a browser", () => {
   const suite = inBrowser();
   const { tab, send } = tabHelpers(suite);
   const program = programOpener(suite);
@@ -31,7 +31,7 @@ describe("the log in a browser", () => {
     return { page, log };
   }
 
-  test("each tab gets each line of the engine once, also after the owner has closed", async () => {
+  test("each tab receives each engine log line once, and logging continues after the owning tab closes", async () => {
     const { url } = suite.deployment;
     const context = await suite.browser.newContext();
     const first = await openWithConsole(context);

@@ -1,4 +1,4 @@
-// Tests opening a store that has more than one page of records.
+// Tests opening a store whose records are read in more than one batch.
 
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
@@ -6,7 +6,7 @@ import { writeLongHistory } from "../support/long_history.mjs";
 import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
-/** More than one page of the store. */
+/** The length of the history, chosen so that reading it from the store takes more than one batch. */
 const POSTS = 700;
 
 describe("a long history", () => {
@@ -20,7 +20,10 @@ describe("a long history", () => {
     await page.evaluate(storesInPage);
   });
 
-  /** Returns the number of posts and whether the start fell back to the full check, or its error. */
+  /**
+   * Opens and closes the endpoint. Returns the number of posts and whether opening fell back to verifying every
+   * signature, or the error if opening failed.
+   */
   const open = (options) =>
     page.evaluate(async (more) => {
       const { Endpoint } = await import("/client/index.js");
@@ -38,7 +41,7 @@ describe("a long history", () => {
       }
     }, options);
 
-  /** Returns the stored MAC, and replaces it by `mac` if that is given. */
+  /** Returns the stored MAC, and replaces it with `mac` if one is given. */
   const swapMac = (mac) =>
     page.evaluate(async (replacement) => {
       const answer = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
@@ -52,26 +55,26 @@ describe("a long history", () => {
     }, mac);
 
   // CONV-G09
-  test("a start extends the MAC over the records that it has verified, and later starts accept the MAC", async () => {
+  test("open() extends the MAC over the records it has verified, and later opens accept that MAC", async () => {
     for (const options of [{}, {}, { worker: false }, { verifyAll: true }]) {
       assert.deepEqual(await open(options), { posts: POSTS, fellBack: false });
       assert.equal((await swapMac()).records, POSTS - 4);
     }
   });
 
-  test("a wrong MAC costs one full check, which is logged", async () => {
+  test("an invalid MAC triggers a full verification, which is logged and repairs the MAC", async () => {
     const mac = await swapMac({ records: 100, tag: `tag_${"A".repeat(43)}` });
     assert.deepEqual(await open({}), { posts: POSTS, fellBack: true });
     assert.deepEqual(await swapMac(), mac);
   });
 
-  test("with `verifyAll` no MAC is read", async () => {
+  test("open() ignores the stored MAC when `verifyAll` is set", async () => {
     await swapMac({ records: 100, tag: `tag_${"A".repeat(43)}` });
     assert.deepEqual(await open({ verifyAll: true }), { posts: POSTS, fellBack: false });
   });
 
   // CONV-G11
-  test("one wrong signature refuses the store, and its row is named", async () => {
+  test("one invalid signature makes open() fail with `corrupt`, and the error names the row", async () => {
     const key = await page.evaluate((ordinal) => window.stores.spoilVote("reader", ordinal), POSTS - 100);
     for (const options of [{}, { worker: false }]) {
       const { code, message } = await open(options);

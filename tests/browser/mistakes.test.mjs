@@ -1,12 +1,12 @@
-// Mistakes and surprises that need a page: a relative address, a server without the module's file, and a login that
-// fails in a worker.
+// Tests setup mistakes and edge cases that require a browser page: a relative URL, a server that does not serve the
+// wasm module, and a login that fails in a worker.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 
-describe("in a page", () => {
+describe("setup mistakes in a page", () => {
   const suite = inBrowser({ shards: 1 });
   const { tab, open } = tabHelpers(suite);
 
@@ -16,9 +16,9 @@ describe("in a page", () => {
       .then(({ Endpoint }) => Endpoint.open({ url: location.origin, name: "mistaken", ...${source} }))
       .then(() => ({}), ({ code, message, retryable, cause }) => ({ code, message, retryable, cause: cause?.name }))`);
 
-  test("a missing module is reported with its address and the option, and the policy is not blamed", async () => {
+  test("the error for a missing wasm module names its URL and the `wasm` option, not the CSP", async () => {
     const page = await tab(await suite.browser.newContext());
-    // Angular's server answers with one of these, depending on its configuration.
+    // Angular's server sends one of these responses for a missing file, depending on its configuration.
     for (const answer of [{ status: 404 }, { contentType: "text/html", body: "<!doctype html>" }]) {
       await page.route("**/*.wasm", (route) => route.fulfill(answer));
       const { code, message, retryable } = await failureOf(page, "{ worker: false }");
@@ -28,7 +28,7 @@ describe("in a page", () => {
     }
   });
 
-  test("a failing credential function is reported with its own error, and a relative address works", async () => {
+  test("open() reports the error thrown by a `credential` function, and accepts a relative URL", async () => {
     const page = await tab(await suite.browser.newContext());
     const { code, message, cause } = await failureOf(page, `{ credential() { throw new RangeError("signed out"); } }`);
     assert.deepEqual([code, cause], ["credential-failed", "RangeError"]);

@@ -1,4 +1,4 @@
-// Tests the Registry's policies and its key rotation, as an app sees them.
+// Tests the Registry's name policies and key rotation from an app's point of view.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -7,12 +7,12 @@ import { OPERATOR, operate } from "../support/operator.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 
-describe("an open Registry", () => {
+describe("a Registry with open registration", () => {
   const suite = inBrowser({ shards: 1, variables: OPERATOR });
   const { open, tabs, peer, send, history } = tabHelpers(suite);
   const command = (...words) => operate(suite.deployment.url, ...words);
 
-  test("a reserved name needs its token, and a suspended name must be resumed", async () => {
+  test("a reserved name requires an admission token, and a suspended name is rejected until resumed", async () => {
     const [page] = await tabs(1, "first");
     assert.equal(await open(page, "support"), "ConclaveError not-admitted");
     const { token } = await command("admission-token", "support");
@@ -23,9 +23,9 @@ describe("an open Registry", () => {
     assert.equal(await open(page, "spammer"), undefined);
   });
 
-  test("agents from before and after a key rotation talk, reopen and export", async () => {
+  test("agents registered before and after a key rotation can exchange posts, reopen and export", async () => {
     const inviter = await peer("old-inviter");
-    // In the page, so that the test can move its clock.
+    // Run this endpoint in the page instead of a worker, so that the test can advance its clock.
     const [invited] = await tabs(1, "old-invited", { worker: false });
     await send(inviter, "agent:old-invited", "before");
     const registryKey = await inviter.evaluate(() => window.endpoint.registryKey());
@@ -33,7 +33,7 @@ describe("an open Registry", () => {
     await command("rotate-key", "--now");
     const [newcomer] = await tabs(1, "newcomer", { registryKey });
     await send(inviter, "agent:newcomer", "found by a lookup");
-    // Stands in for the notice period.
+    // Advance the clock to simulate waiting out the key rotation's notice period.
     await invited.evaluate(() => {
       const realNow = Date.now;
       Date.now = () => realNow() + 301_000;
@@ -60,7 +60,7 @@ describe("an open Registry", () => {
           ...first,
           rotations: rotations.slice(0, 90) + "AAAAAAAA" + rotations.slice(98),
         }),
-        // A header brings the rotations with it.
+        // An export with a header includes the key rotations, so the original key is enough to verify it.
         await check("agent:newcomer", first, true),
       ];
     }, registryKey);
@@ -68,7 +68,7 @@ describe("an open Registry", () => {
   });
 });
 
-describe("a Registry that takes names from tokens", () => {
+describe("a Registry that takes names from a token claim", () => {
   const variables = {
     CONCLAVE_AUTH_ENABLED: "true",
     CONCLAVE_AUTH_AUDIENCES: "app",
@@ -86,7 +86,7 @@ describe("a Registry that takes names from tokens", () => {
   after(() => issuer?.stop());
   const { open, tabs } = tabHelpers(inBrowser({ shards: 1, variables }));
 
-  test("a user registers only the name in their token, and only at their own rate", async () => {
+  test("a user can register only the name in their token, subject to a per-user rate limit", async () => {
     const claims = { aud: "app", iss: "login", exp: now() + 600 };
     const as = async (sub, username) => ({ credential: await sign(pair, { ...claims, sub, username }) });
     const [page] = await tabs(1, "alice", await as("bob", "alice"));

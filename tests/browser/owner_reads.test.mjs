@@ -14,7 +14,7 @@ const { verify } = await import(pathToFileURL(path.join(root, "target/client-pac
 
 const TEXTS = ["zero", "one", "two", "three", "four"];
 
-describe("owner reads", () => {
+describe("reading an agent's own store", () => {
   const suite = inBrowser();
   let pages;
 
@@ -32,7 +32,7 @@ describe("owner reads", () => {
   before(async () => {
     pages = [];
     for (const name of ["reader", "writer"]) pages.push(await tab(await suite.browser.newContext(), name));
-    // JavaScript and canonical JSON order numeric keys differently.
+    // Include numeric keys, because JavaScript and canonical JSON order them differently.
     await pages[0].evaluate(async (texts) => {
       for (const text of texts) {
         const content = [
@@ -44,10 +44,10 @@ describe("owner reads", () => {
     }, TEXTS);
   });
 
-  test("conversations are listed with their members and the number of their posts", async () => {
+  test("conversations() lists each conversation with its members and post count", async () => {
     let conversation;
     let others;
-    // The last post may be certified at its author before it is certified here.
+    // The last post may be certified for its author before it is certified for this recipient.
     await until("every post to be certified here too", async () => {
       [conversation, ...others] = await pages[1].evaluate(() => window.endpoint.conversations());
       return conversation.posts >= TEXTS.length;
@@ -58,7 +58,7 @@ describe("owner reads", () => {
     assert.equal(conversation.posts, TEXTS.length);
   });
 
-  test("pages are of one snapshot while posts arrive, and the next reading sees these", async () => {
+  test("history() pages come from one snapshot, and a new read includes posts that arrived meanwhile", async () => {
     const seen = await pages[1].evaluate(async () => {
       const texts = (page) => page.entries.map(({ content }) => content[0].text);
       const first = await window.endpoint.history("agent:reader", { limit: 2 });
@@ -84,7 +84,7 @@ describe("owner reads", () => {
     assert.deepEqual(seen.every, [...TEXTS, "late"]);
   });
 
-  test("`last` reads the most recent posts, oldest first, in one page or in several", async () => {
+  test("history() with `last` returns the most recent posts, oldest first, in one page or several", async () => {
     const seen = await pages[1].evaluate(async () => {
       const read = (options, address = "agent:reader") => window.endpoint.history(address, options);
       const positions = (entries) => entries.map(({ position }) => position);
@@ -113,7 +113,7 @@ describe("owner reads", () => {
     });
   });
 
-  test("a reading begins after a record or a number of posts; what cannot be meant is a typed error", async () => {
+  test("history() starts `after` a record hash or post count, and rejects invalid options", async () => {
     const { after: rest, codes } = await pages[1].evaluate(async () => {
       const { endpoint } = window;
       const read = (options, address = "agent:reader") => endpoint.history(address, options);
@@ -166,7 +166,7 @@ describe("owner reads", () => {
     assert.equal(codes.aborted, "enough");
   });
 
-  test("snapshots are bounded: of more, the one unused for longest is released", async () => {
+  test("the least recently used history snapshot is evicted when the limit is exceeded", async () => {
     const codes = await pages[1].evaluate(async () => {
       const { HISTORY_SNAPSHOTS_MAX } = await import("/client/endpoint/history/history.js");
       const read = (options) => window.endpoint.history("agent:reader", { limit: 1, ...options });
@@ -184,7 +184,7 @@ describe("owner reads", () => {
     assert.deepEqual(codes, ["read", "read", "invalid-options", "read", "read"]);
   });
 
-  test("a proof holds the exact bytes that were signed, and each signature, and its excerpt verifies elsewhere", async () => {
+  test("proof() returns the signed bytes and all signatures, and the post's excerpt verifies in Node", async () => {
     const [proof, key, code] = await pages[1].evaluate(async () => {
       const { endpoint } = window;
       const { entries } = await endpoint.history("agent:reader", { after: 2, limit: 1 });
@@ -235,7 +235,7 @@ describe("owner reads", () => {
     assert.equal((await verify(proof.excerpt, key)).signaturesValid, false);
   });
 
-  test("an export is downloaded, verifies in the page and in Node, and shows what each member holds", async () => {
+  test("a downloaded export verifies in the page and in Node, and matches each member's history", async () => {
     const download = await Promise.all([
       pages[0].waitForEvent("download"),
       pages[0].evaluate(async () => {
@@ -266,7 +266,7 @@ describe("owner reads", () => {
     for (const [at, page] of pages.entries()) {
       const address = ["agent:writer", "agent:reader"][at];
       const held = await page.evaluate(async (from) => (await window.endpoint.history(from)).entries, address);
-      // Members may keep different signatures of one record.
+      // Ignore the signer lists, because members may store different signatures for the same record.
       const core = ({ actionSigners, durabilitySigners, ...rest }) => rest;
       assert.deepEqual(held.map(core), inPage.posts.map(core));
     }
@@ -279,7 +279,7 @@ describe("owner reads", () => {
   });
 
   // CONV-G11, CONV-G12
-  test("a read that reaches a bad row fails and names it; one that does not is not disturbed", async () => {
+  test("a read that reaches a corrupt row fails and names the row, while other reads succeed", async () => {
     await pages[0].evaluate(storesInPage);
     const seen = await pages[0].evaluate(async () => {
       const { endpoint } = window;
@@ -310,7 +310,7 @@ describe("owner reads", () => {
     assert.deepEqual([seen.outcomes.before, seen.outcomes.after, seen.outcomes.mended], ["read", "read", "read"]);
   });
 
-  test("an attached tab reads the same, and goes on in its snapshot when the owner is gone", async () => {
+  test("an attached tab reads the same data, and keeps its snapshot after the owning tab closes", async () => {
     const owner = pages[1];
     const other = await tab(owner.context(), "writer");
     const exported = (page) =>

@@ -9,7 +9,7 @@ describe("the package in a browser", () => {
   const suite = inBrowser();
   const program = programOpener(suite);
 
-  /** A page of a fresh profile, prepared by `prepare` before any script runs. */
+  /** Opens a page in a fresh browser profile, and runs `prepare` in it before any other script. */
   const page = async (prepare) => {
     const context = await suite.browser.newContext();
     if (prepare) await context.addInitScript(prepare);
@@ -18,7 +18,10 @@ describe("the package in a browser", () => {
     return opened;
   };
 
-  /** For the tests that need nothing of a new page or profile. It compiles the module once for all their agents. */
+  /**
+   * A page shared by the tests that do not need a fresh page or profile, so that the wasm module is compiled once for
+   * all their agents.
+   */
   let shared;
   before(async () => {
     shared = await page();
@@ -42,7 +45,7 @@ describe("the package in a browser", () => {
       [name, options],
     );
 
-  /** The code a send fails with. */
+  /** Sends `content` and returns the error code, or "sent" if the send succeeds. */
   const rejected = (opened, agent, to, content) =>
     opened.evaluate(
       async ([name, address, body]) => {
@@ -56,7 +59,7 @@ describe("the package in a browser", () => {
       [agent, to, content],
     );
 
-  test("the module alone loads no wasm; an endpoint does", async () => {
+  test("importing the package does not load the wasm module, but opening an endpoint does", async () => {
     const opened = await page();
     const fetched = [];
     opened.on("request", (request) => fetched.push(request.url()));
@@ -67,7 +70,7 @@ describe("the package in a browser", () => {
   });
 
   // CONV-A03, CONV-A04, CONV-A06, CONV-A07, CONV-B07
-  test("a refused send has a stable code and stores nothing", async () => {
+  test("a rejected send() has a stable error code and stores nothing", async () => {
     assert.equal(await open(shared, "sender"), undefined);
     assert.equal(await rejected(shared, "sender", "somebody", "hi"), "invalid-address");
     assert.equal(await rejected(shared, "sender", "agent:sender", "hi"), "invalid-address");
@@ -86,7 +89,7 @@ describe("the package in a browser", () => {
     assert.deepEqual(await shared.evaluate(() => window.sender.conversations()), []);
   });
 
-  test("a name can be checked without a post, and is known as soon as it is registered", async () => {
+  test("isRegistered() returns false for an unknown name, and true as soon as it is registered", async () => {
     const check = (address) =>
       shared.evaluate((agent) => window.asker.isRegistered(agent).catch(({ code }) => code), address);
     assert.equal(await open(shared, "asker"), undefined);
@@ -96,7 +99,7 @@ describe("the package in a browser", () => {
     for (const wrong of ["latecomer", "agent:Not A Name", 7]) assert.equal(await check(wrong), "invalid-address");
   });
 
-  test("what is no string where a string belongs is refused by a typed error, and the endpoint goes on", async () => {
+  test("non-string arguments are rejected with a typed error, and the endpoint remains usable", async () => {
     assert.equal(await open(shared, "untyped"), undefined);
     const codes = await shared.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -119,7 +122,7 @@ describe("the package in a browser", () => {
   });
 
   // CONV-M03, CONV-M04, CONV-M08, CONV-M10
-  test("messages are delivered again until they are acknowledged, to one reader at a time", async () => {
+  test("messages() redelivers a message until it is acknowledged, and allows one reader at a time", async () => {
     const giver = await program("giver");
     const bob = await page();
     assert.equal(await open(bob, "taker"), undefined);
@@ -153,7 +156,7 @@ describe("the package in a browser", () => {
   });
 
   // CONV-D09
-  test("two sends of equal content are two posts", async () => {
+  test("sending the same content twice creates two posts", async () => {
     assert.equal(await open(shared, "twice"), undefined);
     await program("witness");
     const ids = await shared.evaluate(async () => {
@@ -166,7 +169,7 @@ describe("the package in a browser", () => {
   });
 
   // CONV-D10
-  test("a send whose caller gives up is still certified", async () => {
+  test("a recorded post is still certified after its send() is aborted", async () => {
     const bob = await page();
     assert.equal(await open(shared, "impatient"), undefined);
     assert.equal(await open(bob, "patient"), undefined);
@@ -201,7 +204,7 @@ describe("the package in a browser", () => {
   });
 
   // CONV-G18
-  test("a browser without IndexedDB or Web Locks is refused by a typed error, and a held store too", async () => {
+  test("open() fails with a typed error without IndexedDB or Web Locks, or if the store is locked", async () => {
     const withoutLocks = await page(() =>
       Object.defineProperty(Navigator.prototype, "locks", { get: () => undefined }),
     );
@@ -219,13 +222,13 @@ describe("the package in a browser", () => {
     assert.deepEqual(await open(holder, "held", { share: false }), { code: "store-locked", isConclaveError: true });
   });
 
-  test("a Registry other than the pinned one is not trusted", async () => {
+  test("open() fails with `registry-untrusted` if the Registry's key differs from the pinned key", async () => {
     const other = { crv: "Ed25519", kty: "OKP", x: "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo" };
     const { code } = await open(shared, "careful", { registryKey: other });
     assert.equal(code, "registry-untrusted");
   });
 
-  test("the Registry's key is accepted as JSON in any spelling", async () => {
+  test("`registryKey` accepts a JSON string regardless of property order and whitespace", async () => {
     const { crv, kty, x } = await shared.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       return (await Endpoint.open({ url: location.origin, name: "key-reader" })).registryKey();
@@ -236,7 +239,7 @@ describe("the package in a browser", () => {
     );
   });
 
-  test("a deployment that cannot be reached is a typed error", async () => {
+  test("open() fails with `network-unavailable` if the deployment is unreachable", async () => {
     const opened = await page();
     const { code } = await open(opened, "lonely", { url: "http://127.0.0.1:1" });
     assert.equal(code, "network-unavailable");

@@ -1,4 +1,5 @@
-// Counts what a bare endpoint asks of the browser for an arriving post. Decision 0017 says why each of these is needed.
+// Tests which browser APIs a bare endpoint calls when it receives a post. Decision 0017 explains why each call is
+// needed.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -6,7 +7,7 @@ import { programOpener } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 
-/** Runs in a page or a worker. Lists the names of its calls in `calls`. */
+/** Wraps several browser APIs so that each call is recorded by name in `self.calls`. Runs in a page or a worker. */
 function listCalls() {
   self.calls = [];
   const wrap = (owner, method, nameOf) => {
@@ -23,12 +24,12 @@ function listCalls() {
   wrap(self, "fetch", () => "fetch");
 }
 
-describe("an arriving post", () => {
+describe("the cost of an incoming post", () => {
   const suite = inBrowser({ shards: 1 });
   const { tabs, listen, holds, send } = tabHelpers(suite);
   const program = programOpener(suite);
 
-  test("needs only commits and the worker's port: no broadcast, reading transaction, lock or HTTP request", async () => {
+  test("receiving a post uses write transactions and port messages, but no broadcast, lock or fetch", async () => {
     const author = await program("author");
     const [page] = await tabs(1, "reader");
     await listen(page);

@@ -1,10 +1,12 @@
 // Tests that an endpoint recovers when its page is killed right after any durable commit.
 //
-// Many pairs of agents send a post. The first pair's store stops after one commit, the second's after two, and so on.
-// One set of pairs stops the author, and another stops the receiver. Then the pages are reloaded.
+// Many pairs of agents each send a post. To simulate a crash, the first pair's store stops after one commit, the
+// second's after two, and so on. In one set of pairs the author's store stops, and in another the receiver's. The pages
+// are then reloaded.
 //
-// A recovery has more commits than there are pairs. So after a reload, each store stops again after as many commits as
-// there are pairs, until every pair has finished before its next stop. Together the stops cover any number of commits.
+// A recovery takes more commits than there are pairs, so one reload cannot cover them all. After each reload, every
+// store therefore stops again after `PAIRS` commits. This repeats until every pair finishes before its next stop, so
+// the stops together cover any number of commits.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -14,33 +16,37 @@ import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
 /**
- * The number of pairs per side. A post takes 4 to 8 commits per member, and a recovery with a post 15 to 35.
- * It takes fewer if messages arrive together. More pairs cost more agents, and fewer cost more reloads.
+ * The number of agent pairs per side. A post takes 4 to 8 commits per member, and a recovery followed by a post takes
+ * 15 to 35, with fewer commits when messages arrive together. More pairs require more agents, while fewer pairs require
+ * more reloads.
  */
 const PAIRS = 10;
 
-/** The minimum number of crash points per side for a meaningful test. No post takes fewer commits. */
+/**
+ * The minimum number of crash points per side for the test to be meaningful. Every post takes at least this many
+ * commits.
+ */
 const PLACES_MIN = 3;
 
 /**
- * The same for a recovery: one more than a sweep that ends at the first reload can reach. A higher minimum would test
- * the machine's timing, which decides how many messages share a commit.
+ * The minimum number of crash points per side for a recovery: one more than can be reached before the first reload. A
+ * higher minimum would depend on the machine's timing, which determines how many messages share a commit.
  */
 const RECOVERY_PLACES_MIN = PAIRS + 1;
 
-/** Far more reloads than a recovery needs, unless each reload makes it start over. */
+/** The limit on reloads per round. A recovery needs far fewer, unless each reload makes it start over. */
 const RELOADS_MAX = 10;
 
-/** The timeout for all pairs together, which share one machine. */
+/** The timeout for waiting on all pairs at once. It is generous because they share one machine. */
 const ALL_SOON_MS = 90_000;
 
-/** The pause between two looks at all pairs. Each look reads every agent's store, and so slows the agents down. */
+/** The interval for polling all pairs. Each poll reads every agent's store, which slows the agents down. */
 const ALL_POLL_MS = 2_000;
 
-describe("a page that ends after a commit", () => {
+describe("a page that is killed after a commit", () => {
   const state = temporaryFolder();
   const pages = [];
-  /** `author` sends and `other` receives. `ending` names the side whose store stops. */
+  /** The agent pairs. In each pair, `author` sends, `other` receives, and `ending` names the side whose store stops. */
   const pairs = [];
   const suite = inBrowser({ state: state.path });
 
@@ -54,7 +60,7 @@ describe("a page that ends after a commit", () => {
         given: [],
       }));
       pairs.push(...group);
-      // A reload ends all agents of a page, so the agents that stop get their own pages.
+      // A reload kills every agent in a page, so the agents whose stores stop get their own pages.
       for (const side of ["author", "other"]) {
         pages.push({ names: group.map((pair) => pair[side]), side, ends: side === ending });
       }
@@ -70,12 +76,15 @@ describe("a page that ends after a commit", () => {
 
   const pageOf = (name) => pages.find(({ names }) => names.includes(name)).page;
   const post = ({ author, other }, text) => pageOf(author).send(author, `agent:${other}`, text);
-  /** Whether the receiver got every post, and has acknowledged those delivered since the reload. */
+  /** Returns whether the receiver has received every post and acknowledged those delivered since the reload. */
   const isTaken = ({ posts, given }, { taken }) =>
     new Set([...given, ...taken].map(({ postId }) => postId)).size === posts &&
     taken.every(({ isAcknowledged }) => isAcknowledged);
 
-  /** Waits until `is` returns true for every pair and the state of its two agents. */
+  /**
+   * Waits until the predicate `is` returns true for every pair. It is called with the pair and the states of its two
+   * agents.
+   */
   const everyPair = async (what, is) => {
     let waiting;
     await until(
@@ -94,7 +103,10 @@ describe("a page that ends after a commit", () => {
     });
   };
 
-  /** Checks that one page's deliveries hold no post twice, and none that was acknowledged on an earlier page. */
+  /**
+   * Asserts that no post was delivered twice within one page load, or redelivered after being acknowledged in an
+   * earlier one.
+   */
   const assertTakenOnce = ({ other, given }, taken) => {
     const again = taken.map(({ postId }) => postId);
     assert.equal(new Set(again).size, again.length, `${other} is given nothing twice by one page`);
@@ -115,13 +127,16 @@ describe("a page that ends after a commit", () => {
       // A post that was not recorded before the reload counts as never sent.
       if (names.includes(pair.author) && (await page.recorded(pair.author)) !== pair.posts) unsent.push(pair);
     }
-    // Before the agents open, because they resume their work at once.
+    // Schedule the stops before opening the agents, because they resume their work immediately.
     await page.stop(names.map((name) => [name, PAIRS]));
     await page.join(...names);
     await Promise.all(unsent.map((pair) => post(pair, text)));
   };
 
-  /** Checks that both agents have exactly the sent posts, and that none is delivered after its acknowledgment. */
+  /**
+   * Asserts that both agents of each pair have exactly the posts that were sent, and that no post was redelivered after
+   * its acknowledgment.
+   */
   const agree = () =>
     Promise.all(
       pairs.map(async (pair) => {
@@ -140,15 +155,15 @@ describe("a page that ends after a commit", () => {
 
   const hasStoppedOrIsDone = (pair, author, other) => {
     if ({ author, other }[pair.ending].hasStopped) return true;
-    // With 40 agents on a busy machine, a publish can stay unconfirmed for 10 s. Its post is certified later.
-    // A reloaded author has no send under way.
+    // With 40 agents on a busy machine, a publish can stay unconfirmed for 10 s, in which case its post is certified
+    // later. An author that has been reloaded has no send in progress.
     const isSent = ["sent", "delivery-pending", undefined].includes(author.sent.at(-1));
     return isSent && author.posts === pair.posts && other.posts === pair.posts && isTaken(pair, other);
   };
 
   /**
-   * Sends a post in every pair, and reloads the pages of stopped stores until every pair is done without a stop.
-   * Checks that each side has stopped at least `placesMin` times.
+   * Sends a post in every pair, then reloads the pages with stopped stores until every pair finishes without stopping.
+   * Asserts that each side stopped at least `placesMin` times.
    */
   const round = async (text, placesMin, meanwhile = () => undefined) => {
     const ending = pages.filter(({ ends }) => ends);
@@ -159,7 +174,7 @@ describe("a page that ends after a commit", () => {
     const places = { author: 0, other: 0 };
     for (let reloads = 0; ; reloads++) {
       await everyPair("end or be done", hasStoppedOrIsDone);
-      // Otherwise a late commit could stop a store that nobody reloads.
+      // Cancel the remaining stops, or a late commit could stop a store that is never reloaded.
       const stopped = await Promise.all(ending.map(({ page }) => page.cancelStops()));
       if (stopped.flat().length === 0) break;
       assert.ok(reloads < RELOADS_MAX, `${stopped.flat()} still stop after ${reloads} reloads`);
@@ -171,17 +186,17 @@ describe("a page that ends after a commit", () => {
   };
 
   // CONV-N01, CONV-G17, CONV-M04, CONV-D11
-  test("a first post is certified and delivered once, whichever commit its author or the other member ended after", async () => {
+  test("a first post is certified and delivered once, even if either member crashes after any commit", async () => {
     await round("begin", PLACES_MIN);
   });
 
   // CONV-N01, CONV-G17, CONV-M04, CONV-D11
-  test("so is a post after it, its acknowledgment included", async () => {
+  test("a later post is certified and acknowledged once, even if either member crashes after any commit", async () => {
     await round("go on", PLACES_MIN);
   });
 
   // CONV-N01, CONV-G17, CONV-J01, CONV-J06
-  test("so is one after the Router has become another instance, whichever commit of the recovery a member ended after", async () => {
+  test("a post is delivered once even if either member crashes after any commit of a Router recovery", async () => {
     const { port } = new URL(suite.deployment.url);
     await round("under another instance", RECOVERY_PLACES_MIN, async () => {
       await suite.deployment.stop();

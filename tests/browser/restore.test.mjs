@@ -41,14 +41,14 @@ describe("a restore from a backup", () => {
   after(() => backup.remove());
 
   // CONV-J01, CONV-J06
-  test("conversations in an open page go on, and keep the posts that the backup lacks", async () => {
+  test("conversations in an open page continue after a restore, and keep posts missing from the backup", async () => {
     await operate(suite.deployment.url, "restore", backup.path);
     await say("alice", "bob", "after the restore");
     await say("carol", "alice", "also after the restore");
   });
 
   // CONV-J01, CONV-J06
-  test("after all storage is lost, members come back to their conversations and begin new ones", async () => {
+  test("members resume and start conversations after a backup is restored to an empty deployment", async () => {
     const { port } = new URL(suite.deployment.url);
     await page.leave();
     await suite.deployment.stop();

@@ -1,4 +1,4 @@
-// Posts are certified and read in the order of the calls, whatever the calls had to wait for.
+// Tests that posts are certified and read in call order, regardless of what each call had to wait for.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -16,7 +16,7 @@ describe("the order of posts", () => {
   const { open, tabs, listen, holds, send, history, beginSends, outcomes } = tabHelpers(suite);
   const program = programOpener(suite);
 
-  /** Holds back the first lookup that `begin` causes, and returns its route. Later lookups pass. */
+  /** Intercepts the first lookup that `begin` triggers, and returns its pending route. Later lookups pass through. */
   async function holdLookup(page, begin) {
     let held;
     await page.route(LOOKUP, (route) => (held === undefined ? (held = route) : route.continue()));
@@ -29,7 +29,7 @@ describe("the order of posts", () => {
     const [bob] = await tabs(1, "slow-b");
     await program("slow-c");
     const lookup = await holdLookup(alice, () => beginSends(alice, "group:slow-b,slow-c", ["1", "2"]));
-    // Both cards are cached after this, so "3" needs no lookup.
+    // These two sends cache both members' agent cards, so sending "3" below needs no lookup.
     await send(alice, "agent:slow-c", "aside");
     await send(alice, "agent:slow-b", "aside");
     await listen(bob);
@@ -39,7 +39,7 @@ describe("the order of posts", () => {
     await holds(bob, ["aside", ...TEXTS]);
   });
 
-  test("a failed lookup leaves no gap in the posts that waited for it", async () => {
+  test("a failed lookup fails every send that waited for it, so the history has no gap", async () => {
     const [alice] = await tabs(1, "gap-a");
     await program("gap-b");
     const lookup = await holdLookup(alice, () => beginSends(alice, "agent:gap-b", TEXTS));
@@ -69,7 +69,7 @@ describe("the order of posts", () => {
     assert.deepEqual(await history(other, "agent:signal-b"), TEXTS);
   });
 
-  test("posts whose proposal was lost keep their order over a reload", async () => {
+  test("posts whose proposal was lost keep their order across a reload", async () => {
     const [alice] = await tabs(1, "lost-a");
     await program("lost-b");
     await alice.route("**/Publish", (route) => route.abort());
@@ -82,7 +82,7 @@ describe("the order of posts", () => {
     assert.deepEqual(await history(alice, "agent:lost-b"), [...TEXTS, "4"]);
   });
 
-  test("overlapping reads get the messages in the order of their calls", async () => {
+  test("concurrent next() calls on messages() receive the messages in call order", async () => {
     const [alice] = await tabs(1, "read-a");
     const [bob] = await tabs(1, "read-b");
     await bob.evaluate(() => {

@@ -1,8 +1,9 @@
-// Bob's browser has no page open. Its service worker gets real push events, and lets him sign Alice's posts. Both are
-// users with a login, so the service worker must find Bob's device, and name Alice by her user id.
+// Tests push handling in a service worker. Bob's browser has no page open, so its service worker receives real push
+// events and signs Alice's posts on his behalf. Both are users with a login, so the service worker must find Bob's
+// device and identify Alice by her user id.
 //
-// Chromium cannot reach its push service here. So the app's server keeps a subscription at a local one, and DevTools
-// delivers that service's payload.
+// Chromium cannot reach its push service in this environment. The app's server therefore keeps a subscription with a
+// local push service, and DevTools delivers that service's payload.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -24,7 +25,10 @@ import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 
-/** Runs in every page and in the service worker. */
+/**
+ * Patches `PushManager` to use the subscription that the app's server keeps with the local push service. Runs in every
+ * page and in the service worker.
+ */
 function useLocalPushService() {
   const bytes = (text) => Uint8Array.fromBase64(text, { alphabet: "base64url" }).buffer;
   const call = async (method, key) => {
@@ -37,7 +41,10 @@ function useLocalPushService() {
   PushManager.prototype.subscribe = ({ applicationServerKey }) => call("POST", applicationServerKey);
 }
 
-/** Runs in the service worker. Reports each notification and the end of each push. */
+/**
+ * Installs the service worker's event handlers, which report each notification and the outcome of each push to the
+ * app's server. Runs in the service worker.
+ */
 function serviceWorker({ handleNotificationClick, handlePush, handleSubscriptionChange }, options) {
   const report = (entry) => fetch("/report", { method: "POST", body: JSON.stringify(entry) });
   const show = self.registration.showNotification.bind(self.registration);
@@ -47,11 +54,11 @@ function serviceWorker({ handleNotificationClick, handlePush, handleSubscription
   };
   const onPush = async (event) => {
     const { id, pages, isLoggedOut, isChange } = event.data.json();
-    // A page that the test has closed stays listed for a moment.
+    // Wait for the expected number of pages, because a page that the test has closed stays in the client list briefly.
     while (pages !== undefined && (await self.clients.matchAll({ includeUncontrolled: true })).length !== pages)
       await fetch("/");
     const given = isLoggedOut ? Promise.reject({ code: "logged-out" }) : options;
-    // DevTools cannot send `pushsubscriptionchange`.
+    // DevTools cannot send `pushsubscriptionchange`, so a push with `isChange` simulates it.
     const outcome = await (isChange ? handleSubscriptionChange : handlePush)(event, given).then(
       () => "done",
       (error) => error.code ?? error.message,
@@ -59,7 +66,8 @@ function serviceWorker({ handleNotificationClick, handlePush, handleSubscription
     await report({ id, outcome });
   };
   self.addEventListener("push", (event) => event.waitUntil(onPush(event)));
-  // DevTools cannot click a notification. Without a real click, the browser refuses the focus.
+  // DevTools cannot click a notification, so a message simulates the click. The resulting error is ignored, because the
+  // browser refuses to focus a window without a real click.
   self.addEventListener("message", async () => {
     const [notification] = await self.registration.getNotifications();
     handleNotificationClick({ notification, waitUntil: (clicked) => clicked.catch(() => undefined) });
@@ -71,7 +79,7 @@ const shown = [];
 const outcomes = new Map();
 let receiver, deployment, server, origin, browser, devtools, alice, bob;
 let registrationId, workerStatus;
-/** The browser's subscription, the first that it ever had, and who is logged in. */
+/** The browser's current push subscription, its first subscription, and the user who is logged in. */
 let current = null;
 let first = undefined;
 let user = "bob";
@@ -83,7 +91,7 @@ const bundle = async (contents) =>
   (await build({ stdin: { contents, resolveDir: project.path }, bundle: true, format: "esm", write: false }))
     .outputFiles[0].text;
 
-/** Serves the app. Only a request with the cookie of its page gets a token. */
+/** Serves the test app. A login token is issued only to requests that carry the page's session cookie. */
 async function serveApp() {
   const options = `{ url: "${deployment.url}", wasm: "/client.wasm", credential: async () => (await fetch("/token")).text() }`;
   const files = {
@@ -145,7 +153,7 @@ before(async () => {
   deployment = await Deployment.start({ shards: 1, variables: { ...variables, ...receiver.variables } });
   await serveApp();
   alice = await openAlice();
-  // Neither a private profile nor the headless shell has notifications.
+  // Use a persistent profile, because neither a private profile nor the headless shell supports notifications.
   browser = await chromium.launchPersistentContext(path.join(project.path, "profile"), LAUNCH_OPTIONS);
   await browser.grantPermissions(["notifications"], { origin });
   devtools = await browser.newCDPSession(browser.pages()[0]);
@@ -187,7 +195,10 @@ async function startPush(plan = { pages: 0 }) {
 
 const push = async (plan) => (await startPush(plan))();
 
-/** One push is enough unless the machine is so busy that Alice stays silent for seconds. */
+/**
+ * Delivers pushes until Alice's posts are certified. One push is enough unless the machine is so busy that Alice does
+ * not respond for several seconds.
+ */
 async function pushUntilCertified() {
   for (let pushes = 0; pushes === 0 || alice.state.posts.length > 0; pushes += 1) {
     assert.ok(pushes < 4, "Alice's posts are still not certified");
@@ -200,7 +211,7 @@ async function stopWorker() {
   await until("the service worker to stop", () => workerStatus === "stopped");
 }
 
-/** Resolves when the backend has the posts. */
+/** Sends `texts` to Bob, and waits until the backend has stored the posts. */
 async function send(from, ...texts) {
   for (const text of texts) from.send(bob, text).catch(() => undefined);
   await until(
@@ -210,10 +221,10 @@ async function send(from, ...texts) {
   await from.settled({ quietMs: 0 });
 }
 
-/** The notifications for posts since the last call. */
+/** Returns the post notifications shown since the last call, without the generic "News for Bob" notification. */
 const postsShown = () => shown.splice(0).filter((text) => text !== "News for Bob");
 
-test("a first post is certified while no page is open, and replaces the plain notification", async () => {
+test("a first post is certified with no page open, and its notification replaces the generic one", async () => {
   await stopWorker();
   await send(alice, "first");
   await pushUntilCertified();
@@ -225,18 +236,18 @@ test("a first post is certified while no page is open, and replaces the plain no
   const showing = () =>
     page.evaluate(async () => (await (await navigator.serviceWorker.ready).getNotifications()).map(({ body }) => body));
   await until("only the post's notification", async () => (await showing()).join("|") === "first");
-  // The message is still there for the app.
+  // The message is still available to the app after the service worker has handled it.
   const text = await page.evaluate(async () => (await window.bob.messages().next()).value.message.content[0].text);
   assert.equal(text, "first");
 
-  // A click takes the open page to the conversation, without loading it again.
+  // Clicking the notification navigates the open page to the conversation without reloading it.
   await page.evaluate(async () => (await navigator.serviceWorker.ready).active.postMessage("click"));
   const shared = `group:${[alice.name, bob.slice("agent:".length)].sort().join()}`;
   await page.waitForURL(`${origin}/#conversation=${encodeURIComponent(shared)}`);
   assert.equal(await page.evaluate(() => window.bob.address), bob);
 });
 
-test("five queued posts are certified, and each is shown once", async () => {
+test("five queued posts are certified, and each produces one notification", async () => {
   const texts = ["1", "2", "3", "4", "5"];
   await send(alice, ...texts);
   await pushUntilCertified();
@@ -246,7 +257,7 @@ test("five queued posts are certified, and each is shown once", async () => {
   );
 });
 
-test("the posts of an author who has left are shown under her name alone, and not again when they are certified", async () => {
+test("an offline author's posts each produce a notification, which is not repeated on certification", async () => {
   await send(alice, "gone", "too");
   await alice.close();
   assert.equal(await push(), "done");
@@ -257,20 +268,21 @@ test("the posts of an author who has left are shown under her name alone, and no
   assert.deepEqual(postsShown(), []);
 });
 
-test("if the browser stops the worker midway, the next push finishes", async () => {
+test("the next push finishes certifying posts if the browser stops the service worker midway", async () => {
   await send(alice, "a", "b", "c");
   await startPush();
   await until("Bob's signature", () => alice.state.posts.length < 3 || alice.state.posts[0].signedBy.length > 1);
   await stopWorker();
   await pushUntilCertified();
-  // A worker that is stopped may show a post again, under the same tag.
+  // Ignore duplicates, because a service worker that was stopped may repeat a notification with the same tag.
   assert.deepEqual([...new Set(postsShown())], ["alice: a", "alice: b", "alice: c"]);
 });
 
-test("a page that opens during a push takes over, and while it is visible a push shows nothing", async () => {
+test("a page opened during a push takes over the store, and suppresses notifications while visible", async () => {
   await send(alice, "race");
   const outcome = await startPush();
-  // A visit may end before the post is certified, if Alice is slow. The page then finishes it.
+  // If Alice is slow, the service worker may finish before the post is certified. The page then completes the
+  // certification.
   await until("Bob's signature", () => alice.state.posts.every(({ signedBy }) => signedBy.length > 1));
   await using page = await openPage();
   assert.equal(await outcome(), "done");
@@ -282,7 +294,7 @@ test("a page that opens during a push takes over, and while it is visible a push
   assert.deepEqual(shown, []);
 });
 
-test("no text of a stranger is shown", async () => {
+test("notifications do not include the text of a stranger's post", async () => {
   await using stranger = await openAgent("stranger");
   await send(stranger, "buy this");
   await until(
@@ -293,14 +305,14 @@ test("no text of a stranger is shown", async () => {
   assert.deepEqual(new Set(shown.splice(0)), new Set(["News for Bob"]));
 });
 
-test("a visible page without the agent hides no notification", async () => {
+test("a visible page that has not opened the agent does not suppress notifications", async () => {
   await using page = await browser.newPage();
   await page.goto(`${origin}/blog`);
   assert.equal(await push({ pages: 1 }), "done");
   assert.deepEqual(shown.splice(0), ["News for Bob"]);
 });
 
-test("when the push service ends the subscription, the service worker or the next page makes a new one", async () => {
+test("the service worker or the next page renews a subscription that the push service has dropped", async () => {
   current = null;
   assert.equal(await push({ pages: 0, isChange: true }), "done");
   assert.notEqual(current, null);
@@ -310,12 +322,12 @@ test("when the push service ends the subscription, the service worker or the nex
   current = null;
   await using _ = await openPage();
   await until("a new subscription", () => current !== null);
-  // The first post may leave before the deployment has the new address.
+  // Keep sending, because the first post may be published before the deployment has the new push address.
   const isPushed = async () => (await alice.send(bob, "again"), current.received.length > 0);
   await until("a push to it", isPushed, DEFAULT_DEADLINE_MS, 1_000);
 });
 
-test("the subscription ends when another user signs in, and when a device is retired", async (t) => {
+test("the push subscription is removed when another user signs in or the device is retired", async (t) => {
   t.after(() => (user = "bob"));
   user = "carol";
   await using page = await openPage();
@@ -329,12 +341,12 @@ test("the subscription ends when another user signs in, and when a device is ret
     credential: await loginToken("carol"),
   });
   await retireDevice(phone, await page.evaluate(() => window.bob.address));
-  // A device learns of it at its next call.
+  // A device discovers that it has been retired on its next call to the backend.
   await page.evaluate((to) => void window.bob.send(to, "hello").catch(() => undefined), alice.address);
   await until("the end of Carol's subscription", () => current === null);
 });
 
-test("a device that retires itself ends its pushes first", async (t) => {
+test("a device that retires itself also disables its push notifications", async (t) => {
   t.after(() => (user = "bob"));
   user = "dana";
   await using page = await openPage();
@@ -343,7 +355,7 @@ test("a device that retires itself ends its pushes first", async (t) => {
   assert.equal(await page.evaluate(() => window.bob.state.push), undefined);
 });
 
-test("without its options, or after a reset, a push shows the plain notification and creates no agent", async () => {
+test("after a logout or deleteStore(), a push shows the generic notification and creates no agent", async () => {
   assert.equal(await push({ pages: 0, isLoggedOut: true }), "logged-out");
   const page = await openPage();
   await page.evaluate(async () => {

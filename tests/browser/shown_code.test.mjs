@@ -1,5 +1,5 @@
-// Runs the code that the README, the guides and the starter show: after a hot reload, in React's StrictMode and in a
-// second tab.
+// Runs the sample code from the README, the guides and the starter app, including after a hot reload, in React's
+// StrictMode and in a second tab.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -15,18 +15,19 @@ import { read, readSamples, findSample } from "../support/samples.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
-/** The loops over `messages()` that a file shows, also in a doc comment. */
+/** Returns the first line of each `for await` loop over `messages()` in `file`, including loops in doc comments. */
 const loopsIn = (file) => read(file).match(/^( \* )?for await .*\.messages\(.*\{$/gm) ?? [];
 
 const html = (script) => `<!doctype html><div id="root"></div><script type="module" src="${script}"></script>`;
 
-describe("the code that we show", () => {
+describe("sample code in the documentation", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
   const project = makeProject({});
   let vite, Endpoint, bob;
 
   /**
-   * The README's example without its own post, and with a loop that never ends. It logs `version` with each message.
+   * Returns the README's example, modified to send no post of its own and to keep reading messages forever. It logs
+   * `version` with each message.
    */
   const readmeApp = (version) =>
     findSample("README.md", "alice.export")
@@ -37,7 +38,9 @@ describe("the code that we show", () => {
       .replace(/^for await [^]*/m, (loop) => `(async () => {${loop}})();\nwindow.version = "${version}";`)
       .concat("import.meta.hot.accept();");
 
-  /** The guide's app, with a name in place of a login, and with `version` on its page. */
+  /**
+   * Returns the React guide's app, modified to use a fixed name instead of a login and to put `version` in the page.
+   */
   const component = (version) =>
     findSample("docs/react.md", "function App")
       .replace('url="/conclave"', `url="${suite.deployment.url}" name="reactor" onOpening={globalThis.onOpening}`)
@@ -89,7 +92,8 @@ describe("the code that we show", () => {
       logLevel: "warn",
       configFile: false,
       plugins: [react()],
-      // `edit` reports each change, because a watcher that is still starting misses some.
+      // Disable the file watcher, because it misses changes while it is starting. `edit` reports each change to Vite
+      // instead.
       server: { port: 0, host: "127.0.0.1", watch: null },
     });
     await vite.listen();
@@ -108,7 +112,7 @@ describe("the code that we show", () => {
 
   const send = (name, text) => bob.send(`agent:${name}`, text);
 
-  /** Opens a page of the project. `handled` lists each message that it logs as `version text`. */
+  /** Opens a page of the project. The page records each message that it logs in `window.handled`, as `version text`. */
   async function visit(context, file) {
     const page = await context.newPage();
     page.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
@@ -126,8 +130,8 @@ describe("the code that we show", () => {
   const handled = (page) => page.evaluate(() => window.handled);
 
   /**
-   * Sends numbered messages until `page` handles one with the code of `version`. An earlier loop may rightly get those
-   * that arrive before the new loop has reached the store's owner.
+   * Sends unique messages until `page` handles one using the code of `version`. An earlier loop may legitimately
+   * receive messages that arrive before the new loop has reached the owning tab.
    */
   async function takesOver(name, page, version, pages) {
     const all = async () => (await Promise.all(pages.map(handled))).flat();
@@ -141,7 +145,7 @@ describe("the code that we show", () => {
     assert.fail(`the ${version} code got no message: ${await all()}`);
   }
 
-  /** Checks that from now on only `page` gets messages, with the code of `version`. */
+  /** Waits until `page` takes over with the code of `version`, then asserts that it alone receives the next message. */
   async function readsAlone(name, page, version, pages) {
     await takesOver(name, page, version, pages);
     const text = crypto.randomUUID();
@@ -153,7 +157,7 @@ describe("the code that we show", () => {
 
   const runs = (page, version) => page.waitForFunction((wanted) => window.version === wanted, version);
 
-  test("the README's loop moves to the new code after a hot reload, to a second tab, and back when that closes", async () => {
+  test("the README's message loop survives a hot reload, moves to a new tab, and returns when it closes", async () => {
     const context = await suite.browser.newContext();
     const first = await visit(context, "readme.html");
     await runs(first, "old");
@@ -182,7 +186,7 @@ describe("the code that we show", () => {
   };
   const isRegistered = (name) => until(`${name} to register`, () => bob.isRegistered(`agent:${name}`));
 
-  /** Opens a page that renders `element` after these imports. */
+  /** Opens a page whose script contains `imports` and renders the React `element`. */
   function visitApp(context, name, imports, element) {
     project.write(`${name}.html`, html(`/${name}.jsx`));
     project.write(
@@ -221,7 +225,7 @@ describe("the code that we show", () => {
     assert.deepEqual([...first.said, ...second.said], []);
   });
 
-  test("after a reload, the guide's app shows a conversation while the store is checked, and keeps a text until it can be stored", async () => {
+  test("the guide's app shows posts during store verification, and keeps a draft until it can be sent", async () => {
     project.write("Early.jsx", component("early").replace('name="reactor"', 'name="early-bird" worker={false}'));
     const page = await visitApp(
       await suite.browser.newContext(),
@@ -248,7 +252,7 @@ describe("the code that we show", () => {
     assert.deepEqual(page.said, []);
   });
 
-  test("the README's chat shows a post as unread, until the guide's transcript has marked it", async () => {
+  test("the README's inbox shows posts as unread until the guide's transcript marks them as read", async () => {
     await using context = await suite.browser.newContext();
     const props = `url="${suite.deployment.url}" name="reader"`;
     project.write("Inbox.jsx", findSample("README.md", "function Inbox").replace('url="/conclave"', props));
@@ -256,7 +260,8 @@ describe("the code that we show", () => {
     const inbox = await visitApp(context, "inbox", 'import { Inbox } from "./Inbox.jsx";', "<Inbox />");
     await isRegistered("reader");
     await send("reader", "hello");
-    // These push the first post out of the newest page, so the hook must load it before marking it as read.
+    // These posts push the first one out of the newest page of history, so the hook must load it before marking it as
+    // read.
     await Promise.all(Array.from({ length: 50 }, () => send("reader", "more")));
     await inbox.getByText("51 unread").waitFor();
 
@@ -271,7 +276,7 @@ describe("the code that we show", () => {
     await assertAccessible(inbox, { except: ["document-title", "html-has-lang"] });
   });
 
-  test("the guide's chat is translated and restyled, and a wrong address is an error in it", async () => {
+  test("the guide's chat can be translated and restyled, and shows an error for an invalid address", async () => {
     await using context = await suite.browser.newContext();
     project.write("German.jsx", findSample("docs/react.md", "function GermanChat"));
     project.write("german.css", readSamples("docs/react.md", "css")[0].code);
@@ -295,7 +300,7 @@ describe("the code that we show", () => {
     assert.deepEqual(page.said, []);
   });
 
-  test("a new post renders no old post and no other line, and makes no formatter or observer", async () => {
+  test("a new post re-renders no old post or other conversation, and creates no formatter or observer", async () => {
     await using context = await suite.browser.newContext();
     await context.addInitScript(() => {
       window.counts = {};
@@ -313,7 +318,7 @@ describe("the code that we show", () => {
       spy(Intl, "DateTimeFormat");
       spy(window, "ResizeObserver");
     });
-    // A part asks for its labels each time that it renders.
+    // Count renders through the label callbacks, which a component calls each time it renders.
     const imports = `import { Chat, ConclaveProvider, ConversationList, useConversations } from "@conclave/client/react";
       const labels = {
         displayName: (party) => (party === "agent:idle" && count("other line"), party),
@@ -349,14 +354,14 @@ describe("the code that we show", () => {
     assert.deepEqual(page.said, []);
   });
 
-  test("the guide's button finds the address of a conversation", async () => {
+  test("the guide's WriteTo button resolves a user to a conversation address", async () => {
     await using context = await suite.browser.newContext();
     const page = await visit(context, "write_to.html");
     await page.getByRole("button", { name: "Write to" }).click();
     assert.equal(await (await page.waitForFunction(() => window.address)).jsonValue(), "group:bob,writer");
   });
 
-  test("every hook has the error when opening fails, and none waits", async () => {
+  test("every React hook reports the error and stops loading when the endpoint fails to open", async () => {
     await using context = await suite.browser.newContext();
     const page = await visit(context, "failing.html");
     await page.getByText("useConnection name-taken").waitFor();
@@ -368,7 +373,7 @@ describe("the code that we show", () => {
     );
   });
 
-  test("the provider, its hooks and the chat render on a server, and open nothing there", async () => {
+  test("the provider, hooks and chat render on the server without opening an endpoint", async () => {
     const entry = path.join(project.path, "node_modules/@conclave/client/dist/react.js");
     const { ConclaveProvider, useConnection, useConversation, useConversations, useDevices } = await import(entry);
     const [{ createElement }, { renderToString }] = await Promise.all([import("react"), import("react-dom/server")]);
@@ -390,7 +395,7 @@ describe("the code that we show", () => {
     assert.throws(() => renderToString(createElement(Page)), /must be used inside a <ConclaveProvider>/);
   });
 
-  test("every page shows the loop that these tests run", () => {
+  test("the documented messages() loops all pass `takeOver: true`", () => {
     for (const file of [
       "README.md",
       "web-client/README.md",
@@ -402,7 +407,7 @@ describe("the code that we show", () => {
     }
   });
 
-  test("the starter shows every post in both tabs of one agent, and goes on in either, also after a full storage", async (t) => {
+  test("the starter app shows posts in both tabs, and recovers from a closed tab and full storage", async (t) => {
     const context = await suite.browser.newContext();
     context.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
     // This deployment serves the backend at `/` and the client at `/client/`.
@@ -459,7 +464,7 @@ describe("the code that we show", () => {
     await second.getByRole("listitem").filter({ hasText: "no room" }).filter({ hasText: "certified" }).waitFor();
     await shows(second, "no room");
 
-    await t.test("and it signs for no post that was never on the screen", async () => {
+    await t.test("the starter app marks a reply as crossed if earlier posts were never visible on screen", async () => {
       await second.evaluate(() => (document.body.hidden = true));
       for (const text of ["a correction", "a filler"]) await send("starter", text + "\nand a line".repeat(60));
       await second.locator("li.certified", { hasText: "a filler" }).waitFor({ state: "attached" });

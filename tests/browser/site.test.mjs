@@ -1,4 +1,4 @@
-// The landing page, the documentation and the reference, as a reader uses them.
+// Tests the landing page, the documentation and the API reference from a reader's point of view.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -10,7 +10,7 @@ import { inBrowser } from "../support/suite.mjs";
 const PHONE = { width: 360, height: 740 };
 const DESK = { width: 1400, height: 900 };
 
-/** The texts of the samples and tables that a reader must scroll sideways, or of the whole page. */
+/** Returns the text of each code sample or table that overflows horizontally, and of the whole page if it does. */
 const cutOff = (page) =>
   page
     .locator("html, .code:not(.drawing) pre, .table")
@@ -30,13 +30,14 @@ describe("the site", () => {
     return page;
   }
 
-  test("has content types, folder addresses and a 404 page", () => assertServesSite(suite.deployment.url));
+  test("the site serves correct content types, directory URLs and a 404 page", () =>
+    assertServesSite(suite.deployment.url));
 
   for (const [colorScheme, viewport] of [
     ["light", PHONE],
     ["dark", DESK],
   ]) {
-    test(`is accessible and loads only its own files: ${colorScheme}, ${viewport.width} pixels`, async () => {
+    test(`pages are accessible and load only same-origin files (${colorScheme}, ${viewport.width} pixels)`, async () => {
       const page = await visit("about:blank", { colorScheme, viewport });
       const faults = collectErrors(page, "site");
       page.on(
@@ -46,14 +47,14 @@ describe("the site", () => {
       for (const address of ["/", "/docs/", "/docs/messages/", "/reference/"]) {
         await page.goto(address);
         await page.locator("h1").waitFor();
-        // TypeDoc's menu puts links inside summary elements, and has no option against that.
+        // TypeDoc's menu nests links inside `summary` elements, and has no option to prevent it.
         await assertAccessible(page, { except: address === "/reference/" ? ["nested-interactive"] : [] });
       }
       assert.deepEqual(faults, []);
     });
   }
 
-  test("the home page and the quick start cut off no sample, and show two pictures alike and nearly at their own size", async () => {
+  test("the home page and quick start show unclipped samples and two equally sized, legible screenshots", async () => {
     const views = [
       ...[PHONE, { width: 900, height: 900 }, DESK].map((viewport) => ["/", viewport]),
       ...[PHONE, DESK].map((viewport) => ["/docs/quick-start/", viewport]),
@@ -64,7 +65,7 @@ describe("the site", () => {
       const [first, second] = await Promise.all([0, 1].map((at) => page.locator("main img").nth(at).boundingBox()));
       assert.deepEqual([first.width, first.height].map(Math.round), [second.width, second.height].map(Math.round));
       assert.equal(...(viewport === PHONE ? [first.x, second.x] : [first.y, second.y]));
-      // The pictures have two pixels for each one of the window that they show.
+      // The screenshots were taken at a device pixel ratio of 2.
       const shown = await page
         .locator("main img")
         .first()
@@ -74,7 +75,7 @@ describe("the site", () => {
     }
   });
 
-  test("the pictures of the home page and of a guide follow dark mode", async () => {
+  test("images on the home page and in the quick start follow the color scheme", async () => {
     for (const [colorScheme, end] of Object.entries({ light: ".webp", dark: "-dark.webp" })) {
       const page = await visit("about:blank", { colorScheme });
       for (const address of ["/", "/docs/quick-start/"]) {
@@ -87,7 +88,7 @@ describe("the site", () => {
     }
   });
 
-  test("on a phone, a guide's samples and tables need no sideways scrolling", async () => {
+  test("code samples and tables in the guides do not scroll horizontally on a phone", async () => {
     const page = await visit("about:blank", { viewport: PHONE });
     for (const guide of ["messages", "evidence", "examples", "monitoring"]) {
       await page.goto(`/docs/${guide}/`);
@@ -95,14 +96,14 @@ describe("the site", () => {
     }
   });
 
-  test("a link to an agent leads to the demo", async () => {
+  test("the home page redirects a link with an `agent` parameter to the demo", async () => {
     const page = await visit("about:blank");
     await page.route("**/demo/main.js", (route) => route.abort());
     await page.goto("/?agent=alice#agent:bob", { waitUntil: "commit" });
     await page.waitForURL("/demo/?agent=alice#agent:bob");
   });
 
-  test("the picture moves, can be paused, and shows its last step under reduced motion", async () => {
+  test("the home page animation plays, can be paused, and shows its last step under reduced motion", async () => {
     const page = await visit("/", { reducedMotion: "no-preference" });
     const states = () => page.evaluate(() => [...new Set(document.getAnimations().map(({ playState }) => playState))]);
     assert.deepEqual(await states(), ["running"]);
@@ -119,7 +120,7 @@ describe("the site", () => {
     }
   });
 
-  test("the search works by keyboard, and finds questions, codes, settings and mistyped words", async () => {
+  test("search works by keyboard, and matches questions, error codes, settings and mistyped words", async () => {
     const page = await visit("/docs/");
     await page.keyboard.press("/");
     for (const [query, address] of [
@@ -143,7 +144,7 @@ describe("the site", () => {
     await page.waitForURL(second);
   });
 
-  test("a search that could not load says so, and tries again", async () => {
+  test("search shows an error if its index fails to load, and retries on the next query", async () => {
     const page = await visit("/no/such/page");
     await page.route("**/search.json", (route) => route.abort(), { times: 1 });
     await page.getByRole("button", { name: "Search" }).click();
@@ -152,7 +153,7 @@ describe("the site", () => {
     await page.getByText("Nothing found").waitFor();
   });
 
-  test("code is highlighted, and its button copies the plain text", async () => {
+  test("a code block is highlighted, and its Copy button copies the plain text", async () => {
     const page = await visit("/docs/messages/", { permissions: ["clipboard-read", "clipboard-write"] });
     const block = page.locator("#start-a-group + .code");
     assert.equal(await block.locator(".hljs-keyword").textContent(), "await");
@@ -163,7 +164,7 @@ describe("the site", () => {
     );
   });
 
-  test("on a phone, the menu leads to a page and the table of contents to a section", async () => {
+  test("on a phone, the menu navigates to a page and the table of contents to a section", async () => {
     const page = await visit("/docs/keys/", { viewport: PHONE });
     await page.getByRole("button", { name: "Menu" }).click();
     await page.locator("#docs-menu").getByText("Send and receive").click();

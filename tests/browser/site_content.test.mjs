@@ -12,10 +12,10 @@ import { temporaryFolder } from "../support/deployment.mjs";
 const SITE = checkoutPath("target/site");
 const ORIGIN = "http://site.invalid";
 
-/** The pages whose TypeScript blocks are complete, apart from an open `endpoint`. */
+/** The guides whose TypeScript blocks are self-contained, except that they assume an open `endpoint`. */
 const GUIDES = ["README.md", "docs/messages.md", "docs/login.md", "docs/push.md"];
 
-/** Lists each link in the folder's pages that leads to no file, or to no anchor. */
+/** Returns the links in the HTML pages under `site` that point to a missing file or anchor. */
 function deadLinks(site) {
   const files = new Set(
     fs.readdirSync(site, { recursive: true }).filter((name) => fs.statSync(path.join(site, name)).isFile()),
@@ -45,18 +45,18 @@ function scratch(context) {
 }
 
 describe("the site's content", () => {
-  test("no link or anchor is dead", () => {
+  test("the site has no broken links or anchors", () => {
     assert.deepEqual(deadLinks(SITE), []);
   });
 
-  test("the link check finds a missing page, picture and anchor", (context) => {
+  test("deadLinks() detects a missing page, image and anchor", (context) => {
     const site = scratch(context);
     write(site, "/a/", '<h1 id="here"></h1>');
     write(site, "/", '<a href="a/#here"></a><a href="/a/#gone"></a><a href="b.md"></a><img src="c.svg">');
     assert.deepEqual(deadLinks(site), ["index.html: /a/#gone", "index.html: b.md", "index.html: c.svg"]);
   });
 
-  test("every guide, decision, package README and changelog can be searched", () => {
+  test("the search index includes every guide, decision, package README and changelog", () => {
     const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
     const files = fs.globSync(
       ["{docs,examples}/**/*.md", "{apps/*,web-client}/CHANGELOG.md", "{apps/agent,apps/cli,web-client}/README.md"],
@@ -68,7 +68,7 @@ describe("the site's content", () => {
     );
   });
 
-  test("llms.txt lists the index's pages, and their links lead on to more Markdown", () => {
+  test("llms.txt lists the pages of the docs index, and its links resolve to Markdown files", () => {
     const text = read("target/site/llms.txt");
     assert.match(text, /^# Conclave\n\n> .+\n(\n## .+\n\n(- \[.+\]\(\/\S+\.md\): .+\n)+)+$/);
     const labelsIn = (markdown) => markdown.match(/^- \[.+?\]/gm);
@@ -82,18 +82,18 @@ describe("the site's content", () => {
     assert.ok(reached.has("/docs/decisions/0042-command-and-local-server.md"));
   });
 
-  test("a link cannot publish a hidden file, or one outside the checkout", () => {
+  test("resolveLink() rejects a link to a hidden file or a file outside the checkout", () => {
     for (const link of ["../.dev.vars", "../%2Egit/config", "../../secret"]) {
       assert.throws(() => resolveLink("docs/keys.md", link), /hidden or outside/);
     }
   });
 
-  test("the README's three commands are those of the quick start", () => {
+  test("the README's setup commands match those in the quick start", () => {
     const commandsOf = (file) => /^```sh.*\n(npx [^`]+)/m.exec(read(file))[1];
     assert.equal(commandsOf("README.md"), commandsOf("docs/quick-start.md"));
   });
 
-  test("the code in the guides has the right types", (context) => {
+  test("the TypeScript samples in the guides pass type checking", (context) => {
     const folder = scratch(context);
     for (const guide of GUIDES) {
       const blocks = [...read(guide).matchAll(/^```ts\n(.*?)^```/gms)];
@@ -101,7 +101,8 @@ describe("the site's content", () => {
       blocks.forEach(([, code], at) => write(folder, `${guide}.${at}.mts`, code));
     }
     write(folder, "endpoint.d.ts", 'declare const endpoint: import("@conclave/client").Endpoint;');
-    // A service worker's own library cannot be combined with a page's.
+    // Declare the service worker events by hand, because TypeScript's service worker library cannot be combined with
+    // its DOM library.
     const events = {
       push: "PushMessageEvent",
       pushsubscriptionchange: "PushMessageEvent",

@@ -1,4 +1,5 @@
-// Tests the store in a real browser: opening, rejecting without changes, and lost data.
+// Tests the store in a real browser: opening it, rejecting an unusable store without modifying it, and handling lost
+// data.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -21,7 +22,7 @@ import { inBrowser } from "../support/suite.mjs";
 describe("the store in a browser", () => {
   const suite = inBrowser();
 
-  test("the recorded store opens as it is, with its history and its unfinished post", async () => {
+  test("the recorded store fixture opens without migration, with its history and pending post", async () => {
     const opened = await withStore(suite, browserStore());
     assert.equal(await inspect(opened), "reopen");
     assert.equal((await open(opened)).code, undefined);
@@ -32,7 +33,7 @@ describe("the store in a browser", () => {
   });
 
   // CONV-G01, CONV-G02
-  test("a store of no or another release is refused for one of three reasons and left byte for byte", async () => {
+  test("a newer, too old or foreign store is rejected with a distinct code and left unmodified", async () => {
     const none = await storePage(suite);
     assert.equal(await inspect(none), "create");
     assert.deepEqual(await databases(none), []);
@@ -60,7 +61,7 @@ describe("the store in a browser", () => {
   });
 
   // CONV-G11, CONV-G12
-  test("a corrupt row refuses the start and an owner's read, and is named", async () => {
+  test("a corrupt row fails both history reads and open(), and the error names the row", async () => {
     const opened = await withStore(suite, browserStore());
     assert.equal((await open(opened)).code, undefined);
     const key = await opened.evaluate((name) => window.stores.spoilVote(name, 1), STORE);
@@ -71,20 +72,12 @@ describe("the store in a browser", () => {
     assert.ok(rejected.message.includes(`${key} of certified_records`), rejected.message);
   });
 
-  test("a long verification lets the page go on between its slices, and can be given up", async () => {
-    // Every clock reading advances the time by more than a slice.
+  test("store verification reports progress after each time slice, and can be aborted", async () => {
+    // Make every call to `Date.now` advance the clock by more than one verification time slice.
     const opened = await withStore(suite, browserStore(), () => {
       const { now } = Date;
       let late = 0;
       Date.now = () => now() + (late += 100);
-    });
-    await opened.evaluate(() => {
-      window.turns = 0;
-      const turn = () => {
-        window.turns += 1;
-        window.turning = setTimeout(turn, 0);
-      };
-      turn();
     });
     const seen = await opened.evaluate(
       async ([url, storageName]) => {
@@ -129,7 +122,7 @@ describe("the store in a browser", () => {
   });
 
   // CONV-N04
-  test("a key that outlived its history signs nothing, and a reset lets the browser begin again", async () => {
+  test("a store that lost its history but not its key fails with `agent-lost` until deleteStore()", async () => {
     const losses = {
       "every table is emptied": (names) =>
         window.stores.change(names.store, names.tables, (store) => {
@@ -181,7 +174,7 @@ describe("the store in a browser", () => {
   });
 
   // CONV-N04
-  test("an origin whose storage the browser evicted begins anew: the old name stays with the key that is gone", async () => {
+  test("after the browser evicts the store, the old name is rejected as taken but a new name works", async () => {
     const opened = await storePage(suite);
     assert.equal((await open(opened, { url: suite.deployment.url, name: "evicted" })).code, undefined);
     await close(opened);

@@ -1,5 +1,5 @@
-// Tests an open endpoint whose storage is full, slow or closed. It must send nothing that is not durable, and must
-// answer every waiting call.
+// Tests an open endpoint whose storage is full, slow or closed. The endpoint must not send anything that is not yet
+// durable, and must settle every pending call.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -9,7 +9,10 @@ import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
-/** Lets a test delay or fail the store's writes, and counts later network sends. Runs before any page script. */
+/**
+ * Lets a test delay or fail the store's writes, and counts the publishes made after such a fault. Runs before any page
+ * script.
+ */
 function faultyDisk() {
   const disk = (self.disk = { puts: 0, failAt: 0, failure: undefined, held: undefined, sentAfter: 0 });
   const { put } = IDBObjectStore.prototype;
@@ -17,13 +20,14 @@ function faultyDisk() {
     disk.puts += 1;
     if (disk.puts === disk.failAt || this.name === disk.failAt) {
       disk.failure = this.name;
-      // No real quota ends at a chosen row.
+      // Simulate the error, because a real quota cannot be made to run out at a specific row.
       throw new QuotaExceededError();
     }
     return put.apply(this, row);
   };
-  // As in Safari, a connection that was lost stays useless. `lostAt` counts writes; with `isStored` the last one
-  // commits all the same. That write fails with the error `lostAs`.
+  // Simulate a lost connection that, as in Safari, stays unusable. `lostAt` counts down the write transactions, and the
+  // one that reaches zero fails with the error named by `lostAs`. If `isStored` is set, that transaction commits
+  // anyway.
   const lost = new WeakSet();
   const unknown = (name = "UnknownError") => new DOMException("Connection to Indexed Database server lost", name);
   const { transaction } = IDBDatabase.prototype;
@@ -50,7 +54,7 @@ function faultyDisk() {
   IDBFactory.prototype.databases = function () {
     return (disk.failingLists -= 1) >= 0 ? Promise.reject(unknown()) : databases.call(this);
   };
-  // Completions are held back while `held` is a list.
+  // Defer the completion events of write transactions while `disk.held` is an array.
   const { set } = Object.getOwnPropertyDescriptor(IDBTransaction.prototype, "oncomplete");
   Object.defineProperty(IDBTransaction.prototype, "oncomplete", {
     configurable: true,
@@ -99,9 +103,12 @@ describe("the store of an open endpoint", () => {
       window.endpoint = await Endpoint.open({ url: location.origin, name: agent, storageName: agent, worker: false });
       window.ended = window.endpoint.closed.then((error) => error && [error.name, error.code, error.retryable]);
     }, name);
-  /** A send can end before its author's vote or a nudge has left. Those must not count as sent after a later fault. */
+  /**
+   * Waits until the endpoint is idle. A send can resolve before the author's vote or a nudge has been published, and
+   * those must not be counted as sent after a later fault.
+   */
   const settled = (opened) => opened.evaluate(() => window.endpoint.settled({ quietMs: 0 }));
-  /** Two agents that have talked, each on a page of its own. */
+  /** Opens two agents on separate pages, and certifies a first post between them. */
   const pair = async () => {
     names += 1;
     const author = `author-${names}`;
@@ -121,7 +128,7 @@ describe("the store of an open endpoint", () => {
     }, address);
 
   // CONV-N03
-  test("a disk that is full at any write of a post pauses the endpoint, keeps nothing of the step, and sends nothing after it", async () => {
+  test("a full disk at any write of a post pauses the endpoint, rolls back the write and stops sending", async () => {
     const {
       pages: [opened],
       author,
@@ -171,7 +178,8 @@ describe("the store of an open endpoint", () => {
 
   for (const worker of [false, undefined]) {
     const name = worker === false ? "full-page" : "full-worker";
-    test(`a real quota that is used up shows in every live value, which keeps its data and goes on: ${name}`, async () => {
+    const where = worker === false ? "in the page" : "in a worker";
+    test(`views report an exhausted quota, keep their data and recover once space is freed (${where})`, async () => {
       await using context = await suite.browser.newContext();
       const opened = await context.newPage();
       await opened.goto(`${suite.deployment.url}/favicon.svg`);
@@ -216,7 +224,7 @@ describe("the store of an open endpoint", () => {
     });
   }
 
-  test("a connection that is lost at one of the first writes of a post is opened again, and the post is certified once", async () => {
+  test("a database connection lost while writing a post is reopened, and the post is certified once", async () => {
     const { pages, author, other } = await pair();
     const expected = ["begin"];
     for (const isStored of [false, true]) {
@@ -229,7 +237,7 @@ describe("the store of an open endpoint", () => {
         await settled(pages[0]);
         assert.ok(await pages[0].evaluate(() => window.disk.lostAt <= 0), "the write has failed");
       }
-      // A new endpoint may restart as often again.
+      // Reopen the endpoint, so that the restarts so far do not count towards its restart limit.
       await pages[0].evaluate(() => window.endpoint.close());
       await open(pages[0], author);
     }
@@ -238,8 +246,9 @@ describe("the store of an open endpoint", () => {
     assert.deepEqual(await texts(pages[1], `agent:${author}`), expected);
   });
 
-  // IndexedDB, "closing a database connection": a forced close first aborts the transactions with this error.
-  test("a write that the browser aborts is made again on a new connection", async () => {
+  // According to "closing a database connection" in the IndexedDB specification, a forced close first aborts the open
+  // transactions with an `AbortError`.
+  test("a write that the browser aborts is retried on a new connection", async () => {
     const opened = await page();
     await open(opened, "aborted");
     const seen = await opened.evaluate(async () => {
@@ -250,7 +259,7 @@ describe("the store of an open endpoint", () => {
     assert.deepEqual(seen, [8, true]);
   });
 
-  test("a worker opens its lost connection again, and its page's call is answered", async () => {
+  test("a worker reopens a lost database connection, and the page's call succeeds", async () => {
     const opened = await page();
     await opened.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -265,7 +274,7 @@ describe("the store of an open endpoint", () => {
     assert.ok(await worker.evaluate(() => self.disk.lostAt < 0), "another write has followed the failed one");
   });
 
-  test("an opening outlasts one failure of each database, and finds the same agent", async () => {
+  test("open() recovers from one transient failure of each database, and reopens the same agent", async () => {
     const opened = await page();
     const left = await opened.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -279,7 +288,7 @@ describe("the store of an open endpoint", () => {
     assert.deepEqual(left, []);
   });
 
-  test("an opening that cannot look up its store fails, and makes no second agent", async () => {
+  test("open() fails without creating a second agent if it cannot look up the existing store", async () => {
     const opened = await page();
     const seen = await opened.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -288,7 +297,8 @@ describe("the store of an open endpoint", () => {
       const first = await Endpoint.open(options);
       await first.settled({ quietMs: 0 }).finally(() => first.close());
       const before = await names();
-      // At another address of the same deployment, only the list of databases and their addresses lead to the store.
+      // When the same deployment is opened at a different URL, the store can be found only through the list of
+      // databases and their recorded addresses.
       const url = location.origin.replace("127.0.0.1", "localhost");
       const failures = [];
       for (const fault of [{ failingLists: Infinity }, { failingLists: 0, failsAlways: "conclave addresses" }]) {
@@ -302,7 +312,7 @@ describe("the store of an open endpoint", () => {
     assert.deepEqual(seen.after, seen.before);
   });
 
-  test("a store that stays lost ends the endpoint with the browser's error", async () => {
+  test("the endpoint closes with the browser's error if the database connection cannot be restored", async () => {
     const opened = await page();
     await open(opened, "unlucky");
     const ended = await opened.evaluate(async () => {
@@ -314,7 +324,7 @@ describe("the store of an open endpoint", () => {
     assert.match(ended[1], /Indexed Database server lost/);
   });
 
-  test("an endpoint whose site's data is cleared ends, and makes no new agent", async () => {
+  test("clearing the site's data closes the endpoint without creating a new agent", async () => {
     const opened = await page();
     await open(opened, "cleared");
     const session = await opened.context().newCDPSession(opened);
@@ -323,7 +333,7 @@ describe("the store of an open endpoint", () => {
     assert.deepEqual(await opened.evaluate(() => indexedDB.databases()), []);
   });
 
-  test("nothing is sent before the disk says that it is written", async () => {
+  test("nothing is published until the write transaction has completed", async () => {
     const {
       pages: [opened],
       author,
@@ -339,7 +349,7 @@ describe("the store of an open endpoint", () => {
       });
     }, other);
     assert.ok(held > 0);
-    // Even after another connection has read the store, the page has sent nothing.
+    // Check that the page has still sent nothing, even after a read of the store through another connection.
     assert.ok(await opened.evaluate((name) => window.stores.dump(name), author));
     assert.equal(await opened.evaluate(() => window.disk.sentAfter), 0);
     await opened.evaluate(async () => {
@@ -352,7 +362,7 @@ describe("the store of an open endpoint", () => {
   });
 
   // CONV-N05
-  test("an endpoint whose store another writer has committed to ends, and stores nothing more", async () => {
+  test("an endpoint closes and stores nothing more after another writer commits to its store", async () => {
     const {
       pages: [opened],
       author,
@@ -375,7 +385,7 @@ describe("the store of an open endpoint", () => {
   });
 
   // CONV-N05
-  test("a store that another page takes away is let go of at once, and everyone who waits is told", async () => {
+  test("a database upgrade by another page closes the endpoint and rejects its pending calls", async () => {
     const {
       pages: [opened, peer],
       author,
@@ -393,7 +403,7 @@ describe("the store of an open endpoint", () => {
       })().catch(code);
     }, other);
     await until("the post to be recorded", () => opened.evaluate(() => window.endpoint.state.posts.length === 1));
-    // Upgrade the database as a newer release would. That waits for all other connections to close.
+    // Upgrade the database as a newer release would. The upgrade waits for all other connections to close.
     await second.evaluate(async (name) => {
       const { version } = await window.stores.dump(name);
       const upgraded = await window.stores.open(name, version + 1);

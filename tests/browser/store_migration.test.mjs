@@ -1,4 +1,4 @@
-// Tests migrations, their backups and `Endpoint.rollBackMigration` in a real browser, with an invented next release.
+// Tests migrations, their backups and `Endpoint.rollBackMigration` in a real browser, using a simulated next release.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -29,10 +29,10 @@ const rollBack = (opened) =>
     );
   }, STORE);
 
-describe("a store's migration in a browser", () => {
+describe("store migration in a browser", () => {
   const suite = inBrowser();
 
-  /** A page that runs the next release, with a store that has `content`. */
+  /** Opens a page that runs the simulated next release, with a store that contains `content`. */
   const inNextRelease = async (content, prepare) => {
     const opened = await withStore(suite, content, prepare);
     await loadNextRelease(opened);
@@ -40,15 +40,15 @@ describe("a store's migration in a browser", () => {
   };
 
   /**
-   * Opens the store, and closes the page inside the transaction that writes the schema row for the `nth` time. Returns
-   * a new page.
+   * Starts opening the store, then closes the page during the transaction that writes the schema row for the `nth`
+   * time. Returns a new page in the same profile.
    */
   async function closeInTransaction(opened, nth) {
     await opened.evaluate(
       ([name, left]) => {
         const { put } = IDBObjectStore.prototype;
         IDBObjectStore.prototype.put = function (...row) {
-          // A transaction cannot commit while it has a request.
+          // Keep issuing requests, because a transaction cannot commit while a request is pending.
           const hold = () => (this.count().onsuccess = hold);
           if (this.name === "schema_meta" && this.transaction.db.name === name && --left === 0) window.held = hold();
           return put.apply(this, row);
@@ -64,7 +64,7 @@ describe("a store's migration in a browser", () => {
   }
 
   // CONV-G14
-  test("a store gets a new table, also if a page closes during the migration", async () => {
+  test("a migration that adds a table succeeds after being interrupted by a page close", async () => {
     const before = withoutTombstones(browserStore());
     const opened = await closeInTransaction(await inNextRelease(before), 1);
     await loadNextRelease(opened);
@@ -78,7 +78,7 @@ describe("a store's migration in a browser", () => {
   });
 
   // CONV-G14
-  test("a rewrite continues in the next page", async () => {
+  test("a row rewrite interrupted by a page close resumes on the next open", async () => {
     const before = withManyCursors(browserStore());
     const opened = await closeInTransaction(await inNextRelease(before), 3);
     const cursors = async () => (await dump(opened)).stores.transport_cursors.length;
@@ -90,7 +90,7 @@ describe("a store's migration in a browser", () => {
   });
 
   // CONV-G14, CONV-G02
-  test("a store of the previous layout is copied, migrated, verified and goes on; there is no way back then", async () => {
+  test("a store with the previous layout is backed up, migrated and verified, and cannot be rolled back", async () => {
     const before = browserStore();
     const opened = await inNextRelease(before);
     assert.equal(await inspect(opened), "migrate");
@@ -136,7 +136,7 @@ describe("a store's migration in a browser", () => {
   });
 
   // CONV-G14
-  test("a migration includes the changes that had not reached their tables", async () => {
+  test("a migration includes recent changes that were not yet applied to their tables", async () => {
     const before = browserStore();
     const lines = ["post_intents", "transport_cursors"].flatMap((table) =>
       before.stores[table].splice(0).map(([key, row]) => `${JSON.stringify([table, ...key])}\t${row}\n`),
@@ -150,7 +150,7 @@ describe("a store's migration in a browser", () => {
   });
 
   // CONV-G14
-  test("a migrated store that does not verify is put back row for row", async () => {
+  test("rollBackMigration() restores every row of a migrated store that failed verification", async () => {
     const before = browserStore();
     before.stores.certified_records[3][1] = before.stores.certified_records[2][1];
     const opened = await inNextRelease(before);
@@ -168,7 +168,7 @@ describe("a store's migration in a browser", () => {
   });
 
   // CONV-G14, CONV-G15
-  test("what waits to be sent is judged before anything is copied", async () => {
+  test("an invalid outbound message fails the migration before the backup is created", async () => {
     const before = browserStore();
     for (const row of before.stores.outbound_messages) {
       row[1] = row[1].replace(/"wire_version":"[^"]*"/, '"wire_version":"2020.101.1"');
@@ -214,7 +214,7 @@ describe("a store's migration in a browser", () => {
     await close(opened);
   });
 
-  test("an upgrade that another page holds up is told so after a while, and made when that page is gone", async () => {
+  test("a migration blocked by another page times out with `store-locked`, and succeeds once unblocked", async () => {
     const before = browserStore();
     const opened = await inNextRelease(before);
     const holder = await storePage(suite, { context: opened.context() });

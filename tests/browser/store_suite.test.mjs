@@ -1,5 +1,5 @@
-// Runs the conversation engine's store suite over IndexedDB in a real browser. The requirement ids are above the cases
-// themselves.
+// Runs the conversation engine's store suite against IndexedDB in a real browser. The requirement ids are listed with
+// the test cases in the Rust source.
 
 import assert from "node:assert/strict";
 import fs from "node:fs/promises";
@@ -8,11 +8,11 @@ import { after, before, describe, test } from "node:test";
 import { launch } from "../support/browser.mjs";
 
 const ROOT = path.resolve(import.meta.dirname, "../..");
-/** The module with the cases; `cargo xtask build store-suite` makes it. */
+/** The directory of the wasm module that contains the test cases, built by `cargo xtask build store-suite`. */
 const MODULE = path.join(ROOT, "target/store-suite");
-/** The package provides the IndexedDB host. */
+/** The directory of the built client package, which provides the IndexedDB host. */
 const PACKAGE = path.join(ROOT, "target/client-package");
-/** No server runs here; the tests intercept its requests. */
+/** The test page's origin. No server listens there, because the tests intercept every request. */
 const ORIGIN = "http://localhost";
 const TYPES = { ".js": "text/javascript", ".wasm": "application/wasm" };
 
@@ -25,7 +25,7 @@ async function listed() {
 
 const cases = await listed();
 
-describe("every case of the store suite over IndexedDB", () => {
+describe("the store suite on IndexedDB", () => {
   let browser;
 
   before(async () => {
@@ -54,7 +54,7 @@ describe("every case of the store suite over IndexedDB", () => {
     });
     await page.goto(`${ORIGIN}/`);
     await page.evaluate(async () => {
-      // Throws once, at the second row of the next batch.
+      // Makes the second row write of the next batch throw `QuotaExceededError`, once.
       globalThis.fillDiskForNextBatch = () => {
         const { put } = IDBObjectStore.prototype;
         let rows = 0;
@@ -73,7 +73,10 @@ describe("every case of the store suite over IndexedDB", () => {
   }
 
   let opened;
-  /** Runs `use` with the shared page. Replaces the page after a failure, because a panic ends the module. */
+  /**
+   * Runs `use` with the shared page. Replaces the page after a failure, because a panic leaves the wasm module
+   * unusable.
+   */
   async function inPage(use) {
     opened ??= await open();
     const { context, page, panicked } = opened;
@@ -86,14 +89,14 @@ describe("every case of the store suite over IndexedDB", () => {
     }
   }
 
-  test("the browser's module holds exactly the cases that run over memory", async () => {
+  test("the wasm module contains exactly the cases that run against the in-memory store", async () => {
     const held = await inPage((page) => page.evaluate(() => globalThis.suite.storeSuiteCases()));
     assert.deepEqual(held, cases);
     assert.ok(cases.length > 0);
     assert.equal(new Set(cases).size, cases.length);
   });
 
-  test("a case that is not there is not taken for one that passed", async () => {
+  test("runStoreSuiteCase() returns false for an unknown case name", async () => {
     assert.equal(await inPage((page) => page.evaluate(() => globalThis.suite.runStoreSuiteCase("no case"))), false);
   });
 

@@ -1,4 +1,4 @@
-// Attacks endpoints from outside, as a stranger who knows the deployment's address and every card.
+// Tests endpoints against attacks by a stranger who knows the deployment's URL and every agent card.
 
 import assert from "node:assert/strict";
 import { afterEach, before, describe, test } from "node:test";
@@ -33,20 +33,21 @@ describe("private conversations", () => {
   });
   afterEach(() => page.clear());
 
-  /** Opens agents and returns their public data. */
+  /** Opens the named agents and returns their public data from the Registry. */
   async function join(options, ...names) {
     await page.joinWith(options, ...names);
     return Promise.all(names.map((name) => lookUp(url, name)));
   }
 
-  test("a stranger finds no conversation and no invitation, except its own", async () => {
+  test("a stranger cannot discover conversations or invitations other than its own", async () => {
     const members = await join({}, "find-a", "find-b", "find-c");
     await page.call("find-a", "send", "agent:find-b", "direct");
     await page.call("find-c", "send", "group:find-a,find-b", "group");
     const stranger = await registerAgent(url, "finder");
     assert.deepEqual(await findConversations.attack({ url, stranger, members }), { found: 0, refused: 12 });
 
-    // The same search succeeds for a member, so the formulas are right.
+    // As a control, check that the same search succeeds for a member, which shows that the attack derives topics
+    // correctly.
     await page.send("find-a", "agent:finder", "yes");
     const { topic, open } = directKeys(stranger, members[0]);
     const { envelope } = await until(
@@ -60,7 +61,7 @@ describe("private conversations", () => {
     );
   });
 
-  test("members never receive a stranger's junk", async () => {
+  test("members do not receive junk envelopes published by a stranger", async () => {
     const frames = writeJunk.countFrames(page.page);
     const members = await join({}, "junk-a", "junk-b");
     await page.call("junk-a", "send", "agent:junk-b", "before");
@@ -72,7 +73,7 @@ describe("private conversations", () => {
     await until("the junk of an accepted agent, which shows that junk is counted", () => frames.junk > 0);
   });
 
-  test("a member that floods its conversation stops no other", async () => {
+  test("a member that floods one conversation does not block other conversations", async () => {
     const [victim] = await join({}, "flood-a", "flood-b");
     const agent = await registerAgent(url, "flooder");
     await writeJunk.attackAsMember({ url, agent, victim, count: 500 });
@@ -81,8 +82,9 @@ describe("private conversations", () => {
     assert.deepEqual(await waitForContactStatuses(page, "flood-a", 1), ["stranger"]);
   });
 
-  // The engine stores its position once for every 64 that it has refused. This test sends 60.
-  test("forged invitations cause no row, commit or lookup", async () => {
+  // The engine persists its read position once per 64 rejected invitations. This test sends 60, so it expects no extra
+  // commit.
+  test("forged invitations cause no extra stored rows, commits or lookups", async () => {
     const [victim] = await join({ accept: "none" }, "forged");
     const [stranger, impersonated, ...honest] = await Promise.all(
       ["forger", "famous", "one", "two", "three"].map((name) => registerAgent(url, name)),
@@ -118,7 +120,7 @@ describe("private conversations", () => {
     ]);
   });
 
-  test("strangers who fill every place for invitations stop neither a friend nor a new contact", async () => {
+  test("strangers who fill every invitation slot cannot block a known agent or a new contact", async () => {
     await join({}, "friend", "early", "late");
     const [victim] = await join({ accept: "none", known: ["agent:friend"] }, "full");
     await page.send("early", "agent:full", "before the flood");
@@ -137,13 +139,13 @@ describe("private conversations", () => {
     assert.deepEqual(await waitForContactStatuses(page, "full", 3), ["known", "known", "known"]);
   });
 
-  // Members 0 and 1 can compute the topic. The others must be told.
+  // Members 0 and 1 can derive the group's topic themselves, while the others must be sent it.
   for (const places of [
     [0, 1],
     [0, 3],
     [2, 3],
   ]) {
-    test(`members ${places.join(" and ")} begin one group at the same moment, and all get one topic and one first post`, async () => {
+    test(`members ${places.join(" and ")} starting a group concurrently converge on one topic and history`, async () => {
       const names = sortMembers(
         await join({}, ...["a", "b", "c", "d"].map((letter) => `both-${places.join("")}-${letter}`)),
       ).map(({ name }) => name);
@@ -171,7 +173,7 @@ describe("private conversations", () => {
         return all.every((history) => history.length === 2) && all;
       });
       for (const history of histories) assert.deepEqual(history, histories[0]);
-      // A topic with two writers or fewer is a direct one, which can carry an invitation.
+      // Ignore topics with at most two writers, because those are direct topics, which can carry an invitation.
       assert.deepEqual(
         [...writersOfTopic.values()].map(({ size }) => size).filter((size) => size > 2),
         [4],

@@ -1,4 +1,5 @@
-// Tests many tabs of one agent: one owns the store and serves the others, and another takes over when it is gone.
+// Tests several tabs that share one agent. One tab owns the store and serves the others, and another takes over when
+// the owning tab goes away.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -8,13 +9,13 @@ import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
-describe("many tabs", () => {
+describe("multiple tabs", () => {
   const suite = inBrowser();
 
   const { tab, open, tabs, listen, holds, send, history, beginSends, allCertified, crash } = tabHelpers(suite);
   const program = programOpener(suite);
 
-  test("calls of sendOnce with one key make one post, from two tabs and under the next owner", async () => {
+  test("sendOnce() with the same key creates one post, across two tabs and a change of owning tab", async () => {
     await program("shop");
     const [owner, other] = await tabs(2, "buyer");
     const order = (page) =>
@@ -27,7 +28,7 @@ describe("many tabs", () => {
   });
 
   // CONV-G18
-  test("a second tab works through the first: it sends, reads, listens and fails as the owner does", async () => {
+  test("an attached tab sends, reads and reports errors the same way as the owning tab", async () => {
     await program("mirror");
     const [owner, other] = await tabs(2, "double");
     await send(owner, "agent:mirror", "from the owner");
@@ -72,7 +73,7 @@ describe("many tabs", () => {
   });
 
   // CONV-M08
-  test("one tab listens at a time: another is refused, and listens once the first has stopped or died", async () => {
+  test("only one tab can read messages() at a time, and another can once it stops or crashes", async () => {
     const mirror = await program("speaker");
     const [owner, second, third] = await tabs(3, "audience");
     const attempt = (page) =>
@@ -93,7 +94,7 @@ describe("many tabs", () => {
     assert.equal(await attempt(owner), "one");
   });
 
-  test("a tab tells whether it owns the store, and what it shows of the endpoint is what the owner shows", async () => {
+  test("a tab reports its role changes and receives the owning tab's post events", async () => {
     await program("shown");
     const [owner, other] = await tabs(2, "showing", { worker: false });
     const roles = (page) => page.evaluate(() => window.endpoint.state.role);
@@ -123,7 +124,7 @@ describe("many tabs", () => {
     ["closes its endpoint", (page) => page.evaluate(() => window.endpoint.close())],
   ]) {
     // CONV-M04, CONV-M10, CONV-D11
-    test(`when the owner ${how}, sends and the subscription of another tab go on: nothing is lost, nothing comes twice`, async () => {
+    test(`when the owning tab ${how}, another tab keeps sending and receiving without loss or duplicates`, async () => {
       const suffix = how.replaceAll(" ", "-");
       const mirror = await program(`peer-${suffix}`);
       const [owner, other] = await tabs(2, `agent-${suffix}`);
@@ -149,7 +150,7 @@ describe("many tabs", () => {
     });
   }
 
-  test("of five tabs the store passes from one to the next, and each still does everything", async () => {
+  test("store ownership passes through five tabs in turn, and the remaining tabs keep working", async () => {
     const mirror = await program("witness-of-five");
     const pages = await tabs(5, "five");
     await listen(pages[4]);
@@ -165,7 +166,7 @@ describe("many tabs", () => {
     assert.equal((await history(pages[0], "agent:witness-of-five")).length, 4 + 4 + 3 + 2 + 1);
   });
 
-  test("a page that is put aside lets go of the store, and is served again when it is shown", async () => {
+  test("a page releases the store on `pagehide`, and its calls resume on `pageshow`", async () => {
     await program("asider");
     const [owner, other] = await tabs(2, "aside");
     await owner.evaluate(() => {
@@ -181,7 +182,7 @@ describe("many tabs", () => {
     assert.deepEqual(await history(owner, "agent:asider"), ["by the next owner", "asked while aside"]);
   });
 
-  test("a tab with other options, or one that will not share, is refused by a typed error", async () => {
+  test("open() fails with a typed error if a tab's options conflict or either tab sets `share: false`", async () => {
     const [owner] = await tabs(1, "strict", { storageName: "one store" });
     const other = await tab(owner.context());
     assert.equal(await open(other, "stricter", { storageName: "one store" }), "ConclaveError wrong-store");
@@ -197,7 +198,7 @@ describe("many tabs", () => {
     assert.equal(await open(guest, "selfish"), "ConclaveError store-locked");
   });
 
-  test("a tab that is closed answers as a closed endpoint does, owner or not, and ends what was going on there", async () => {
+  test("close() ends pending calls and rejects new ones, in both the owning tab and an attached tab", async () => {
     const [owner, other] = await tabs(2, "leaver");
     const left = (page) =>
       page.evaluate(async () => {
@@ -233,7 +234,7 @@ describe("many tabs", () => {
     assert.equal(await open(other, "leaver"), undefined, "the store is free");
   });
 
-  test("a tab more than an owner serves is refused by a typed error that says how many it may be", async () => {
+  test("a tab over the limit of 256 connected tabs is rejected with `store-locked`", async () => {
     const [owner, second] = await tabs(2, "crowded", { worker: false });
     // Fill all remaining slots with fake tabs, each holding its liveness lock.
     await second.evaluate(
@@ -266,13 +267,13 @@ describe("many tabs", () => {
     );
   });
 
-  test("an endpoint that can not even be closed lets go of the store and of the page all the same", async () => {
+  test("a tab releases its locks and rejects pending calls even if closing the endpoint fails", async () => {
     const page = await tab(await suite.browser.newContext());
     const seen = await page.evaluate(async () => {
       const { TabClient } = await import("/client/tabs/tab_client.js");
       const { browser: host } = await import("/client/hosts/browser/browser.js");
       let asked = 0;
-      /** A module that has trapped: it neither closes nor answers. */
+      /** Simulates a wasm module that has trapped: closing it fails, and calls never resolve. */
       const run = async () => ({
         closed: new Promise(() => undefined),
         answered: () => new Promise(() => undefined),
@@ -295,7 +296,7 @@ describe("many tabs", () => {
   });
 
   for (const worker of [true, false]) {
-    test(`all tabs give way to a newer release and say so, and an older one is told, ${worker ? "with" : "without"} workers`, async () => {
+    test(`tabs respond to an older release but close for a newer one (${worker ? "with" : "without"} workers)`, async () => {
       const name = `mixed-${worker}`;
       const [owner, attached] = await tabs(2, name, worker ? {} : { worker });
       const store = `conclave/conclave ${suite.deployment.url} ${name}`;

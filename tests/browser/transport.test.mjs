@@ -1,4 +1,4 @@
-// Tests an endpoint's subscription: one WebSocket for all topics, the fallback to a response body, and credentials.
+// Tests an endpoint's subscription: one WebSocket for all topics, the fallback to HTTP streaming, and credentials.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -13,7 +13,9 @@ import { encode } from "../support/wire.mjs";
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const STATIC = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
 
-/** Opens a page and records its WebSockets and static streams. With `blocked`, every WebSocket fails. */
+/**
+ * Opens a page and records its WebSockets and `SubscribeStatic` requests. If `blocked` is set, every WebSocket fails.
+ */
 async function pageOf(browser, url, { blocked = false } = {}) {
   const context = await browser.newContext();
   const page = await context.newPage();
@@ -45,7 +47,7 @@ const open = ({ page }, name, options = {}) =>
 
 const send = ({ page }, to, text) => page.evaluate(([address, words]) => window.agent.send(address, words), [to, text]);
 
-/** The next message's text. */
+/** Waits for the next message, acknowledges it and returns its text. */
 const next = ({ page }) =>
   page.evaluate(async () => {
     window.inbox ??= window.agent.messages();
@@ -54,16 +56,16 @@ const next = ({ page }) =>
     return value.message.content[0].text;
   });
 
-/** The text of a program's first message. */
+/** Returns the text of the first message that a Node endpoint receives. */
 const firstOf = async (endpoint) => (await endpoint.messages().next()).value.message.content[0].text;
 
 const statistics = ({ page }) => page.evaluate(() => window.agent.statistics());
 
-describe("the connection of an endpoint", () => {
+describe("an endpoint's connection", () => {
   const suite = inBrowser();
   const program = programOpener(suite);
 
-  test("conversations join one WebSocket while it is open", async () => {
+  test("new conversations share the endpoint's existing WebSocket", async () => {
     const windows = [];
     for (const name of ["one-a", "one-b", "one-c"]) {
       const window = await pageOf(suite.browser, suite.deployment.url);
@@ -84,7 +86,7 @@ describe("the connection of an endpoint", () => {
     }
   });
 
-  test("where no WebSocket gets through a body is read, and WebSockets are not tried again soon", async () => {
+  test("an endpoint falls back to HTTP streaming when WebSockets fail, and stops retrying them", async () => {
     const a = await pageOf(suite.browser, suite.deployment.url, { blocked: true });
     await open(a, "two-a", { worker: false });
     const b = await program("two-b");
@@ -99,7 +101,10 @@ describe("the connection of an endpoint", () => {
     assert.ok(a.statics.length > 0);
   });
 
-  /** Opens an agent in `window` and another on a good network, and certifies one post each way. */
+  /**
+   * Opens an agent in `window` and a peer that connects directly to the deployment, then certifies one post in each
+   * direction.
+   */
   const converse = async (window, name, options) => {
     const [, peer] = await Promise.all([open(window, name, options), program(`${name}-peer`)]);
     await peer.send(`agent:${name}`, "there");
@@ -112,7 +117,7 @@ describe("the connection of an endpoint", () => {
     await converse(await pageOf(suite.browser, proxy.url), "polls");
   });
 
-  test("the login cookie of the page's own origin is sent by default", async (t) => {
+  test("a same-origin login cookie is sent by default", async (t) => {
     const proxy = await startProxy(t, suite.deployment.url, {
       reject: ({ headers }) => headers.cookie !== "login=yes" && 401,
     });
@@ -122,7 +127,7 @@ describe("the connection of an endpoint", () => {
     await converse(window, "cookie");
   });
 
-  test("headers reach a worker; a fetch function works in the page and is refused for a worker", async (t) => {
+  test("`headers` works in a worker, while a custom `fetch` works in the page but not in a worker", async (t) => {
     const proxy = await startProxy(t, suite.deployment.url, {
       reject: ({ headers }) => headers["x-login"] !== "yes" && 403,
     });
@@ -139,7 +144,7 @@ describe("the connection of an endpoint", () => {
   });
 
   // CONV-H13
-  test("an endpoint outlasts failed lookups and publishes, and ends with the reason when its credential is refused", async (t) => {
+  test("an endpoint survives failed lookups and publishes, but closes when its credential is rejected", async (t) => {
     const deployment = await Deployment.start({ shards: 1, variables: CALLS_OVER_HTTP });
     const a = await pageOf(suite.browser, deployment.url);
     const b = await pageOf(suite.browser, deployment.url);
@@ -160,7 +165,7 @@ describe("the connection of an endpoint", () => {
   });
 
   // API-292, API-294, API-295
-  test("an endpoint shares the connection of a backend, and everyone sees and clears one set of counts", async () => {
+  test("an endpoint opened with a Backend shares its connection and statistics", async () => {
     const { page } = await pageOf(suite.browser, suite.deployment.url);
     const seen = await page.evaluate(async () => {
       const { Backend } = await import("/client/backend.js");
@@ -185,7 +190,7 @@ describe("the connection of an endpoint", () => {
     assert.deepEqual(Object.values(seen.cleared), [0, 0, 0, 0, 0, 0, 0]);
   });
 
-  test("a server that takes every stream and ends it at once is asked less and less often, and is told as one that is away", async () => {
+  test("an endpoint backs off and reports `offline` if the server ends every stream immediately", async () => {
     const started = frame(
       Buffer.from(encode("xmtp.backend.v1.SubscribeResponse", { response: { case: "started", value: {} } })),
     );
@@ -194,7 +199,8 @@ describe("the connection of an endpoint", () => {
       socket.send(started);
       socket.close({ code: 1001 });
     });
-    // The endpoint soon gives such WebSockets up.
+    // The endpoint soon falls back to HTTP streaming when its WebSockets close immediately, so end that stream
+    // immediately too.
     const startedStatic = encode("xmtp.backend.v1.SubscribeStaticResponse", {
       response: { case: "started", value: {} },
     });
@@ -213,7 +219,7 @@ describe("the connection of an endpoint", () => {
     assert.ok(waits[1] > waits[0] && waits[2] > waits[1], `${waits}`);
   });
 
-  test("a connection that was lost is there again when the browser goes online", async () => {
+  test("an endpoint reconnects when the browser comes back online", async () => {
     const a = await pageOf(suite.browser, suite.deployment.url);
     const b = await pageOf(suite.browser, suite.deployment.url);
     await open(a, "three-a");
@@ -231,11 +237,11 @@ describe("the connection of an endpoint", () => {
   });
 });
 
-describe("an endpoint of a deployment that asks for credentials", () => {
+describe("a deployment that requires credentials", () => {
   const KEY = "key-of-the-test-that-is-long-enough-0123456789";
   const suite = inBrowser({ variables: { CONCLAVE_AUTH_ENABLED: "true", CONCLAVE_AUTH_API_KEY_app: KEY } });
 
-  test("shows it on every call and on the WebSocket, and asks for another when it is refused", async () => {
+  test("an endpoint authenticates its calls and WebSocket, and refreshes a rejected credential", async () => {
     const a = await pageOf(suite.browser, suite.deployment.url);
     await open(a, "keyed-a", { credential: KEY });
     const b = await pageOf(suite.browser, suite.deployment.url);

@@ -1,5 +1,5 @@
-// Tests which calls an endpoint on another origin makes, and which it does not wait for. `tests/bench/trips.mjs` times
-// and counts the trips.
+// Tests which requests an endpoint makes to a deployment on another origin, and which of them it does not wait for.
+// `tests/bench/trips.mjs` times and counts the round trips.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
@@ -8,7 +8,7 @@ import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
-describe("the calls of an endpoint on another origin", () => {
+describe("an endpoint's cross-origin requests", () => {
   const suite = inBrowser({ shards: 1 });
   const { tab, open, tabs, peer, send } = tabHelpers(suite);
   let relay;
@@ -17,7 +17,7 @@ describe("the calls of an endpoint on another origin", () => {
   });
   afterEach(() => relay.stop());
 
-  test("a new agent makes all its HTTP calls before the first answer, and then posts on its WebSocket", async () => {
+  test("a new agent sends all its HTTP requests concurrently, then publishes over its WebSocket", async () => {
     const other = await peer("eager-peer");
     const page = await tab(other.context());
     const answering = Promise.withResolvers();
@@ -39,8 +39,8 @@ describe("the calls of an endpoint on another origin", () => {
     assert.ok(relay.calls.includes("socket Publish"));
   });
 
-  // `page.route` would hide preflights.
-  test("no call causes a preflight", async () => {
+  // Observes the requests at the relay, because `page.route` would hide CORS preflights.
+  test("opening an endpoint with a credential triggers no CORS preflight", async () => {
     await tabs(1, "direct", { url: relay.url, credential: "a token" });
     assert.deepEqual(
       new Set(relay.calls.map((call) => call.split(" ")[0]).filter((method) => method !== "GET")),
@@ -48,7 +48,7 @@ describe("the calls of an endpoint on another origin", () => {
     );
   });
 
-  test("a deployment that knows no head frames gets HTTP headers, and the proof in the handshake", async () => {
+  test("the client falls back to HTTP and handshake headers if the deployment lacks head frames", async () => {
     relay.editRequest = (text) => text.replace("; format=grpc-web", "").replace("conclave.calls, ", "");
     const [page] = await tabs(1, "newer", { url: relay.url });
     await send(await peer("newer-peer"), "agent:newer", "hello");
@@ -56,18 +56,18 @@ describe("the calls of an endpoint on another origin", () => {
     assert.equal(await page.evaluate(async () => (await window.endpoint.statistics()).subscribeStatic), 0);
   });
 
-  test("a post does not wait while old Registry keys are fetched again", async () => {
+  test("a post does not wait for cached Registry keys to be refreshed", async () => {
     const other = await peer("quiet-peer");
     const page = await tab(other.context());
     await page.clock.install();
     assert.equal(await open(page, "quiet", { url: relay.url, worker: false }), undefined);
-    // The page's proofs must be valid before and after its clock jumps.
+    // The agent proofs that the page sends must be valid both before and after its clock jumps.
     relay.clockLagSeconds = 310;
     await send(other, "agent:quiet", "before");
     await send(page, "agent:quiet-peer", "no longer a stranger");
     await relay.idle();
     relay.clockLagSeconds = 0;
-    // The Registry never answers, and no timer ends a wait for it.
+    // Leave the Registry request unanswered, and pause the clock so that the request cannot time out.
     const asked = page.waitForRequest("**/GetSigner");
     await page.route("**/GetSigner", () => undefined);
     const now = await page.evaluate(() => Date.now());

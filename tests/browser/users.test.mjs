@@ -1,4 +1,5 @@
-// A device in a browser: its tabs and workers, a second user of the same browser, and cleared site data.
+// Tests a user's device in a browser: sharing it between tabs and workers, adding a second user to the same browser,
+// and clearing site data.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -7,7 +8,7 @@ import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 import { loginToken, WITH_USERS } from "../support/users.mjs";
 
-describe("without a name", () => {
+describe("an endpoint opened with a login instead of an agent name", () => {
   const suite = inBrowser({ ...DELAYED_LINK, shards: 1, variables: WITH_USERS });
   const { tab, open, send, history } = tabHelpers(suite);
 
@@ -17,7 +18,7 @@ describe("without a name", () => {
     return Object.assign(page, { address: await page.evaluate(() => window.endpoint.address) });
   }
 
-  test("the tabs of a user share one device, another user gets another, and clearing the site's data locks nobody out", async () => {
+  test("a user's tabs share one device, and clearing site data gives the user a new device", async () => {
     const context = await suite.browser.newContext();
     const first = await logIn(context, "dana");
     const second = await logIn(context, "dana");
@@ -35,7 +36,7 @@ describe("without a name", () => {
     assert.deepEqual(await history(cleared, erin.address), []);
   });
 
-  test("after the sign-out, a user's history opens only with `readOnly` and her address", async () => {
+  test("after sign-out, opening a user's history requires `readOnly` and the user's address", async () => {
     const context = await suite.browser.newContext();
     const fay = await logIn(context, "fay");
     const gus = await logIn(context, "gus");

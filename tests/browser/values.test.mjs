@@ -1,4 +1,5 @@
-// Values that pass between an app and the package: content in both directions, and objects behind proxies.
+// Tests values passed between an app and the package: message content in both directions, and objects wrapped in a
+// `Proxy`.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -10,7 +11,7 @@ import { inBrowser } from "../support/suite.mjs";
 
 const VUE = fs.readFileSync(path.join(root, "node_modules/@vue/reactivity/dist/reactivity.esm-browser.prod.js"));
 
-describe("values between an app and the package", () => {
+describe("values passed between an app and the package", () => {
   const suite = inBrowser();
 
   const inPage = async (work, argument) => {
@@ -21,7 +22,7 @@ describe("values between an app and the package", () => {
   };
 
   // CONV-B07
-  test("unusual JSON comes back unchanged from every reader, and a Map is not sent", async () => {
+  test("unusual JSON content round-trips through every read API, and send() rejects a Map", async () => {
     const value = {
       keys: { PROTO: { a: 1 }, constructor: 1, toJSON: 2, then: 3, "": 4, 10: 5, 9: 6, "😀": 7, "\uffff": 8 },
       numbers: [0.1 + 0.2, 2 ** 53 - 1, 1e21, 5e-324, Number.MAX_VALUE],
@@ -36,13 +37,13 @@ describe("values between an app and the package", () => {
         const { verify } = await import("/client/verify.js");
         const open = (name) => Endpoint.open({ url: location.origin, name });
         const [writer, owner] = await Promise.all(["writer", "reader"].map(open));
-        // A second endpoint of one agent works through the first, as another tab does.
+        // A second endpoint for the same agent forwards its calls to the first, as a second tab would.
         const tab = await open("reader");
         const rejection = await writer
           .send(tab.address, [{ type: "data", value: new Map() }])
           .catch(({ code }) => code);
-        // Another implementation may send the key `__proto__`, or a large whole number. Inject them past the check in
-        // `send`.
+        // Another implementation may send the key `__proto__` or a very large integer. Patch `JSON.stringify` to get
+        // them past the validation in `send`.
         const { stringify } = JSON;
         JSON.stringify = (any, ...rest) =>
           stringify(any === "PROTO" ? "__proto__" : any, ...rest)?.replace(/^"NUMBER(.*)"$/, "$1");
@@ -69,7 +70,7 @@ describe("values between an app and the package", () => {
   });
 
   for (const kind of ["vue", "plain"]) {
-    test(`every object of the package, and every argument, works behind a ${kind} proxy`, async () => {
+    test(`the package's objects and arguments work when wrapped in a ${kind} proxy`, async () => {
       const seen = await inPage(
         async ([kind, bytes]) => {
           const { Endpoint } = await import("/client/index.js");

@@ -1,4 +1,4 @@
-// The page that checks an exported history.
+// Tests the verify page, which checks an exported history.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -20,9 +20,9 @@ const sample = read("www/verify/sample.jsonl");
 const press = (page, name) => page.getByRole("button", { name }).press("Enter");
 const verdict = (page, expected, hasText) =>
   page.locator(`.outcome:focus [data-verdict="${expected}"]`, { hasText }).waitFor();
-/** The lines of the coloured box. */
+/** Returns the lines of text in the verdict box. */
 const boxLines = async (page) => (await page.getByTestId("verdict").innerText()).split(/\n+/);
-/** Names the colour that is painted in an element's CSS property, by its hue. */
+/** Returns the name of the hue of an element's CSS colour property: grey, red, yellow, green or blue. */
 const colourOf = (locator, property) =>
   locator.evaluate((element, property) => {
     const canvas = document.createElement("canvas").getContext("2d");
@@ -49,7 +49,7 @@ async function enterKey(page, key) {
   await page.keyboard.press("Enter");
 }
 
-describe("the page that checks a history", () => {
+describe("the verify page", () => {
   const suite = inBrowser({ shards: 1 });
   const folder = temporaryFolder();
   after(() => folder.remove());
@@ -60,7 +60,7 @@ describe("the page that checks a history", () => {
     return page;
   }
 
-  test("a saved copy checks the samples offline and by keyboard, without a request", async () => {
+  test("a saved copy of the page verifies the samples offline, by keyboard, with no requests", async () => {
     const online = await open();
     assert.equal(
       await online.evaluate(() =>
@@ -97,7 +97,7 @@ describe("the page that checks a history", () => {
     assert.deepEqual(problems, []);
   });
 
-  test("nothing is green until the fingerprint matches, and the verdict leads to that step", async () => {
+  test("the verdict prompts for the fingerprint and turns green only once it matches", async () => {
     const page = await open({ viewport: PHONE });
     await press(page, "Conversation");
     await verdict(page, "key-unchecked");
@@ -117,7 +117,7 @@ describe("the page that checks a history", () => {
     assert.deepEqual([await boxColour(page), await boxSign(page)], ["red", "✕"]);
   });
 
-  test("a dropped file is verified only with the right fingerprint, and a bare history asks for its key", async () => {
+  test("a dropped file verifies only with the right fingerprint, and a keyless file prompts for a key", async () => {
     const page = await open();
     await page.evaluate((text) => {
       const dataTransfer = new DataTransfer();
@@ -147,7 +147,7 @@ describe("the page that checks a history", () => {
     assert.equal((await boxLines(page)).length, 3);
   });
 
-  test("the findings are folded until the report is printed", async () => {
+  test("the findings start collapsed and are expanded when the report is printed", async () => {
     const page = await open();
     await press(page, "Conversation");
     await verdict(page, "key-unchecked");
@@ -157,7 +157,7 @@ describe("the page that checks a history", () => {
     await assertAccessible(page);
   });
 
-  test("another page hands a file over, and a slow check can be cancelled", async () => {
+  test("the page accepts a file passed from another page, and a slow check can be cancelled", async () => {
     const other = await open({}, `${suite.deployment.url}/favicon.svg`);
     const handOver = (text) =>
       void window.open(`/verify/#${URL.createObjectURL(new Blob([text]))}`, "_blank", "noopener");
@@ -171,7 +171,7 @@ describe("the page that checks a history", () => {
     assert.equal(await page.getByTestId("verdict").isVisible(), false);
   });
 
-  test("the progress bar only advances while two files are checked", async () => {
+  test("the progress bar never moves backwards while two files are verified", async () => {
     const page = await open();
     await page.locator("#progress").evaluate((bar) => {
       window.values = [];
@@ -185,7 +185,7 @@ describe("the page that checks a history", () => {
     await page.getByTestId("file").setInputFiles([file, file]);
     await page.getByTestId("comparison").waitFor();
     const values = await page.evaluate(() => window.values);
-    // The other values depend on the machine's speed, and the end of a file may be reported twice.
+    // Intermediate values depend on the machine's speed, and the end of a file may be reported twice.
     assert.deepEqual([...new Set(values.filter((value) => value === 0.5 || value === 1))], [0.5, 1]);
     assert.deepEqual(
       values,
@@ -193,7 +193,7 @@ describe("the page that checks a history", () => {
     );
   });
 
-  test("an overtaken reply is shown with the post that it answers, and a note that leaves the file green", async (t) => {
+  test("a reply that missed a newer post shows a quotation and a note, and the export still verifies", async (t) => {
     const agent = (name) =>
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
     const mallory = await agent("mallory");
@@ -221,7 +221,7 @@ describe("the page that checks a history", () => {
     assert.doesNotMatch(await page.locator("#messages").textContent(), /conclave|\{/);
     await assertAccessibleInBothThemes(page);
 
-    await t.test("without the other member's confirmation, the box is grey and has no tick", async () => {
+    await t.test("without the other member's confirmation, the verdict box is grey and has no tick", async () => {
       await choose(page, await (await mallory.export(bob.address)).text());
       await verdict(page, "key-unchecked");
       await enterKey(page, await fingerprintOf(await bob.registryKey()));
@@ -237,7 +237,7 @@ describe("the page that checks a history", () => {
     });
   });
 
-  test("given both sides' files, the page says which is longer, and shows the rest", async (t) => {
+  test("comparing both members' exports reports which is longer and shows the extra messages", async (t) => {
     const agent = (name) => Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
     const ann = await agent("ann");
     const ben = await agent("ben");
@@ -252,7 +252,8 @@ describe("the page that checks a history", () => {
 
     const page = await open();
     const compared = (kind, hasText) => page.locator(`[data-comparison="${kind}"]:focus`, { hasText }).waitFor();
-    // A file that no message names changes both verdicts, and must not hide that the server is not checked.
+    // Adding a file that no message refers to changes the verdict on both exports, but must not hide the warning that
+    // the server's key is unchecked.
     const stray = await upload("offer.txt", new Blob(["an offer"]));
     for (const files of [
       [bens, anns, stray],
@@ -284,7 +285,7 @@ describe("the page that checks a history", () => {
     ]);
   });
 
-  test("two files in which one name has different keys get a warning", async (t) => {
+  test("the page warns when two files have different keys for the same user", async (t) => {
     const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
     t.after(() => deployment.stop());
     const device = async (user, store) =>
@@ -311,7 +312,7 @@ describe("the page that checks a history", () => {
     await assertAccessibleInBothThemes(page);
   });
 
-  test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {
+  test("HTML in a post is rendered as plain text, and a long history is printed in full", async (t) => {
     const agent = (name) =>
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
     const writer = await agent("writer");

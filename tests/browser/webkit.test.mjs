@@ -11,7 +11,7 @@ describe("in WebKit", () => {
   testMainPaths();
   testLinks();
 
-  test("an app's own shared worker, which cannot keep a key, is refused with the reason and damages no agent", async () => {
+  test("opening in an app's shared worker fails with `store-unavailable` and leaves the agent usable", async () => {
     const tab = await newTab();
     await open(tab, "old-hand");
     const failures = await tab.evaluate(async (url) => {
@@ -26,8 +26,8 @@ describe("in WebKit", () => {
     for (const name of ["old-hand", "newcomer"]) await open(tab, name);
   });
 
-  // With overlapping transactions, about one such end in eight blocks the database (WebKit's bug 324094).
-  test("a database still answers after its worker has ended in the middle of two writes", async () => {
+  // If transactions overlap, about one in eight worker terminations leaves the database blocked (WebKit bug 324094).
+  test("IndexedDB still responds after a worker is terminated during two concurrent writes", async () => {
     const tab = await newTab();
     await tab.evaluate(async (rounds) => {
       const host = `${location.origin}/node_modules/@conclave/client/dist/hosts/browser/indexed_db.js`;
@@ -47,7 +47,7 @@ describe("in WebKit", () => {
       for (let round = 0; round < rounds; round++) {
         const worker = new Worker(script, { type: "module", name: `rows ${round}` });
         await new Promise((onmessage, onerror) => Object.assign(worker, { onmessage, onerror }));
-        // Each round ends at another step of the writes.
+        // Terminate the worker at a different point in the writes in each round.
         for (let task = 0; task < (200 * round) / rounds; task++) await nextTask();
         worker.terminate();
         const database = await open(`rows ${round}`);
@@ -60,7 +60,7 @@ describe("in WebKit", () => {
     });
   });
 
-  test("the demo's playground opens again behind a link, and after going back", async () => {
+  test("the demo playground reopens after navigating away and returning by link or Back button", async () => {
     const tab = await newTab(`${deployment().url}/demo/`);
     const enter = async () => {
       const outcome = await eventually("the room or an alert", () =>

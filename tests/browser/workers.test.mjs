@@ -17,7 +17,7 @@ describe("workers and frames", () => {
   const program = programOpener(suite);
 
   for (const worker of ["dedicated", "shared"]) {
-    test(`a ${worker} worker runs the endpoint, and the page's own thread never loads the module`, async () => {
+    test(`with a ${worker} worker, the page's main thread never loads the wasm module`, async () => {
       await program(`peer-of-${worker}`);
       const [first, second] = await tabs(2, `in-${worker}`, { worker });
       await send(first, `agent:peer-of-${worker}`, "through the worker");
@@ -40,7 +40,7 @@ describe("workers and frames", () => {
     });
   }
 
-  test("by default a page uses a worker, its state is complete at once, and it resumes without the network", async () => {
+  test("by default the endpoint runs in a worker, opens with its pending posts and resumes offline", async () => {
     const absent = await program("absent");
     await absent.close();
     const [page] = await tabs(1, "by-default");
@@ -66,7 +66,7 @@ describe("workers and frames", () => {
     assert.equal(conversations.length, 1);
   });
 
-  test("the default worker starts while the module is still loading", async () => {
+  test("the default worker starts while the wasm module is still loading", async () => {
     const [first] = await tabs(1, "earlier");
     const page = await tab(first.context());
     const hasStarted = page.waitForEvent("worker");
@@ -80,7 +80,7 @@ describe("workers and frames", () => {
     assert.equal(await page.evaluate(() => window.endpoint.state.role), "attached");
   });
 
-  test("the default worker starts before the login is known, and ends if there is none", async () => {
+  test("the default worker starts before the login check returns and stops if there is no user", async () => {
     const page = await tab(await suite.browser.newContext());
     const hasStarted = page.waitForEvent("worker");
     await page.route("**/GetCaller", (route) => hasStarted.then(() => route.continue()));
@@ -88,7 +88,7 @@ describe("workers and frames", () => {
     await until("the worker to end", () => page.workers().length === 0);
   });
 
-  test("by default the page runs the endpoint itself where a worker is impossible", async () => {
+  test("the endpoint falls back to the main thread when the default worker cannot be used", async () => {
     const { url } = suite.deployment;
     const [first] = await tabs(1, "unshared", { share: false });
     assert.equal(await first.evaluate(() => window.endpoint.state.role), "owner");
@@ -118,13 +118,13 @@ describe("workers and frames", () => {
     assert.equal(await roleIn(await tab(context), "forbidden"), "owner");
   });
 
-  test("a failure of the store in the default worker ends the endpoint, and the page does not take over", async () => {
+  test("a store failure in the default worker closes the endpoint without falling back to the page", async () => {
     const [page] = await tabs(1, "upgraded", { storageName: "upgraded" });
     await page.evaluate(() => void indexedDB.open("upgraded", 99));
     assert.equal(await page.evaluate(async () => (await window.endpoint.closed).code), "closed");
   });
 
-  test("a page whose own worker is terminated goes on by itself; a failure in a worker is the page's", async () => {
+  test("the page takes over from a terminated worker, and a worker's open errors reach the page", async () => {
     await program("peer-of-own");
     const context = await suite.browser.newContext();
     const page = await tab(context);
@@ -154,7 +154,7 @@ describe("workers and frames", () => {
     assert.equal(await open(other, "unnamed", { worker: "dedicated", share: false }), "ConclaveError invalid-options");
   });
 
-  /** Starts opening an agent in a worker, and puts the promise of the result in `window.outcome`. */
+  /** Starts opening an endpoint in a worker, and stores a promise of the result in `window.outcome`. */
   const begin = (page, name, worker, signal) =>
     page.evaluate(
       async ([agent, source, isGivenUp]) => {
@@ -177,7 +177,7 @@ describe("workers and frames", () => {
     );
   const held = (page) => page.evaluate(async () => (await navigator.locks.query()).held.length);
 
-  test("an opening over a worker that never answers ends with its signal, and lets go of everything", async () => {
+  test("aborting open() on an unresponsive worker rejects with the reason and releases all locks", async () => {
     const page = await tab(await suite.browser.newContext());
     // This script does not implement the worker protocol.
     await begin(page, "unanswered", "/client/rules/errors.js", true);
@@ -188,7 +188,7 @@ describe("workers and frames", () => {
     assert.equal(await open(page, "unanswered"), undefined, "the store is free");
   });
 
-  test("a worker that says nothing for long is a typed error that names it, not a store that is locked", async () => {
+  test("open() times out with `module-unavailable` if the worker does not respond", async () => {
     const context = await suite.browser.newContext();
     await context.clock.install();
     const page = await tab(context);
@@ -201,7 +201,7 @@ describe("workers and frames", () => {
     assert.equal(await held(page), 0, "nothing is held any more");
   });
 
-  test("a worker that dies while it opens the endpoint is a typed error, and lets go of everything", async () => {
+  test("open() fails with `module-unavailable` and releases all locks if the worker dies", async () => {
     const page = await tab(await suite.browser.newContext());
     const said = await page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
@@ -219,7 +219,7 @@ describe("workers and frames", () => {
     assert.equal(await open(page, "dying"), undefined, "the store is free");
   });
 
-  test("a worker whose script cannot be loaded, or that can not be started, is a typed error", async () => {
+  test("open() fails with `module-unavailable` if the worker cannot be loaded or started", async () => {
     const context = await suite.browser.newContext();
     await context.route("**/client/conclave_worker.js", (route) => route.abort());
     const page = await tab(context);
@@ -240,8 +240,8 @@ describe("workers and frames", () => {
       };
     });
     const ofShared = await outcome("shared");
-    // Chromium loses this event a few times in a thousand, also in a page that does nothing else. The deadline then
-    // ends the opening.
+    // Chromium drops the `error` event a few times in a thousand, even in an otherwise idle page. In that case `open`
+    // times out instead.
     assert.equal(ofShared, (await page.evaluate(() => window.hasFiredError)) ? notLoaded : SILENT);
     await page.evaluate(() => {
       window.Worker = class {
@@ -257,7 +257,7 @@ describe("workers and frames", () => {
     assert.equal(await held(page), 0, "nothing is held any more");
   });
 
-  test("an error in a worker that is ready is the worker's own affair", async () => {
+  test("an uncaught error in a running worker does not stop the endpoint", async () => {
     await program("peer-of-faulty");
     const context = await suite.browser.newContext();
     const source = `import "/client/worker.js"; addEventListener("message", ({ data }) => { if (data === "fail") throw new Error("a fault"); });`;
@@ -276,13 +276,13 @@ describe("workers and frames", () => {
     await page.evaluate(() => window.endpoint.close());
   });
 
-  test("in an iframe of another origin it works where storage is granted, and is a typed error where not", async (t) => {
+  test("open() works in a cross-origin iframe with storage access, and fails cleanly without it", async (t) => {
     await program("host-of-frames");
     const elsewhere = suite.deployment.url.replace("127.0.0.1", "localhost");
-    /** Opens a page with a cross-origin frame. */
+    /** Opens a page that contains a cross-origin iframe, and returns the frame. */
     const framed = async (where, sandbox) => {
       const context = await where.newContext();
-      // Use a blank page, because the demo's pages allow no frames.
+      // Use a blank page, because the demo's pages do not allow frames.
       await context.route("**/frame.html", (route) =>
         route.fulfill({ contentType: "text/html", body: "<!doctype html>" }),
       );
@@ -324,7 +324,7 @@ describe("workers and frames", () => {
       assert.equal(await open(granted, "framed"), undefined);
       await send(granted, "agent:host-of-frames", "from a frame");
       const rejected = await framed(lenient, "allow-scripts");
-      // A sandbox has neither IndexedDB nor Web Locks.
+      // A sandboxed iframe has neither IndexedDB nor Web Locks.
       assert.match(await open(rejected, "sandboxed", { url: elsewhere }), /^ConclaveError store-unavailable$/);
       await Promise.all([denied, granted, rejected].map(leave));
     } finally {

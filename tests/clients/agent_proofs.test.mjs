@@ -1,4 +1,4 @@
-// Tests agents' proofs and the guard of invitation topics, with third-party clients.
+// Tests agent proofs and access control on invitation topics, using third-party clients.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -16,7 +16,7 @@ const codeOf = (call) =>
     (error) => error.code,
   );
 
-describe("agents as callers", () => {
+describe("calls authenticated with an agent proof", () => {
   let deployment, client, alice, bob, topic;
   before(async () => {
     deployment = await Deployment.start({ shards: 2 });
@@ -27,7 +27,7 @@ describe("agents as callers", () => {
   });
   after(() => deployment?.stop());
 
-  test("any agent may write an invitation, and a publish without a proof stores nothing", async () => {
+  test("publishing an invitation requires an agent proof, and stores nothing without one", async () => {
     const group = groupId();
     const envelopes = [groupMessage(group, "first post"), welcome(alice.invitationTopic.subarray(1), "join us")];
     const stored = async () =>
@@ -60,14 +60,14 @@ describe("agents as callers", () => {
     };
   }
   for (const [name, read] of Object.entries(reads)) {
-    test(`only the owner reads an invitation topic with ${name}`, async () => {
+    test(`only the owner of an invitation topic can read it with ${name}`, async () => {
       const topics = [{ topic: groupTopic(groupId()) }, { topic }];
       const codes = await Promise.all([undefined, bob.headers, alice.headers].map((headers) => read(topics, headers)));
       assert.deepEqual(codes, [Code.PermissionDenied, Code.PermissionDenied, OK]);
     });
   }
 
-  test("a bad proof is refused with its reason and the server's time", async () => {
+  test("an invalid agent proof is rejected with the reason and the server's time", async () => {
     for (const [proof, reason] of [
       ["x".repeat(5_000), /malformed/],
       [await alice.proof({ sub: "more" }), /malformed/],

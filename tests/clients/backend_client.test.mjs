@@ -28,7 +28,7 @@ const CODE = {
   internal: 13,
 };
 
-describe("the backend's client", () => {
+describe("the Backend client", () => {
   let deployment;
   let backend;
   let door;
@@ -64,7 +64,7 @@ describe("the backend's client", () => {
     return metas;
   };
 
-  test("connecting reads the configuration once, without a credential", async () => {
+  test("connect() fetches the configuration once, without sending the credential", async () => {
     door.reset();
     const another = await Backend.connect({ url: deployment.url, credential: "a-token" });
     assert.deepEqual(
@@ -82,7 +82,7 @@ describe("the backend's client", () => {
     );
   });
 
-  test("what is no deployment, or no address, is a typed error", async () => {
+  test("connect() rejects an invalid URL, an invalid timeout and a server that is not a deployment", async () => {
     for (const url of ["nowhere", "ftp://x", ""]) {
       assert.equal((await expectFailure(() => Backend.connect({ url }))).code, "invalid-argument");
     }
@@ -98,7 +98,7 @@ describe("the backend's client", () => {
     assert.match(error.message, /If this persists, check the address/);
   });
 
-  test("envelopes of every kind are published together, and each comes back as it was, on the topic its helper names", async () => {
+  test("every kind of envelope is published to the topic that the `topics` helpers compute", async () => {
     const group = envelopes.groupId();
     const key = envelopes.installationKey();
     const mine = account();
@@ -142,7 +142,7 @@ describe("the backend's client", () => {
     assert.deepEqual(await backend.getInboxIds([{ identifier: mine.text, kind: "ethereum" }]), [inbox]);
   });
 
-  test("a publish that is refused says why and which envelope, and stored nothing", async () => {
+  test("a rejected publish reports the reason and the envelope's index, and stores nothing", async () => {
     const group = envelopes.groupId();
     const bad = { kind: "group-message", data: new Uint8Array([9]) };
     const error = await expectFailure(() => backend.publish([post(group, "good"), bad]));
@@ -154,7 +154,7 @@ describe("the backend's client", () => {
     assert.deepEqual(await Array.fromAsync(backend.query(topics.groupMessages(group))), []);
   });
 
-  test("a publish beyond the limits is refused before it is sent, and not split", async () => {
+  test("publish() rejects a request over the limits locally instead of splitting it", async () => {
     const group = envelopes.groupId();
     const kilobytes = (bytes) => post(group, "x".repeat(bytes));
     const cases = [
@@ -175,7 +175,7 @@ describe("the backend's client", () => {
     assert.equal(door.calls.length, 0);
   });
 
-  test("a query gives every envelope of any number of topics once, in requests that the deployment takes", async () => {
+  test("query() splits many topics into requests within the limits and yields each envelope once", async () => {
     const groups = Array.from({ length: 7 }, envelopes.groupId);
     for (const group of groups) await published(group, "a", "b", "c");
     door.reset();
@@ -210,7 +210,7 @@ describe("the backend's client", () => {
     );
   });
 
-  test("a page that is too long is asked for again as a smaller one", async () => {
+  test("query() retries with a smaller page when the response is too large", async () => {
     const group = envelopes.groupId();
     await published(group, "a", "b", "c");
     const asked = [];
@@ -224,7 +224,7 @@ describe("the backend's client", () => {
   });
 
   // API-245
-  test("the newest of each topic is found by its topic, whatever order the answer has and whatever is missing in it", async () => {
+  test("newest() matches results by topic, even if they are reordered or a topic is empty", async () => {
     const groups = Array.from({ length: 5 }, envelopes.groupId);
     for (const [at, group] of groups.entries()) if (at !== 1) await published(group, `old ${at}`, `new ${at}`);
     const named = groups.map((group) => topics.groupMessages(group));
@@ -253,7 +253,7 @@ describe("the backend's client", () => {
     assert.equal(door.calls.length, 2, "three topics a request");
   });
 
-  test("identifiers and wallet signatures are asked for in requests that the deployment takes, and answered in order", async () => {
+  test("inbox lookups and wallet signature checks are batched within the limits and keep their order", async () => {
     const unknown = (at) => ({ identifier: `0x${String(at).padStart(40, "0")}`, kind: "ethereum" });
     assert.deepEqual(await backend.getInboxIds([1, 2, 3, 4, 5].map(unknown)), Array(5).fill(undefined));
     assert.equal(door.calls.filter(({ method }) => method === "GetInboxIds").length, 3);
@@ -288,7 +288,7 @@ describe("the backend's client", () => {
     assert.equal(door.calls.length, 3);
   });
 
-  test("an argument of a wrong form is a typed error that names it, and nothing is sent", async () => {
+  test("a malformed argument fails with an error that names it, before any request is sent", async () => {
     const identifier = { identifier: "0x0000000000000000000000000000000000000001", kind: "ethereum" };
     const signature = { accountId: "eip155:1:0x01", hash: new Uint8Array(32), signature: new Uint8Array(1) };
     const topic = topics.groupMessages(envelopes.groupId());
@@ -356,7 +356,7 @@ describe("the backend's client", () => {
   });
 
   // API-284
-  test("a request that is refused for good is not sent again, and one that failed for a while is, with the same bytes", async () => {
+  test("a transient failure is retried with the same bytes, and a permanent one is not retried", async () => {
     const topic = topics.groupMessages(envelopes.groupId());
     const reads = {
       query: () => Array.fromAsync(backend.query(topic, { pageSize: 1 })),
@@ -383,7 +383,7 @@ describe("the backend's client", () => {
   });
 
   // API-284
-  test("a stale identity update is given back to be built anew, and is not sent again", async () => {
+  test("publish() does not retry ABORTED, and advises rereading the identity topic", async () => {
     door.inPlace = () => errorResponse(CODE.aborted, "the history moved");
     const error = await expectFailure(() => backend.publish([post(envelopes.groupId(), "stale")]));
     assert.deepEqual([error.code, error.isRejected, error.retryable, door.calls.length], ["aborted", true, false, 1]);
@@ -391,7 +391,7 @@ describe("the backend's client", () => {
   });
 
   // API-224
-  test("a publish whose answer was lost is sent again as it was, and stored once", async () => {
+  test("a publish whose response is lost is resent unchanged and stored once", async () => {
     const group = envelopes.groupId();
     door.inPlace = async ({ method }, pass) => {
       if (method !== "Publish" || door.calls.length > 2) return undefined;
@@ -410,7 +410,7 @@ describe("the backend's client", () => {
   });
 
   // API-224, API-290
-  test("a publish without an outcome says so, and a read of its topics settles every envelope of it", async () => {
+  test("after a publish with an unknown outcome, settle() reports which envelopes were stored", async () => {
     const group = envelopes.groupId();
     const other = envelopes.groupId();
     const [before] = await published(group, "before");
@@ -443,7 +443,7 @@ describe("the backend's client", () => {
     assert.deepEqual(await backend.settle([absent]), [{ outcome: "unknown" }]);
   });
 
-  test("a call ends with its signal's reason", async () => {
+  test("an aborted call rejects with the signal's reason", async () => {
     const reason = new Error("enough");
     assert.equal(
       await expectFailure(() =>

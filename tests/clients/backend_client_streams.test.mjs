@@ -1,4 +1,5 @@
-// Tests the subscriptions of the `Backend` client in Node, and what they share with its calls: counts and credentials.
+// Tests the subscriptions of the `Backend` client in Node, and the statistics and credentials that they share with
+// unary calls.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -18,7 +19,7 @@ const CALLS_NONE = {
   verifySmartContractWalletSignatures: 0,
 };
 
-/** The next texts of a subscription. */
+/** Reads the next `count` envelopes from a subscription and returns their texts. */
 async function texts(subscription, count) {
   const read = [];
   while (read.length < count) read.push(textOf((await subscription.next()).value));
@@ -34,7 +35,7 @@ after(() => deployment?.stop());
 /** The transports that a subscription can use. */
 const WAYS = {
   "over a WebSocket": () => () => undefined,
-  "over a body, where no WebSocket gets through": () => {
+  "over a streaming HTTP response when WebSockets are blocked": () => {
     const { WebSocket } = globalThis;
     globalThis.WebSocket = class extends EventTarget {
       static OPEN = 1;
@@ -66,7 +67,7 @@ for (const [way, take] of Object.entries(WAYS)) {
     });
     const publish = (group, text) => backend.publish([post(group, text)]);
 
-    test("gives what is stored, then what is published, and says when it has caught up", async () => {
+    test("a subscription yields stored envelopes, resolves caughtUp(), then yields new envelopes", async () => {
       const group = envelopes.groupId();
       for (const text of ["one", "two"]) await publish(group, text);
       const subscription = backend.subscribe([topics.groupMessages(group), topics.commitLog(group)]);
@@ -89,7 +90,7 @@ for (const [way, take] of Object.entries(WAYS)) {
       assert.equal((await subscription.next()).done, true);
     });
 
-    test("topics come and go, and one that is read again gives from its new cursor on, each envelope once", async () => {
+    test("topics can be added and removed, and a re-added topic resumes from its new cursor", async () => {
       const first = envelopes.groupId();
       const second = envelopes.groupId();
       const a = topics.groupMessages(first);
@@ -113,7 +114,7 @@ for (const [way, take] of Object.entries(WAYS)) {
       await subscription.return();
     });
 
-    test("goes on after the deployment was away, without a gap and without a repetition", async () => {
+    test("a subscription resumes after a deployment restart without gaps or duplicates", async () => {
       const group = envelopes.groupId();
       const subscription = backend.subscribe(topics.groupMessages(group));
       const expected = [];
@@ -136,7 +137,7 @@ for (const [way, take] of Object.entries(WAYS)) {
       await resumed.return();
     });
 
-    test("is refused by a typed error, and ends with its signal", async () => {
+    test("subscribe() throws on an invalid topic or cursor, and ends when its signal is aborted", async () => {
       assert.throws(() => backend.subscribe("00ff"), ConclaveError);
       assert.throws(
         () => backend.subscribe({ topic: topics.commitLog(envelopes.groupId()), after: -1n }),
@@ -152,7 +153,7 @@ for (const [way, take] of Object.entries(WAYS)) {
 }
 
 // API-292, API-293, API-294, API-295
-test("every user of a connection sees one set of counts, as numbers and as text, and clears it for all", async (t) => {
+test("statistics() and statisticsSummary() count each RPC, and clearStatistics() resets the counts", async (t) => {
   const door = new FetchInterceptor();
   t.after(() => door.close());
   const backend = await Backend.connect({ url: deployment.url });
@@ -203,7 +204,7 @@ test("every user of a connection sees one set of counts, as numbers and as text,
   }
 });
 
-describe("a deployment that pings often", () => {
+describe("a deployment with a short keepalive interval", () => {
   let deployment;
   before(async () => {
     const variables = { CONCLAVE_KEEPALIVE_INTERVAL_MS: "100", CONCLAVE_MAX_PONG_WAIT_MS: "1000" };
@@ -212,12 +213,12 @@ describe("a deployment that pings often", () => {
   after(() => deployment?.stop());
 
   // API-256
-  test("is answered each time, so that the stream it would end goes on", async () => {
+  test("the client answers the server's pings, so the stream stays open", async () => {
     const { WebSocket } = globalThis;
     let pongs = 0;
     globalThis.WebSocket = class extends WebSocket {
       send(bytes) {
-        // One frame whose message is field 3, a Pong.
+        // Byte 5 follows the frame header, and 0x1a is the protobuf tag of field 3, a Pong.
         if (bytes[5] === 0x1a) pongs += 1;
         super.send(bytes);
       }
@@ -237,7 +238,7 @@ describe("a deployment that pings often", () => {
   });
 });
 
-describe("a deployment that asks for credentials", () => {
+describe("a deployment that requires credentials", () => {
   const KEY = "an-api-key-of-32-bytes-and-more-than-that";
   let deployment;
   before(async () => {
@@ -248,7 +249,7 @@ describe("a deployment that asks for credentials", () => {
   });
   after(() => deployment?.stop());
 
-  test("is shown a token on calls and on WebSockets, and another when it refuses one", async () => {
+  test("the client sends its token on calls and WebSockets, and refreshes a rejected token once", async () => {
     const group = envelopes.groupId();
     let asked = 0;
     const credential = () => Promise.resolve([`${KEY}-withdrawn`, KEY][asked++]);
@@ -262,7 +263,7 @@ describe("a deployment that asks for credentials", () => {
     assert.equal(asked, 2, "calls that are refused at once make one request for another token");
   });
 
-  test("refuses a call for good when the next token is no better", async () => {
+  test("calls and subscriptions fail with `unauthenticated` if the refreshed token is also rejected", async () => {
     let asked = 0;
     const backend = await Backend.connect({ url: deployment.url, credential: () => `wrong-${asked++}` });
     const error = await expectFailure(() => backend.newest(topics.groupMessages(envelopes.groupId())));

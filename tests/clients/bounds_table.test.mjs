@@ -1,5 +1,5 @@
-// Tests every row of the contract's bounds table (section 7), and every other limit in GetConfiguration. Each test
-// reads the limit from the deployment, reaches it, and exceeds it by one.
+// Tests every row of the bounds table in section 7 of the API contract, and every other limit in GetConfiguration. Each
+// test reads the limit from the deployment, then makes one request at the limit and one that exceeds it by one.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -27,7 +27,7 @@ const INVALID_ARGUMENT = 3;
 const MAX_CURSOR = 9_223_372_036_854_775_807n;
 const BINARY = { "content-type": "application/grpc-web+proto" };
 
-/** Low enough that exceeding each costs little. */
+/** Limits that are low enough for the tests to exceed them cheaply. */
 const VARIABLES = {
   CONCLAVE_MAX_ENVELOPE_BYTES: "2000",
   CONCLAVE_MAX_REQUEST_BYTES: "20000",
@@ -57,7 +57,7 @@ const field = (number, ...value) => {
   return Buffer.concat([Buffer.from([(number << 3) | 2, ...length]), bytes]);
 };
 
-describe("the bounds table", () => {
+describe("the limits in the API contract's bounds table", () => {
   let deployment;
   let client;
   let limits;
@@ -77,7 +77,7 @@ describe("the bounds table", () => {
     signature: randomBytes(65),
   });
 
-  /** Opens a static stream and leaves it after its first frame. */
+  /** Opens a SubscribeStatic stream and cancels it after the first frame. */
   const openStatic = async (topics) => {
     const controller = new AbortController();
     try {
@@ -94,7 +94,8 @@ describe("the bounds table", () => {
     return identityUpdate(inboxId(owner), steps);
   };
 
-  // A request within its limit may still fail: a wallet on an unreachable chain gives UNAVAILABLE.
+  // Asserts that `call` is not rejected for exceeding a limit. It may still fail with UNAVAILABLE, because the test
+  // wallets are on an unreachable chain.
   const isWithin = async (call) => {
     try {
       await call();
@@ -105,14 +106,14 @@ describe("the bounds table", () => {
 
   const rows = [
     {
-      row: "Publish: each envelope's re-encoded length not longer than max_envelope_bytes",
+      row: "Publish limits each envelope's re-encoded length to max_envelope_bytes",
       limit: "maxEnvelopeBytes",
       call: (count) =>
         publish(envelopes.groupMessage(envelopes.groupId(), "first"), envelopes.groupMessageOfSize(Number(count))),
       publishFailure: { index: 1, reason: REASON_TOO_LARGE },
     },
     {
-      row: "Publish: distinct topics not more than max_publish_topics",
+      row: "Publish accepts at most max_publish_topics distinct topics",
       limit: "maxPublishTopics",
       call: (count) =>
         publish(
@@ -124,19 +125,19 @@ describe("the bounds table", () => {
       publishFailure: { index: undefined, reason: REASON_TOO_LARGE },
     },
     {
-      row: "Publish: ERC-6492 signatures in one identity update not more than max_scw_signatures",
+      row: "Publish accepts at most max_scw_signatures ERC-6492 signatures in one identity update",
       limit: "maxScwSignatures",
       call: async (count) => publish(await walletUpdate(Number(count))),
       publishFailure: { index: 0, reason: REASON_TOO_LARGE },
     },
     {
-      row: "Query: entries in queries not more than max_query_topics",
+      row: "Query accepts at most max_query_topics queries",
       limit: "maxQueryTopics",
       call: (count) =>
         client.query.query({ queries: times(count, () => ({ topic: envelopes.groupTopic(new Uint8Array(16)) })) }),
     },
     {
-      row: "QueryNewest: topics not more than max_newest_full_topics with include_full_envelope true",
+      row: "QueryNewest accepts at most max_newest_full_topics topics with include_full_envelope",
       limit: "maxNewestFullTopics",
       call: (count) =>
         newest(
@@ -145,7 +146,7 @@ describe("the bounds table", () => {
         ),
     },
     {
-      row: "QueryNewest: topics not more than max_newest_metadata_topics with it false",
+      row: "QueryNewest accepts at most max_newest_metadata_topics topics without include_full_envelope",
       limit: "maxNewestMetadataTopics",
       call: (count) =>
         newest(
@@ -154,7 +155,7 @@ describe("the bounds table", () => {
         ),
     },
     {
-      row: "GetInboxIds: entries not more than max_lookup_identifiers",
+      row: "GetInboxIds accepts at most max_lookup_identifiers identifiers",
       limit: "maxLookupIdentifiers",
       call: (count) =>
         client.identity.getInboxIds({
@@ -162,12 +163,12 @@ describe("the bounds table", () => {
         }),
     },
     {
-      row: "VerifySmartContractWalletSignatures: entries not more than max_scw_signatures",
+      row: "VerifySmartContractWalletSignatures accepts at most max_scw_signatures signatures",
       limit: "maxScwSignatures",
       call: (count) => client.identity.verifySmartContractWalletSignatures({ signatures: times(count, signature) }),
     },
     {
-      row: "SubscribeStatic: topics not more than max_static_topics",
+      row: "SubscribeStatic accepts at most max_static_topics topics",
       limit: "maxStaticTopics",
       call: (count) => openStatic(times(count, () => ({ topic: topic() }))),
     },
@@ -188,9 +189,12 @@ describe("the bounds table", () => {
   }
 
   // API-281
-  test("Publish: re-encoded request not longer than max_request_bytes", async () => {
+  test("Publish rejects a request that exceeds max_request_bytes once re-encoded", async () => {
     const max = Number(limits.maxRequestBytes);
-    /** Builds a request of `wireBytes` bytes. Re-encoding adds five, because it has a negative enum in short form. */
+    /**
+     * Builds a request of `wireBytes` bytes. Re-encoding adds five bytes, because the request contains a negative enum
+     * value encoded as a short varint.
+     */
     const shortened = (wireBytes) => {
       const key = randomBytes(32);
       const last = (padding) => {
@@ -221,7 +225,7 @@ describe("the bounds table", () => {
   });
 
   // API-281
-  test("Any request: every Cursor.sequence_id not greater than 9223372036854775807", async () => {
+  test("Query and SubscribeStatic reject a cursor greater than 9223372036854775807", async () => {
     for (const open of [
       (sequenceId) => client.query.query({ queries: [{ topic: topic(), cursor: { sequenceId } }] }),
       (sequenceId) => openStatic([{ topic: topic(), cursor: { sequenceId } }]),
@@ -232,7 +236,7 @@ describe("the bounds table", () => {
   });
 
   // API-241
-  test("a page holds default_query_limit envelopes where none is asked for, and never more than max_query_limit", async () => {
+  test("the page size of Query defaults to default_query_limit and is capped at max_query_limit", async () => {
     const group = envelopes.groupId();
     await publish(...times(limits.maxQueryLimit + 1, (index) => envelopes.groupMessage(group, `${index}`)));
     const length = async (limit) =>
@@ -243,7 +247,7 @@ describe("the bounds table", () => {
   });
 
   // API-234
-  test("an identity topic holds max_identity_entries updates", async () => {
+  test("an identity topic rejects further updates once it has max_identity_entries", async () => {
     const owner = account();
     const inbox = inboxId(owner);
     const update = (steps) => identityUpdate(inbox, steps);
@@ -257,7 +261,7 @@ describe("the bounds table", () => {
   });
 
   // API-282, API-283
-  test("a unary response has at most max_response_bytes, and one byte more fails whole", async () => {
+  test("a unary response one byte over max_response_bytes fails with OUT_OF_RANGE", async () => {
     const max = Number(limits.maxResponseBytes);
     const page = async (group) => {
       const query = encode("xmtp.backend.v1.QueryRequest", {
@@ -287,11 +291,11 @@ describe("the bounds table", () => {
     }
   });
 
-  test("every published limit is reached and exceeded here, or on a stream", () => {
+  test("every limit in GetConfiguration is covered by this file or by the stream tests", () => {
     const reached = new Set([
       ...rows.map(({ limit }) => limit),
       ...["maxRequestBytes", "maxResponseBytes", "maxQueryLimit", "defaultQueryLimit", "maxIdentityEntries"],
-      // tests/clients/status_table_streams.test.mjs
+      // These limits are tested in tests/clients/status_table_streams.test.mjs.
       ...["maxUpdateAdds", "maxUpdateRemoves", "maxStreamTopics", "maxUpdateFramesPerSecond", "maxUpdateBurst"],
       ...["maxPingFramesPerSecond", "maxPingBurst"],
     ]);

@@ -1,4 +1,5 @@
-// Tests the package's connection: waking retries, detecting silent streams, and requesting a credential only once.
+// Tests the client's connection layer: interrupting retry delays, detecting idle streams, and deduplicating requests
+// for a credential.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, mock, test } from "node:test";
@@ -72,8 +73,8 @@ afterEach(() => {
 /** Lets all pending microtasks run. */
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
-describe("a connection", () => {
-  test("wakes whoever waits to try again when it is told to reconnect, or when the browser goes online", async () => {
+describe("Connection", () => {
+  test("a retry delay ends early on reconnectNow(), on the browser's `online` event or on abort", async () => {
     const browser = new EventTarget();
     globalThis.addEventListener = browser.addEventListener.bind(browser);
     globalThis.removeEventListener = browser.removeEventListener.bind(browser);
@@ -95,7 +96,7 @@ describe("a connection", () => {
     }
   });
 
-  test("does not pause after an attempt during which it was told to reconnect, and pauses after the next", async () => {
+  test("reconnectNow() during an attempt skips only that attempt's retry delay", async () => {
     mock.timers.enable({ apis: ["setTimeout"] });
     const connection = new Connection("http://127.0.0.1");
     const isOver = (pause) => Promise.race([pause(LONG_MS).then(() => true), settle().then(() => false)]);
@@ -107,7 +108,7 @@ describe("a connection", () => {
     assert.deepEqual(lengths, [0]);
   });
 
-  test("backs off from the start after it was told to reconnect, because the network may come a moment later", async () => {
+  test("retry backoff restarts from 100 ms after reconnectNow()", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"] });
     const connection = new Connection("http://127.0.0.1");
     connection.reconnectNow();
@@ -127,7 +128,7 @@ describe("a connection", () => {
     }
   });
 
-  test("asks an open stream for a sign of life when it is told to reconnect, and gives up one that gives none", async () => {
+  test("reconnectNow() pings an open stream and closes it if the ping is not answered", async () => {
     take();
     mock.timers.enable({ apis: ["setTimeout"] });
     const connection = new Connection("http://127.0.0.1");
@@ -156,7 +157,7 @@ describe("a connection", () => {
     assert.deepEqual([end.code, end.isFromServer], ["unavailable", false]);
   });
 
-  test("gives a stream up that is silent for longer than it said", async () => {
+  test("a stream ends with `unavailable` when its idle timeout expires", async () => {
     take();
     mock.timers.enable({ apis: ["setTimeout"] });
     const stream = new Connection("http://127.0.0.1").openDuplex(PATH);
@@ -173,7 +174,7 @@ describe("a connection", () => {
     assert.equal((await last).end.code, "unavailable");
   });
 
-  test("takes each message of a WebSocket for one frame, and nothing else for one", async () => {
+  test("a stream ends with `internal` if a WebSocket message is not exactly one frame", async () => {
     const two = Buffer.concat([frame(Buffer.from("a")), frame(Buffer.from("b"))]);
     for (const bad of [
       "text",
@@ -190,7 +191,7 @@ describe("a connection", () => {
     }
   });
 
-  test("reads how a WebSocket ended from its trailers, and from its close code where there are none", async () => {
+  test("a WebSocket stream takes its status from the trailers, or else from the close code", async () => {
     const ends = [
       [(socket) => socket.say("grpc-status:7\r\n", 0x80), "permission-denied", true],
       [(socket) => socket.end(4008), "resource-exhausted", true],
@@ -209,7 +210,7 @@ describe("a connection", () => {
     }
   });
 
-  test("does not take a close code for the deployment's status if no frame came before it", async () => {
+  test("a close code that arrives before any frame is not treated as the server's status", async () => {
     take();
     const stream = new Connection("http://127.0.0.1").openDuplex(PATH);
     await settle();
@@ -217,7 +218,7 @@ describe("a connection", () => {
     assert.equal((await stream.next()).end.isFromServer, false);
   });
 
-  test("offers its token as a subprotocol, and says again what it sent when the token is refused", async () => {
+  test("a WebSocket sends its token as a subprotocol, and retries once with a new token if rejected", async () => {
     take();
     let asked = 0;
     const stream = new Connection("http://127.0.0.1", () => `token ${asked++}`).openDuplex(PATH);
@@ -238,7 +239,7 @@ describe("a connection", () => {
     assert.equal(FakeSocket.all.length, 2);
   });
 
-  /** Creates a connection that has fallen back to a response body after a failed WebSocket. */
+  /** Creates a connection that has fallen back to HTTP streaming after a WebSocket failed. */
   const fallenBack = async (door) => {
     const connection = new Connection("http://127.0.0.1");
     const socket = connection.openDuplex(PATH);
@@ -256,7 +257,7 @@ describe("a connection", () => {
     return { connection, body, trial: FakeSocket.all[1] };
   };
 
-  test("leaves WebSockets alone for a while where a body gets through and they do not", async () => {
+  test("the connection avoids WebSockets for a while if they fail but HTTP streaming works", async () => {
     take();
     const door = new FetchInterceptor();
     try {
@@ -272,7 +273,7 @@ describe("a connection", () => {
     }
   });
 
-  test("goes back to WebSockets where they did not get through only because nothing did", async () => {
+  test("the connection switches back from HTTP streaming once a trial WebSocket succeeds", async () => {
     take();
     const door = new FetchInterceptor();
     try {
@@ -286,7 +287,7 @@ describe("a connection", () => {
     }
   });
 
-  test("takes a WebSocket that can not be made for one that does not get through", async () => {
+  test("an exception from the WebSocket constructor is treated as a failed connection", async () => {
     globalThis.WebSocket = class {
       constructor() {
         throw new DOMException("the policy forbids it", "SecurityError");
@@ -297,7 +298,7 @@ describe("a connection", () => {
     assert.deepEqual([end.code, end.cause.name, connection.canUseDuplex], ["unavailable", "SecurityError", false]);
   });
 
-  test("takes turns where neither a WebSocket nor a body gets through", async () => {
+  test("the connection alternates between WebSockets and HTTP streaming while both fail", async () => {
     take();
     const door = new FetchInterceptor();
     try {
@@ -317,7 +318,7 @@ describe("a connection", () => {
     }
   });
 
-  test("gives a reader up that falls too far behind, after what it has", async () => {
+  test("a stream whose reader falls too far behind delivers its buffered messages and then ends", async () => {
     take();
     const stream = new Connection("http://127.0.0.1").openDuplex(PATH);
     await settle();
@@ -331,8 +332,8 @@ describe("a connection", () => {
   });
 });
 
-describe("a credential", () => {
-  test("is asked for once by everyone who is refused at once, and again after it failed", async () => {
+describe("fetching a credential", () => {
+  test("concurrent callers share one token request, and a failed request is not cached", async () => {
     let asked = 0;
     const source = new CredentialSource(() => {
       asked += 1;
@@ -346,7 +347,7 @@ describe("a credential", () => {
     assert.equal(asked, 3);
   });
 
-  test("that never comes does not keep a caller who gives up", async () => {
+  test("a call can be aborted while it is waiting for a token", async () => {
     const controller = new AbortController();
     const connection = new Connection("http://127.0.0.1:9", () => new Promise(() => undefined));
     const calling = connection.unary("/a", new Uint8Array(), { signal: controller.signal });
@@ -356,7 +357,7 @@ describe("a credential", () => {
   });
 });
 
-describe("a subscription", () => {
+describe("Subscription", () => {
   beforeEach(() => take());
 
   const LIMITS = {
@@ -370,7 +371,7 @@ describe("a subscription", () => {
   const topic = topics.groupMessages(group);
   const say = (socket, name, value) =>
     socket.say(encode("xmtp.backend.v1.SubscribeResponse", { response: { case: name, value } }));
-  /** Opens the latest socket, sends Started and Applied, and returns the socket. */
+  /** Opens the most recent fake socket, delivers the server's Started and Applied messages, and returns the socket. */
   const begun = async () => {
     await settle();
     const socket = FakeSocket.all.at(-1);
@@ -386,7 +387,10 @@ describe("a subscription", () => {
     const meta = { cursor: { sequenceId }, topic: groupTopic(group) };
     say(socket, "messages", { envelopes: [{ meta, envelope: { payload } }] });
   };
-  /** Creates a connection that records its retry delays and skips them. Delay number `most` never ends. */
+  /**
+   * Creates a connection that records its retry delays instead of waiting for them. Delay number `most` never resolves,
+   * which stops the retries.
+   */
   const hasty = (most, credential) => {
     const delays = [];
     const connection = new Connection("http://127.0.0.1:9", credential);
@@ -397,7 +401,7 @@ describe("a subscription", () => {
     return { connection, delays };
   };
 
-  test("holds no more bytes than its bound for a reader who does not read, and then goes on from where it was", async () => {
+  test("a subscription closes its stream when its buffer is full, then resumes without gaps", async () => {
     const { connection } = hasty(2);
     const subscription = new Subscription(connection, LIMITS, [topic], []);
     const first = await begun();
@@ -425,7 +429,7 @@ describe("a subscription", () => {
     await reading;
   });
 
-  test("waits longer each time where streams begin and end at once, and not where they bring something or last", async () => {
+  test("backoff grows while streams end at once, and resets after one delivers data or stays open", async () => {
     mock.timers.enable({ apis: ["Date"], now: 1 });
     const { connection, delays } = hasty(100);
     const subscription = new Subscription(connection, LIMITS, [topic], []);
@@ -459,7 +463,7 @@ describe("a subscription", () => {
     await subscription.return();
   });
 
-  test("outlasts an issuer of tokens that is down, and reports each failure with its cause", async () => {
+  test("a subscription survives a token issuer outage and reports each failure with its cause", async () => {
     const reason = new RangeError("the issuer is down");
     const errors = [];
     const { connection } = hasty(20, () => (errors.length < 10 ? Promise.reject(reason) : "token"));
@@ -476,7 +480,7 @@ describe("a subscription", () => {
     await subscription.return();
   });
 
-  test("reports the pause that it really makes, which is shorter after the network has returned", async (t) => {
+  test("a subscription reports its actual retry delay, which is shorter after reconnectNow()", async (t) => {
     mock.timers.enable({ apis: ["setTimeout", "Date"] });
     let attempts = 0;
     const connection = new Connection("http://127.0.0.1:9", () => {
@@ -502,7 +506,7 @@ describe("a subscription", () => {
     }
   });
 
-  test("knows whether it has caught up without a look at every topic", () => {
+  test("SubscribedTopics computes isCaughtUp without scanning every topic", () => {
     const interest = new SubscribedTopics();
     const names = Array.from({ length: 1_000 }, (_, at) => `00${String(at).padStart(32, "0")}`);
     for (const name of names) interest.add(name, 0n);
@@ -533,13 +537,13 @@ describe("a subscription", () => {
   });
 });
 
-describe("a subscription of more topics than a body can carry", () => {
+describe("a subscription with more topics than SubscribeStatic allows", () => {
   beforeEach(() => take());
   afterEach(() => {
     globalThis.WebSocket = realSocket;
   });
 
-  test("tries WebSockets again after one that did not get through", async () => {
+  test("the subscription tries another WebSocket after one fails to connect", async () => {
     const first = "00".padEnd(34, "1");
     const second = "00".padEnd(34, "2");
     const connection = new Connection("http://127.0.0.1:9");

@@ -8,7 +8,7 @@ import { build } from "esbuild";
 
 const FOLDER = join(import.meta.dirname, "../fuzz");
 
-test("the reader of response frames keeps its rules for every input of its corpus", async () => {
+test("the gRPC-Web response fuzz target passes on every input in its corpus", async () => {
   const entryPoints = [join(FOLDER, "src/targets/grpc_web_response.mjs")];
   const { outputFiles } = await build({ entryPoints, bundle: true, platform: "node", format: "esm", write: false });
   const { fuzz } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);

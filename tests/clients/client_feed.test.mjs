@@ -1,5 +1,5 @@
-// The endpoint's subscription against a scripted deployment: which failures end it, and what a new Router instance does
-// to it.
+// Tests `TopicFeed`, the endpoint's subscription, against a fake deployment: which failures end it, and how it handles
+// a new Router instance.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +21,10 @@ const trailersOnly = (code) => () =>
 const httpStatus = (status) => () => new Response(null, { status });
 const dropped = () => Promise.reject(new TypeError("connection reset"));
 
-/** A feed that reads one topic after position 1. The first reads get the `failures`. Retries do not wait. */
+/**
+ * Starts a feed that reads one topic after position 1 from a fake deployment. The first read requests are answered with
+ * `failures`, and retry delays are skipped.
+ */
 function start(t, { failures = [], streams = true } = {}) {
   const world = { instance: "first", stored: [1n, 2n], events: [], taken: [] };
   const above = (queries) => ({
@@ -75,7 +78,7 @@ function start(t, { failures = [], streams = true } = {}) {
   return Object.assign(world, { feed, eventsOf, takeAll, received });
 }
 
-test("a topic is read to its head only when its envelopes were taken", async (t) => {
+test("isReadToHead() is false until the topic's queued envelopes have been consumed", async (t) => {
   const { feed, eventsOf, received } = start(t);
   await until("an envelope", () => eventsOf("readable").length > 0);
   assert.equal(feed.isReadToHead(1n), false);
@@ -83,7 +86,7 @@ test("a topic is read to its head only when its envelopes were taken", async (t)
   assert.equal(feed.isReadToHead(1n), true);
 });
 
-test("refreshed heads find an envelope that a silent stream has not brought", async (t) => {
+test("refreshHeads() fetches an envelope that a stalled stream has not delivered", async (t) => {
   const { feed, stored, received } = start(t);
   await received(1);
   stored.push(3n);
@@ -101,7 +104,7 @@ test("a dropped connection, a 503 and a 429 are retried without reporting the en
 });
 
 // CONV-H13
-test("a feed outlasts every failure that is not the deployment's refusal", async (t) => {
+test("a feed keeps retrying after network errors, HTTP errors and transient gRPC statuses", async (t) => {
   for (const failure of [dropped, ...[401, 403, 404].map(httpStatus), ...[1, 2, 4, 8, 9, 13, 14].map(trailersOnly)]) {
     const world = start(t, { failures: Array(10).fill(failure) });
     assert.deepEqual(await world.received(1), ["first 2"]);
@@ -110,7 +113,7 @@ test("a feed outlasts every failure that is not the deployment's refusal", async
 });
 
 // CONV-H13, API-284
-test("a refusal in the response headers ends a feed with the deployment's reason", async (t) => {
+test("a permanent gRPC error in the response headers ends the feed with the server's reason", async (t) => {
   for (const code of [3, 7, 11, 12, 16]) {
     const world = start(t, { failures: [trailersOnly(code)] });
     const kind = code === 7 || code === 16 ? "credential-refused" : "refused";
@@ -120,7 +123,7 @@ test("a refusal in the response headers ends a feed with the deployment's reason
   }
 });
 
-test("a stream that ends because its token has expired is opened again from its position", async (t) => {
+test("a stream that ends because its token has expired is reopened from its last position", async (t) => {
   const world = start(t);
   await world.received(1);
   world.stored.push(3n);
@@ -129,7 +132,7 @@ test("a stream that ends because its token has expired is opened again from its 
   assert.deepEqual(await world.received(2), ["first 2", "first 3"]);
 });
 
-/** A feed whose topic has 5,000 envelopes waiting on the server, and as many as fit in its queue. */
+/** Starts a feed whose topic has 5,000 envelopes on the server, and waits until the feed has queued as many as fit. */
 async function flooded(t, options) {
   const world = start(t, options);
   world.stored = Array.from({ length: 5_000 }, (_, at) => BigInt(at + 2));
@@ -138,7 +141,7 @@ async function flooded(t, options) {
 }
 
 for (const streams of [true, false]) {
-  test(`a flood waits on the server and then arrives complete and in order, ${streams ? "streamed" : "polled"}`, async (t) => {
+  test(`a full queue pauses a ${streams ? "streamed" : "polled"} feed, and all envelopes still arrive in order`, async (t) => {
     const world = await flooded(t, { streams });
     assert.equal(world.takeAll().length, 4_096);
     assert.deepEqual(
@@ -148,7 +151,7 @@ for (const streams of [true, false]) {
   });
 }
 
-test("a topic that waits for room is read from the start at a new Router instance", async (t) => {
+test("a topic paused by a full queue is reread from the start when the Router instance changes", async (t) => {
   const world = await flooded(t);
   Object.assign(world, { instance: "second", stored: [1n] });
   world.feed.watch(groupTopic(groupId()).topic, 0n, 2n);
@@ -156,13 +159,13 @@ test("a topic that waits for room is read from the start at a new Router instanc
   assert.deepEqual(await world.received(2), ["second 1", "second 1"]);
 });
 
-test("the queued envelopes of a topic are dropped when it is no longer read", async (t) => {
+test("unwatch() drops the topic's queued envelopes", async (t) => {
   const world = await flooded(t);
   world.feed.unwatch(1n);
   assert.deepEqual(world.takeAll(), []);
 });
 
-test("topics take turns, and many flooded topics together fill a limited queue", () => {
+test("EnvelopeBacklog serves topics round-robin and limits their total size", () => {
   const backlog = new EnvelopeBacklog();
   const payload = new Uint8Array(1024 * 1024);
   for (const reading of [1n, 1n, 1n, 2n, 3n, 2n]) backlog.push({ reading, payload });
@@ -175,7 +178,7 @@ test("topics take turns, and many flooded topics together fill a limited queue",
   assert.deepEqual([hasRoom.lastIndexOf(true), backlog.isFull], [14, true]);
 });
 
-test("a smaller backlog has smaller limits for one topic and for all", () => {
+test("a smaller EnvelopeBacklog has lower per-topic and total limits", () => {
   const backlog = new EnvelopeBacklog(4 * 1024 * 1024);
   const payload = new Uint8Array(512 * 1024);
   const push = (reading) => backlog.push({ reading, payload });
@@ -184,7 +187,7 @@ test("a smaller backlog has smaller limits for one topic and for all", () => {
   assert.deepEqual([hasRoom.lastIndexOf(true), backlog.isFull], [4, true]);
 });
 
-test("a look at the envelope after a position takes nothing, and stays within its topic", () => {
+test("peek() returns a topic's next envelope after a position without removing it", () => {
   const backlog = new EnvelopeBacklog();
   const payload = new Uint8Array();
   for (const sequenceId of [2n, 4n, 5n, 9n]) backlog.push({ reading: 1n, sequenceId, payload });
@@ -203,7 +206,7 @@ const NOTICED_BY = {
   polling: () => undefined,
 };
 for (const [way, notice] of Object.entries(NOTICED_BY)) {
-  test(`a new Router instance, noticed by ${way}, is read from the start`, async (t) => {
+  test(`the feed rereads from the start when ${way} reveals a new Router instance`, async (t) => {
     const world = start(t, { streams: way !== "polling" });
     await world.received(1);
     notice(Object.assign(world, { instance: "second", stored: [1n, 3n] }));
@@ -211,7 +214,7 @@ for (const [way, notice] of Object.entries(NOTICED_BY)) {
   });
 }
 
-test("a backlog serves the other topics while one is skipped, and keeps that one's envelopes", () => {
+test("take() can skip one topic, whose envelopes stay in the backlog", () => {
   const backlog = new EnvelopeBacklog();
   for (const reading of [1n, 2n]) backlog.push({ reading, sequenceId: reading, payload: new Uint8Array() });
   const taken = [backlog.take(1n), backlog.take(1n), backlog.take()];

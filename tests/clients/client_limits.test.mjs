@@ -26,7 +26,10 @@ const waitOneMinute = () => withDetail(8, "RetryInfo", Buffer.of(0x0a, 2, 0x08, 
 const proofRejected = () => withDetail(16, "ErrorInfo", Buffer.from("\x0a\x13AGENT_PROOF_REFUSED"));
 const served = () => messageResponse("xmtp.backend.v1.QueryNewestResponse", {});
 
-/** The proof of each call, and the answers to the next calls. Calls for the configuration are left out of both. */
+/**
+ * `proofs` records the agent proof sent with each call, and `answers` queues the responses to upcoming calls.
+ * GetConfiguration calls bypass both.
+ */
 let proofs, answers;
 let serverAheadSeconds;
 async function fetch(path, { headers }) {
@@ -45,7 +48,10 @@ async function pass(milliseconds) {
   await new Promise(setImmediate);
 }
 
-/** Returns a function that makes a call as an endpoint does. Without a name, the endpoint is not registered yet. */
+/**
+ * Returns a function that makes a call through an endpoint's transport. Without `name`, it acts as an endpoint that has
+ * not registered yet.
+ */
 function endpoint(name, connection = new Connection(url, undefined, { fetch })) {
   const transport = new CoreTransport(connection);
   if (name) transport.prove_with((identifier, seconds) => `${name} ${identifier} ${seconds}`);
@@ -59,12 +65,14 @@ beforeEach(() => {
 afterEach(() => mock.timers.reset());
 
 for (const method of ["newest", "subscribe"]) {
-  test(`${method} waits as long as it is told, even when the page wakes up`, async () => {
+  test(`${method}() waits out the server's retry delay, even after reconnect()`, async () => {
     const backend = await Backend.connect({ url, fetch });
-    // The usual answer is no stream, so a subscription would go on trying.
+    // Give `subscribe` a second rate-limit response, because the default response is not a stream and would make the
+    // subscription keep retrying.
     answers = method === "subscribe" ? [waitOneMinute, waitOneMinute] : [waitOneMinute];
     const result = backend[method](TOPIC);
-    // A subscription takes its usual pause first, and the fake clock starts no timer in the middle of a step.
+    // Advance the clock in two steps: a subscription first waits for its normal retry delay, and the fake clock does
+    // not start new timers in the middle of a step.
     await pass(120);
     await pass(59_999 - 120);
     backend.reconnect();
@@ -77,7 +85,7 @@ for (const method of ["newest", "subscribe"]) {
   });
 }
 
-test("a signal ends the wait", async () => {
+test("aborting a call interrupts its wait for a rate limit", async () => {
   const backend = await Backend.connect({ url, fetch });
   const abort = new AbortController();
   answers = [waitOneMinute];
@@ -87,7 +95,7 @@ test("a signal ends the wait", async () => {
   await assert.rejects(result, /enough/);
 });
 
-test("a backend's call fails after ten waits, a registration fails at once, and an endpoint's call keeps waiting", async () => {
+test("when rate-limited, Backend retries ten times, registration fails and an endpoint keeps trying", async () => {
   const backend = await Backend.connect({ url, fetch });
   const run = async (call) => {
     [proofs, answers] = [[], Array(20).fill(waitOneMinute)];
@@ -103,7 +111,7 @@ test("a backend's call fails after ten waits, a registration fails at once, and 
   assert.deepEqual(await run(endpoint("alice")), [undefined, 21]);
 });
 
-test("the owner hears of a limit until the last call that waited for it has ended", async () => {
+test("a rate limit is reported as active until the last call waiting on it has finished", async () => {
   const events = [];
   const transport = new CoreTransport(new Connection(url, undefined, { fetch }), (event) => events.push(event));
   transport.prove_with(() => "proof");
@@ -118,7 +126,7 @@ test("the owner hears of a limit until the last call that waited for it has ende
   assert.deepEqual(events.at(-1), { kind: "limit", category: "unknown", retryAt: null });
 });
 
-test("agents on one connection send their own proofs, dated by the deployment and renewed after five minutes", async () => {
+test("agents sharing a connection send their own proofs, renewed every five minutes in server time", async () => {
   const connection = new Connection(url, undefined, { fetch });
   const alice = endpoint("alice", connection);
   const bob = endpoint("bob", connection);
@@ -132,7 +140,7 @@ test("agents on one connection send their own proofs, dated by the deployment an
   assert.deepEqual(proofs, ["alice here 5000", "bob here 5299", "alice here 5000", "alice here 5300", undefined]);
 });
 
-test("a refused proof is replaced, and a second refusal is retryable", async () => {
+test("a rejected agent proof is renewed once, and a second rejection is a retryable error", async () => {
   const alice = endpoint("alice");
   await alice();
   [answers, serverAheadSeconds] = [[proofRejected], 4_900];

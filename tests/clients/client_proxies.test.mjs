@@ -1,4 +1,4 @@
-// The `Backend` client behind proxies and logins.
+// Tests the `Backend` client behind HTTP proxies, including proxies that require a login.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -35,7 +35,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
   };
 
   for (const status of [200, 400, 401, 403, 404, 502]) {
-    test(`a proxy's page with status ${status} fails a call as retryable and does not end a subscription`, async (t) => {
+    test(`a proxy's HTTP ${status} page fails a call as retryable and does not end a subscription`, async (t) => {
       const { proxy, backend } = await connect(t);
       const group = envelopes.groupId();
       const retried = [];
@@ -56,7 +56,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     });
   }
 
-  test("behind a buffering proxy a subscription polls, catches up, and follows changes of its topics", async (t) => {
+  test("behind a buffering proxy, a subscription polls, catches up and handles topic changes", async (t) => {
     const { backend } = await connect(t, { buffers: true });
     const group = envelopes.groupId();
     const stored = [await post(group), await post(group), await post(group)];
@@ -66,7 +66,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     assert.deepEqual(await post(group), await next(subscription));
     subscription.remove(stored[0].topic);
     await post(group);
-    // API-243: Query refuses this topic.
+    // API-243: Query rejects key package topics.
     const published = await publish(keyPackage(installation(), inboxId(account())));
     subscription.add(published.topic);
     assert.deepEqual(await next(subscription), published);
@@ -74,7 +74,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     assert.deepEqual(await next(subscription), stored[2]);
   });
 
-  test("a subscription stops polling when a stream gets through again", async (t) => {
+  test("a subscription stops polling once streaming works again", async (t) => {
     let hasPolled = false;
     const reject = ({ url }) => {
       hasPolled ||= url.endsWith("/Query");
@@ -92,7 +92,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     assert.equal(backend.statistics().query, query);
   });
 
-  test("without WebSockets, more topics than one response may carry are polled", async (t) => {
+  test("without WebSockets, a subscription with too many topics for SubscribeStatic polls instead", async (t) => {
     const { backend } = await connect(t);
     const stored = [await post(), await post(), await post()];
     const subscription = backend.subscribe(stored.map(({ topic }) => topic));
@@ -107,7 +107,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     fetch: (url, init) => fetch(url, { ...init, headers: { ...init.headers, "x-login": "secret" } }),
   };
   for (const [option, value] of Object.entries(LOGINS)) {
-    test(`the option \`${option}\` takes calls and streams past a login`, async (t) => {
+    test(`the ${option} option can authenticate calls and streams to a proxy that requires a login`, async (t) => {
       const { backend } = await connect(
         t,
         { reject: ({ headers }) => headers["x-login"] !== "secret" && 403 },
@@ -119,14 +119,14 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     });
   }
 
-  test("a proxy's 401 renews the token", async (t) => {
+  test("a 401 from a proxy makes the client refresh its token", async (t) => {
     const tokens = ["old", "new"];
     const reject = ({ headers }) => headers.authorization === "Bearer old" && 401;
     const { backend } = await connect(t, { reject }, { credential: () => tokens.shift() });
     assert.equal((await backend.newest((await post()).topic)).size, 1);
   });
 
-  test("requests use the chosen credentials mode, and follow no redirect with the caller's headers", async () => {
+  test("requests use the `credentials` option, and do not follow redirects when `headers` is set", async () => {
     const seen = [];
     const spy = (url, init) => (seen.push([init.credentials, init.redirect]), fetch(url, init));
     for (const options of [{}, { credentials: "include", headers: new Headers({ a: "b" }) }])
@@ -137,7 +137,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
     ]);
   });
 
-  test("a wrong option is refused by name, without showing its value", async () => {
+  test("the error for an invalid option names the option without revealing its value", async () => {
     const wrong = [
       { credentials: "secret" },
       { fetch: "secret" },

@@ -12,7 +12,10 @@ const { REOPEN } = await import(new URL("backend/transport/stream.js", dist));
 const settle = () => new Promise(setImmediate);
 const SUCCESS = [frame(Buffer.from("socket")), frame(Buffer.from("grpc-status:0\r\n"), 0x80)];
 
-/** A connection whose socket has been greeted. `publish` resolves with the way that its answer came. */
+/**
+ * Creates a connection whose fake WebSocket is open and has received the server's greeting. The returned `publish`
+ * resolves with the transport that carried the response: "socket" or "http".
+ */
 async function start(t, greeting = "") {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   t.mock.method(globalThis, "fetch", async () => messageResponse("xmtp.backend.v1.PublishResponse", {}));
@@ -37,7 +40,7 @@ async function start(t, greeting = "") {
   return { stream, emit, say, publish, tick: (ms) => t.mock.timers.tick(ms) };
 }
 
-test("answers find their calls in any order, and a refusal is not repeated", async (t) => {
+test("out-of-order responses are matched to their calls, and a rejected call is not retried", async (t) => {
   const { say, publish } = await start(t);
   const calls = [publish(), publish().catch(({ status, routerInstance }) => `${status.code} ${routerInstance}`)];
   await settle();
@@ -52,7 +55,7 @@ const FAULTS = {
   "answers UNAVAILABLE": ({ say }) => say("id:1\r\ngrpc-status:14\r\ncalls:stop"),
 };
 for (const [fault, cause] of Object.entries(FAULTS)) {
-  test(`running and later calls move to HTTP when the socket ${fault}`, async (t) => {
+  test(`in-flight and later calls fall back to HTTP when the socket ${fault}`, async (t) => {
     const world = await start(t);
     const running = world.publish();
     await settle();
@@ -61,7 +64,7 @@ for (const [fault, cause] of Object.entries(FAULTS)) {
   });
 }
 
-test("a long call uses HTTP, and so does the ninth at once, even if the first eight were cancelled", async (t) => {
+test("a large call uses HTTP, as does a ninth concurrent call even if the first eight were cancelled", async (t) => {
   const { publish } = await start(t);
   const abort = new AbortController();
   assert.equal(await publish(128 << 10), "http");
@@ -72,7 +75,7 @@ test("a long call uses HTTP, and so does the ninth at once, even if the first ei
   assert.equal(await publish(), "http");
 });
 
-test("a socket that is used up is replaced at the next pause, unless it never took calls", async (t) => {
+test("a socket that stops accepting calls is replaced when idle, unless it never accepted any", async (t) => {
   for (const greeting of ["", "calls:stop"]) {
     const { stream, say, publish, tick } = await start(t, greeting);
     let end;

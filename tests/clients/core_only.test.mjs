@@ -1,4 +1,5 @@
-// An app pays only for what it imports: users, views, `serve` and React live in entry points of their own.
+// Tests that an app's bundle contains only the features that it imports. Users, views, `serve` and React have separate
+// entry points.
 
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
@@ -7,11 +8,13 @@ import { FEATURES } from "../../web-client/layers.mjs";
 import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { makeProject } from "../support/project.mjs";
 
-describe("the bundle of an app", () => {
+describe("an app's bundle", () => {
   const project = makeProject();
   after(() => project.remove());
 
-  /** The features of which the bundler reads a file, even if it would then drop that file's code. */
+  /**
+   * Bundles `contents` and returns the features whose files the bundler reads, even if it would then drop their code.
+   */
   async function featuresIn(contents) {
     const { metafile } = await build({
       stdin: { contents, resolveDir: project.path },
@@ -26,12 +29,12 @@ describe("the bundle of an app", () => {
     return FEATURES.filter((feature) => files.some((file) => file.includes(`/dist/${feature}/`)));
   }
 
-  test("has no feature if the app imports only Endpoint, in the page or in its worker", async () => {
+  test("importing only Endpoint or the worker script bundles no optional features", async () => {
     assert.deepEqual(await featuresIn('export { Endpoint } from "@conclave/client";'), []);
     assert.deepEqual(await featuresIn('import "./node_modules/@conclave/client/dist/conclave_worker.js";'), []);
   });
 
-  test("has every feature if the app imports every entry point, and needs no further package", async () => {
+  test("importing every entry point bundles every feature and needs no extra dependencies", async () => {
     const everything = ENTRY_POINTS.map(([name], at) => `export * as entry${at} from "${name}";`);
     assert.deepEqual(await featuresIn(everything.join("\n")), FEATURES);
   });

@@ -16,7 +16,7 @@ const NOT_SERVING = 2;
 const bearer = (token) => ({ headers: { authorization: `Bearer ${token}` } });
 const base64url = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
 
-describe("a deployment that asks for credentials", () => {
+describe("a deployment that requires credentials", () => {
   const pairs = {};
   let issuer;
   let deployment;
@@ -58,7 +58,7 @@ describe("a deployment that asks for credentials", () => {
 
   // AUTH-008, AUTH-010
   for (const algorithm of ALGORITHMS) {
-    test(`a token signed with ${algorithm} is admitted, and one whose signature was changed is not`, async () => {
+    test(`a token signed with ${algorithm} is accepted, but not with an altered signature or payload`, async () => {
       const token = await sign(pairs[algorithm], claims());
       assert.deepEqual((await ask(token)).envelopes, []);
       const [header, payload, signature] = token.split(".");
@@ -72,7 +72,7 @@ describe("a deployment that asks for credentials", () => {
   }
 
   // AUTH-006
-  test("an API key is admitted in any case of the scheme, and anything near it is not", async () => {
+  test("an API key must match exactly, but the Bearer scheme is case-insensitive", async () => {
     assert.deepEqual((await ask(API_KEY)).envelopes, []);
     const message = { queries: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] };
     await client.query.query(message, { headers: { authorization: `bEARER ${API_KEY}` } });
@@ -82,7 +82,7 @@ describe("a deployment that asks for credentials", () => {
   });
 
   // AUTH-005, AUTH-008 to AUTH-014, AUTH-031
-  test("every refusal has its status and its fixed words, and the earliest one wins", async () => {
+  test("each invalid token gets the status and fixed message of the first check that it fails", async () => {
     const pair = pairs.EdDSA;
     const stranger = await keyPair(pair.kid, "EdDSA");
     const rsaPublicAsSecret = new TextEncoder().encode(JSON.stringify(pairs.RS256.jwk));
@@ -122,7 +122,7 @@ describe("a deployment that asks for credentials", () => {
   });
 
   // AUTH-001, AUTH-002, CONF-010
-  test("health, the configuration and preflights are public, and nothing else is", async () => {
+  test("only health checks, GetConfiguration and CORS preflights work without a credential", async () => {
     assert.equal((await client.health.check({}, bearer("junk"))).status, SERVING);
     await client.health.list({});
     await client.configuration.getConfiguration({});
@@ -169,7 +169,7 @@ describe("a deployment that asks for credentials", () => {
   });
 
   // AUTH-001
-  test("a credential is asked for before the body is looked at", async () => {
+  test("the credential is checked before the request body is parsed", async () => {
     const path = "/xmtp.backend.v1.QueryService/Query";
     const headers = { "content-type": "application/grpc-web+proto", "grpc-encoding": "gzip" };
     const broken = await request(deployment.url, path, { headers, body: "not a frame" });
@@ -193,14 +193,14 @@ describe("a deployment that asks for credentials", () => {
       let frame;
       socket.addEventListener("message", ({ data }) => {
         frame ??= Buffer.from(data);
-        // A trailer frame is followed by the server's own close.
+        // After a trailer frame, the server closes the socket itself.
         if (!(frame[0] & 0x80)) socket.close();
       });
       socket.addEventListener("close", ({ code }) => resolve({ protocol: socket.protocol, frame, code }));
     });
 
   // AUTH-001, AUTH-005
-  test("a page's WebSocket carries its credential as a subprotocol", async () => {
+  test("a browser WebSocket authenticates by sending its credential as a subprotocol", async () => {
     const subprotocol = (token) => `conclave.bearer.${Buffer.from(token).toString("base64url")}`;
     const token = await sign(pairs.ES384, claims());
     for (const credential of [token, API_KEY]) {
@@ -223,7 +223,7 @@ describe("a deployment that asks for credentials", () => {
   });
 
   // CONF-011, CONF-068
-  test("what is asked for is published, and no key of it", async () => {
+  test("GetConfiguration lists the key ids, audiences, issuers and required scopes", async () => {
     const { auth } = await client.configuration.getConfiguration({});
     assert.equal(auth.enabled, true);
     assert.deepEqual(
@@ -237,7 +237,7 @@ describe("a deployment that asks for credentials", () => {
   });
 
   // AUTH-004, AUTH-018
-  test("a key set that is replaced lets new tokens in and old ones no more, and an open stream goes on", async () => {
+  test("after key rotation, new tokens are accepted, old ones are rejected and open streams continue", async () => {
     const old = pairs.EdDSA;
     const next = await keyPair("the next key", "EdDSA");
     const oldToken = await sign(old, claims());
@@ -273,7 +273,7 @@ describe("a deployment that asks for credentials", () => {
   });
 
   // AUTH-015, AUTH-017, OPS-005
-  test("a deployment that cannot have its keys serves API keys, says so, and recovers", async () => {
+  test("health checks fail and only API keys are accepted until an unavailable key set recovers", async () => {
     const other = await KeySetServer.start(Object.values(pairs));
     issuer.misbehave = (_, response) => {
       response.writeHead(302, { location: other.url });
@@ -305,7 +305,7 @@ describe("a deployment that asks for credentials", () => {
   });
 
   // AUTH-017
-  test("many first requests of a process fetch the key set once", async () => {
+  test("concurrent requests after a restart share one fetch of the key set", async () => {
     await deployment.killRuntime();
     const before = issuer.requests;
     let release;
@@ -330,7 +330,7 @@ describe("a deployment that asks for credentials", () => {
   });
 });
 
-test("a deployment that asks for none does not read the header", async () => {
+test("a deployment with authentication disabled ignores the Authorization header", async () => {
   const deployment = await Deployment.start({ shards: 1 });
   try {
     const client = connect(deployment.url);

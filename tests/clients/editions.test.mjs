@@ -1,4 +1,4 @@
-// Tests both editions of the wire, and the times of publishes, through `Backend` against the real runtime.
+// Tests both editions of the wire protocol and the timestamps of publishes, using `Backend` against the real runtime.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -19,7 +19,7 @@ describe("a deployment with the default settings", () => {
     await deployment?.stop();
   });
 
-  test("stores both editions in one publish, and returns each envelope as it was", async () => {
+  test("one publish can mix both protocol editions, and each envelope is read back unchanged", async () => {
     const group = topicKey();
     const log = topicKey();
     const plain = groupId();
@@ -41,7 +41,7 @@ describe("a deployment with the default settings", () => {
     assert.deepEqual(byTopic(streamed), expected);
   });
 
-  test("names the reason for a forged signature and for a missing one", async () => {
+  test("publish() reports distinct reasons for a forged signature and a missing one", async () => {
     const group = topicKey();
     const forged = toClientEnvelope(signedMessage({ ...topicKey(), id: group.id }, "forged"));
     for (const [bad, reason] of [
@@ -55,7 +55,7 @@ describe("a deployment with the default settings", () => {
   });
 
   // API-211, API-290
-  test("drops the signature of a 16-byte group's message, and `settle` still finds the message", async () => {
+  test("the signature is dropped from a message with a 16-byte group id, and settle() still finds it", async () => {
     const plain = post(groupId(), "plain");
     const signed = { ...plain, signature: new Uint8Array(64).fill(7) };
     const [meta] = await backend.publish([signed]);
@@ -63,7 +63,7 @@ describe("a deployment with the default settings", () => {
     assert.deepEqual(await backend.settle([signed]), [{ outcome: "stored", meta }]);
   });
 
-  test("gives concurrent publishes distinct times, in the order of their ids", async () => {
+  test("concurrent publishes get distinct timestamps in sequence id order", async () => {
     const group = groupId();
     await Promise.all(Array.from({ length: 100 }, (_, number) => backend.publish([post(group, `${number}`)])));
     const times = (await Array.fromAsync(backend.query(topics.groupMessages(group)))).map(({ meta }) => meta.serverNs);
@@ -75,7 +75,7 @@ describe("a deployment with the default settings", () => {
   });
 });
 
-test('with CONCLAVE_SIGNED_GROUPS = "false", a deployment refuses the newest edition', async (t) => {
+test("a deployment with CONCLAVE_SIGNED_GROUPS=false rejects signed messages and sealed entries", async (t) => {
   const deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_SIGNED_GROUPS: "false" } });
   t.after(() => deployment.stop());
   const backend = await Backend.connect({ url: deployment.url });

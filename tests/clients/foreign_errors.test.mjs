@@ -1,4 +1,5 @@
-// What the client and the command say when the network fails: the innermost cause, what to do, and no secret.
+// Tests the messages that the client and the CLI produce for network failures. They must give the root cause and what
+// to do about it, without revealing secrets.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -23,19 +24,19 @@ async function untrusted(t) {
   return (await start(t, https.createServer({ key: pem, cert: pem }))).replace("http:", "https:");
 }
 
-/** Runs a program, and returns all that it printed. */
+/** Runs a program and returns its stdout followed by its stderr. */
 const run = ([program, ...args], env) =>
   new Promise((resolve) =>
     execFile(program, args, { cwd: root, env }, (_, stdout, stderr) => resolve(stdout + stderr)),
   );
 const node = (args, env) => run([process.execPath, ...args], env);
 
-/** No test listens on a port below 1024, and `fetch` does not forbid this one. */
+/** The URL of a closed port. No test listens on a port below 1024, and `fetch` does not block port 2. */
 const CLOSED = "http://127.0.0.1:2";
 
 const messageAt = async (url, options) => (await expectFailure(() => Backend.connect({ url, ...options }))).message;
 
-test("a closed port, an unknown authority and a port without TLS are told apart", async (t) => {
+test("a closed port, an untrusted certificate and a port without TLS each get their own advice", async (t) => {
   const plain = await start(t, http.createServer());
   const urls = [CLOSED, await untrusted(t), plain.replace("http:", "https:")];
   const [closed, unknown, withoutTls] = await Promise.all(urls.map((url) => messageAt(url)));
@@ -44,7 +45,7 @@ test("a closed port, an unknown authority and a port without TLS are told apart"
   assert.match(withoutTls, /try http:\/\//);
 });
 
-test("a proxy that refuses, or that Node does not use, is named without its password", async (t) => {
+test("errors explain that the HTTPS_PROXY refused or was not used, without revealing its password", async (t) => {
   const proxy = http.createServer().on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
   const HTTPS_PROXY = (await start(t, proxy)).replace("//", "//user:hunter2@");
   const script = `const { Backend } = await import("./target/client-package/dist/backend.js");
@@ -59,21 +60,21 @@ test("a proxy that refuses, or that Node does not use, is named without its pass
   assert.doesNotMatch(used + unused, /hunter2/);
 });
 
-test("neither an address nor the error of the caller's `fetch` shows a secret", async () => {
+test("errors do not leak secrets from the URL or from a custom `fetch` error", async () => {
   for (const url of ["https://user:hunter2@host", "https://user:hunter2@ho st", "hunter2@host", "/?hunter2"])
     assert.doesNotMatch(inspect(await expectFailure(() => Backend.connect({ url })), { depth: null }), /hunter2/);
   const fetch = (_, { headers }) => Promise.reject(new Error(`refused ${headers["x-login"]}`));
   assert.match(await messageAt(CLOSED, { fetch, headers: { "x-login": "hunter2" } }), /refused \[hidden\]/);
 });
 
-test("the command gives the same advice, and prints no password of an address", async (t) => {
+test("the CLI explains an untrusted certificate and omits the password when it prints a URL", async (t) => {
   const status = (url) =>
     node(["apps/cli/conclave.mjs", "operate", "status", "--url", url], { CONCLAVE_OPERATOR_TOKEN: "a-token" });
   assert.match(await status(await untrusted(t)), /self-signed certificate.*NODE_EXTRA_CA_CERTS/);
   assert.match(await status("http://user:hunter2@conclave.example/?key=hunter2"), /"http:\/\/conclave\.example\/"/);
 });
 
-test("no secret is sent to another machine over plain HTTP", async () => {
+test("the client refuses to send secrets to a remote host over plain HTTP", async () => {
   const fetch = async () => new Response(null, { status: 404 });
   const open = (url, secret) => Endpoint.open({ url, name: "ann", store: ":memory:", fetch, ...secret });
   for (const url of ["http://10.0.0.1", "http://127.0.0.1.example", "http://localhost.example"]) {
@@ -89,7 +90,7 @@ test("no secret is sent to another machine over plain HTTP", async () => {
   for (const message of await Promise.all(sent)) assert.match(message, /404/);
 });
 
-test("no runtime gives a proxy the secret of a call to this machine", async (t) => {
+test("Node, Bun, Deno and the CLI do not send a localhost call's secret through a proxy", async (t) => {
   const reject = (status) => http.createServer((_, response) => response.writeHead(status).end());
   const proxy = reject(403).on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
   let proxied = 0;
@@ -98,7 +99,7 @@ test("no runtime gives a proxy the secret of a call to this machine", async (t) 
   const http_proxy = await start(t, proxy);
   const script = `const { Backend } = await import("./target/client-package/dist/backend.js");
     await Backend.connect({ url: "${url}", credential: "key" }).catch((error) => console.log(error.message));`;
-  // Deno and Bun find their caches through the environment.
+  // Inherit the environment, which Deno and Bun need to find their caches, but drop its proxy settings.
   const inherited = Object.entries(process.env).filter(([name]) => !/_proxy$/i.test(name));
   for (const [words, own] of [
     [[process.execPath, "--input-type=module", "-e", script], { NODE_USE_ENV_PROXY: "1" }],
@@ -113,13 +114,13 @@ test("no runtime gives a proxy the secret of a call to this machine", async (t) 
     assert.match(await run(words, env), /the proxy in http_proxy.*add 127\.0\.0\.1 to NO_PROXY/);
     assert.doesNotMatch(await run(words, { ...env, NO_PROXY: "example.org,127.0.0.1" }), /NO_PROXY/);
   }
-  // The probe of `conclave dev` can carry the operator's token, and must work beside a proxy.
+  // The health probe of `conclave dev` can carry the operator's token, and must work when a proxy is configured.
   const probe = `import("./apps/cli/dev/health.mjs").then(({ isServing }) => isServing("${url}")).then(console.log)`;
   assert.match(await run([process.execPath, "--use-env-proxy", "-e", probe], { http_proxy }), /false/);
   assert.equal(proxied, 0);
 });
 
-test("any thrown value gets a short description without secrets", () => {
+test("describeError() returns a short description of any thrown value, with secrets redacted", () => {
   const circle = new Error("round");
   circle.cause = circle;
   const wrapped = (cause) => new TypeError("fetch failed", { cause });

@@ -114,7 +114,7 @@ async function unaryCalls(caller, say) {
   say(`a request beyond the bound: ${(await publish(tooLong)).code}`);
 }
 
-/** Reports the messages and final statuses of static streams. */
+/** Runs SubscribeStatic streams and reports their messages and final statuses to `say`. */
 async function staticStreams(caller, say) {
   const group = envelopes.groupId();
   const publish = (...texts) =>
@@ -141,7 +141,7 @@ async function staticStreams(caller, say) {
   say(`static, of no topic: ${(await open([]).end()).code}`);
 }
 
-/** Reports the messages and final statuses of bidirectional streams. */
+/** Runs bidirectional Subscribe streams and reports their messages and final statuses to `say`. */
 async function bidirectionalStreams(caller, say) {
   const group = envelopes.groupId();
   const topic = envelopes.groupTopic(group);
@@ -193,7 +193,7 @@ async function bidirectionalStreams(caller, say) {
   say(`subscribe, past its deadline: ${(await subscribe({ timeoutMs: 300 }).end()).code}`);
 }
 
-/** The texts of the next `count` envelopes of a stream. */
+/** Reads the next `count` envelopes from a stream and returns their texts. */
 async function take(stream, count) {
   const texts = [];
   while (texts.length < count) {
@@ -203,7 +203,10 @@ async function take(stream, count) {
   return texts;
 }
 
-/** Starts a call with one request. The decoded response is `value` if unary, or `nextValue()` for a stream. */
+/**
+ * Starts a call that sends a single request. To read the decoded response, use `(await call.unary()).value`, or
+ * `call.nextValue()` for a stream.
+ */
 function begin(caller, name, fields, options) {
   const call = open(caller, name, options);
   call.sendValue(fields);
@@ -211,7 +214,7 @@ function begin(caller, name, fields, options) {
   return call;
 }
 
-/** Opens a call of any number of requests. */
+/** Opens a call on which any number of requests can be sent. */
 function open(caller, name, options) {
   const [serviceName, methodName] = name.split("/");
   const method = service(serviceName).methods.find((candidate) => candidate.name === methodName);
@@ -231,7 +234,7 @@ function open(caller, name, options) {
 
 const GOOGLE = "Google's grpc-web";
 
-describe("through one port", () => {
+describe("third-party gRPC clients on a single port", () => {
   let deployment;
   const closing = [];
 
@@ -274,14 +277,14 @@ describe("through one port", () => {
       const caller = () => (callers[name] ??= make(deployment.url));
 
       // API-281, API-285
-      test("unary calls, their errors and the details of those are what every other client sees", async () => {
+      test("unary calls return the same results, errors and error details in every client", async () => {
         const seen = [];
         await unaryCalls(caller(), (line) => seen.push(line));
         assert.deepEqual(seen, UNARY);
       });
 
       // API-254, API-260, API-281, API-285
-      test("a static stream, its cancellation and its deadline are what every other client sees", async () => {
+      test("SubscribeStatic delivery, cancellation and deadlines behave the same in every client", async () => {
         const seen = [];
         await staticStreams(caller(), (line) => seen.push(line));
         assert.deepEqual(seen, STATIC);
@@ -291,7 +294,7 @@ describe("through one port", () => {
       if (name === GOOGLE) return;
 
       // API-250, API-252, API-253, API-254, API-256, API-259, API-281, API-285
-      test("a bidirectional stream is what every other client sees that has them", async () => {
+      test("Subscribe behaves the same in every client that supports bidirectional streams", async () => {
         const seen = [];
         await bidirectionalStreams(caller(), (line) => seen.push(line));
         assert.deepEqual(seen, BIDIRECTIONAL);

@@ -66,7 +66,7 @@ describe("identities over 16 shards", () => {
     return [index, reason];
   };
 
-  /** Publishes a new user's account, inbox and installation. */
+  /** Creates an account and an installation for a new user, and publishes the user's inbox and key package. */
   const register = async () => {
     const owner = account();
     const key = installation();
@@ -77,7 +77,7 @@ describe("identities over 16 shards", () => {
   };
 
   // API-230, API-270, API-296, API-299, API-202, API-244
-  test("two people open inboxes, find each other, talk, and part", async () => {
+  test("two users register, look each other up, exchange messages, claim a handle and revoke a key", async () => {
     const alice = await register();
     const bob = await register();
 
@@ -95,7 +95,7 @@ describe("identities over 16 shards", () => {
       newer.payload.value.keyPackageTlsSerialized,
     );
 
-    // She adds him, with the commit and the Welcome in one publish.
+    // Alice adds Bob to a group, sending the commit and the Welcome in one publish.
     const group = envelopes.groupId();
     const added = await publish(envelopes.commit(group, "add Bob"), envelopes.welcome(bob.key.key, "come in"));
     assert.equal(added.envelopeMetas[0].serverNs, added.envelopeMetas[1].serverNs);
@@ -104,7 +104,7 @@ describe("identities over 16 shards", () => {
     await publish(envelopes.groupMessage(group, "hello Alice"));
     assert.equal(envelopes.textOf((await read(envelopes.groupTopic(group)))[1]), "hello Alice");
 
-    // Bob claims a handle. Lookups ignore its case.
+    // Bob claims a handle. Handle lookups are case-insensitive.
     const handle = "robert#0042";
     const claimed = await identityUpdate(bob.inbox, [claim(handle, bob.key)]);
     const { envelopeMetas } = await publish(claimed);
@@ -114,7 +114,7 @@ describe("identities over 16 shards", () => {
       HANDLE_TAKEN,
     ]);
 
-    // He adds a passkey and revokes his account. The passkey and the handle still find him.
+    // Bob adds a passkey and revokes his account. The passkey and the handle still resolve to his inbox.
     const own = passkey();
     await publish(await identityUpdate(bob.inbox, [add(own, bob.owner)]));
     await publish(await identityUpdate(bob.inbox, [revoke(bob.owner, bob.owner)]));
@@ -133,7 +133,7 @@ describe("identities over 16 shards", () => {
   });
 
   // API-230, API-223
-  test("each failure names its envelope and its reason, and nothing is stored", async () => {
+  test("an invalid key package or identity update is reported by index and reason, and not stored", async () => {
     const { owner, key, inbox } = await register();
     const group = envelopes.groupId();
     const beside = envelopes.groupMessage(group, "beside");
@@ -163,7 +163,7 @@ describe("identities over 16 shards", () => {
   });
 
   // API-230, IDENT-077, IDENT-078, IDENT-079, IDENT-091, IDENT-094
-  test("a correctly signed update that published clients reject is not stored", async () => {
+  test("a correctly signed identity update is rejected if released clients would reject it", async () => {
     const { owner, key, inbox } = await register();
     for (const [what, steps] of Object.entries({
       "an unknown kind": [changeRecovery({ ...owner, kind: 4 }, owner)],
@@ -179,7 +179,7 @@ describe("identities over 16 shards", () => {
   });
 
   // API-298
-  test("a second claim within seven days is too soon", async () => {
+  test("a second handle claim within seven days fails with HANDLE_TOO_SOON", async () => {
     const { owner, inbox } = await register();
     const name = "soon";
     await publish(await identityUpdate(inbox, [claim(name, owner)]));
@@ -190,12 +190,12 @@ describe("identities over 16 shards", () => {
   });
 
   // API-297
-  test("the shortest name that may be claimed is published", async () => {
+  test("GetConfiguration reports the minimum length of a handle name", async () => {
     assert.equal((await client.configuration.getConfiguration({})).handles.minNameLength, 4);
   });
 
   // API-231
-  test("a wallet whose chain is out of reach is unavailable and not invalid", async () => {
+  test("an update signed by a wallet on an unreachable chain fails with UNAVAILABLE", async () => {
     const owner = wallet();
     const error = await expectFailure(async () => publish(await identityUpdate(inboxId(owner), [create(owner)])));
     assert.equal(error.code, Code.Unavailable);
@@ -203,7 +203,7 @@ describe("identities over 16 shards", () => {
   });
 
   // API-232
-  test("of updates of one inbox at once one is stored, and the others abort until they are", async () => {
+  test("concurrent updates to one inbox are stored or fail with ABORTED, and succeed on retry", async () => {
     const { owner, inbox } = await register();
     let left = await Promise.all(Array.from({ length: 6 }, () => identityUpdate(inbox, [add(installation(), owner)])));
     let stored = 1;
@@ -221,7 +221,7 @@ describe("identities over 16 shards", () => {
   });
 
   // API-296
-  test("a handle that many clients claim at once has one inbox", async () => {
+  test("exactly one of several concurrent claims for the same handle succeeds", async () => {
     const contenders = await Promise.all(Array.from({ length: 8 }, register));
     const handle = "contested";
     const updates = await Promise.all(
@@ -239,7 +239,7 @@ describe("identities over 16 shards", () => {
   });
 
   // API-270
-  test("the latest live association is found, and revoking it brings back the one before", async () => {
+  test("a lookup returns the latest association, or the previous one once the latest is revoked", async () => {
     const owner = account();
     const inboxes = [0n, 1n].map((nonce) => inboxId(owner, nonce));
     for (const nonce of [0n, 1n]) {
@@ -255,7 +255,7 @@ describe("identities over 16 shards", () => {
   });
 
   // API-299, API-281
-  test("what is no handle, and more entries than the limit, fail the whole lookup", async () => {
+  test("GetInboxIds rejects the whole request for an invalid handle or too many entries", async () => {
     for (const requests of [
       [
         { identifier: "fine", identifierKind: HANDLE },

@@ -1,5 +1,5 @@
-// Tests where an endpoint looks for the first post of an invitation. The calls go over HTTP, so that the test can get
-// ahead of one.
+// Tests how an endpoint finds the first post of an invitation. Calls use HTTP so that the test can intercept a publish
+// and store other envelopes ahead of it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,12 +10,13 @@ import { parse } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 import { decode } from "../support/wire.mjs";
 
-test("a preview finds the first post behind the envelopes of a second beginner", async (t) => {
+test("preview() finds an invitation's first post after envelopes from a concurrent initiator", async (t) => {
   const deployment = await Deployment.start({ shards: 1, variables: CALLS_OVER_HTTP });
   t.after(() => deployment.stop());
   const { fetch } = globalThis;
   let earlier;
-  // A race decides how many envelopes another beginner gets in first. These stand in for them.
+  // If another member starts the conversation concurrently, a race decides how many of its envelopes are stored first.
+  // Publish eight random envelopes to simulate them.
   t.mock.method(globalThis, "fetch", async (url, options) => {
     if (String(url).endsWith(PUBLISH)) {
       const { envelopes } = decode(

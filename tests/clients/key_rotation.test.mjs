@@ -1,4 +1,5 @@
-// An issuer adds a key and signs with it at once, long before the deployment's next refresh of the key set.
+// Tests key rotation in which the issuer adds a key and signs with it immediately, long before the deployment's next
+// scheduled refresh of the key set.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -14,7 +15,7 @@ const { Backend, topics } = await import(new URL("../../target/client-package/di
 
 const tokenOf = (pair) => sign(pair, { exp: now() + 300 });
 
-/** A TCP relay to `url` whose connections can be cut. The deployment keeps running, and keeps its cached keys. */
+/** Starts a TCP relay to `url` whose connections can be cut while the deployment keeps running with its cached keys. */
 async function startRelay(url) {
   const sockets = [];
   const server = net.createServer((socket) => {
@@ -57,7 +58,7 @@ describe("key rotation", () => {
     issuer?.stop();
   });
 
-  test("the first calls with a new key are admitted and share one fetch, even right after an invented key", async () => {
+  test("first calls with a new key succeed and share one key set fetch, even just after a bogus key", async () => {
     const invented = await keyPair("invented", "EdDSA");
     assert.equal((await expectFailure(() => publish(invented))).code, Code.Unauthenticated);
     const fetches = issuer.requests;
@@ -66,7 +67,7 @@ describe("key rotation", () => {
     assert.equal(issuer.requests, fetches + 1);
   });
 
-  test("a subscription of the package continues when its connection breaks during a rotation", async (t) => {
+  test("a Backend subscription resumes if its connection drops during a key rotation", async (t) => {
     const relay = await startRelay(deployment.url);
     t.after(relay.stop);
     const backend = await Backend.connect({ url: relay.url, credential: () => tokenOf(issuer.keys.at(-1)) });
@@ -74,7 +75,7 @@ describe("key rotation", () => {
     const group = envelopes.groupId();
     const subscription = backend.subscribe(topics.groupMessages(group));
     await subscription.caughtUp();
-    // Withdraw the key of the client's cached token, so that the client must ask for a new token.
+    // Remove the key that signed the client's cached token, so that the client must request a new token.
     issuer.keys = [];
     const known = await addKey("third");
     await publish(known);
@@ -84,7 +85,7 @@ describe("key rotation", () => {
     assert.equal((await subscription.next()).value.meta.sequenceId, envelopeMetas[0].cursor.sequenceId);
   });
 
-  test("while the issuer is down, a new key gets a status that clients retry and a known key still works", async () => {
+  test("while the issuer is down, a new key fails with UNAVAILABLE and a cached key still works", async () => {
     issuer.misbehave = (_, response) => response.writeHead(503).end();
     const pair = await addKey("last");
     assert.equal((await expectFailure(() => publish(pair))).code, Code.Unavailable);

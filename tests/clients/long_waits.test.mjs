@@ -1,4 +1,5 @@
-// A wait lasts as long as the caller or the deployment says, whatever limits the runtime has.
+// Tests that long timeouts and delays set by the caller or the deployment are not cut short by the runtime's own
+// limits.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -22,7 +23,7 @@ async function connectTo(t, answer) {
   return new Connection(await listen(server), undefined, {});
 }
 
-test("a call waits for its own deadline, not for that of the runtime's fetch", async (t) => {
+test("a call's `timeoutMs` overrides the runtime's default fetch timeouts", async (t) => {
   const connection = await connectTo(t, async (request, response) => {
     response.writeHead(200, GRPC_WEB);
     if (request.url === "/slow.Body/Call") response.flushHeaders();
@@ -35,18 +36,18 @@ test("a call waits for its own deadline, not for that of the runtime's fetch", a
   }
 });
 
-test("a stream may be silent for longer than one timer can wait", async (t) => {
+test("an idle timeout above the setTimeout maximum does not end the stream early", async (t) => {
   const connection = await connectTo(t, (_, response) => {
     setTimeout(() => response.writeHead(200, GRPC_WEB).end(Buffer.concat([MESSAGE, OK])), 2);
   });
   const stream = connection.openServerStream("/quiet.Stream/Call", Uint8Array.of());
   t.after(() => stream.close());
-  // An overflowing timer fires after 1 ms, and so before the server's.
+  // A timer whose delay overflows fires after 1 ms, which would be before the server responds.
   stream.setIdleTimeout(3 * TIMER_MS_MAX);
   assert.deepEqual(Object.keys(await stream.next()), ["message"]);
 });
 
-test("a wait that is longer than one timer ends at its time", async (t) => {
+test("sleep() resolves on time for a delay above the setTimeout maximum", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const waiting = sleep(TIMER_MS_MAX + 5, undefined).then(() => "over");
   const after = (ms) => {
@@ -56,13 +57,13 @@ test("a wait that is longer than one timer ends at its time", async (t) => {
   assert.deepEqual([await after(TIMER_MS_MAX), await after(4), await after(1)], [undefined, undefined, "over"]);
 });
 
-test("only timer.ts gives the runtime a delay that is not a constant", () => {
+test("only timer.ts passes a non-constant delay to the runtime's timers", () => {
   const files = fs
     .readdirSync(path.join(root, "web-client/ts"), { recursive: true })
     .map((name) => `web-client/ts/${name}`);
   const found = [];
   for (const file of files) {
-    // In node/, `setTimeout` is that of `node:timers/promises`.
+    // Skip hosts/node/, where `setTimeout` comes from `node:timers/promises`.
     if (!/\.tsx?$/.test(file) || file.endsWith("/time/timer.ts") || file.includes("/hosts/node/")) continue;
     const source = fs.readFileSync(path.join(root, file), "utf8");
     for (const call of source.matchAll(/\b(setTimeout|setInterval|AbortSignal\.timeout)\(/g)) {

@@ -1,5 +1,5 @@
-// Unknown options are refused. A malformed credential must not appear in an error,
-// and a malformed key must not be reported as a false Registry.
+// Tests option validation. Unknown options are rejected, a malformed credential must not appear in an error, and a
+// malformed key must not be reported as a Registry mismatch.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,7 +13,7 @@ import { CredentialSource } from "../../target/client-package/dist/backend/trans
 
 const DIST = new URL("../../target/client-package/dist/", import.meta.url);
 
-test("a credential that cannot be a header is refused, without showing it", async () => {
+test("a credential that is not a valid header value is rejected without being revealed", async () => {
   for (const credential of ["secret\nmore", async () => "<html>\nsecret</html>", "secret…"]) {
     await assert.rejects(new CredentialSource(credential).token(), (error) => {
       assert.match(error.message, /^unauthenticated/);
@@ -23,14 +23,14 @@ test("a credential that cannot be a header is refused, without showing it", asyn
   }
 });
 
-test("after a malformed token, the function is called again", async () => {
+test("the credential function is called again after it returns a malformed token", async () => {
   const tokens = ["<html>\n</html>", "read from a file\n"];
   const source = new CredentialSource(() => tokens.shift());
   await assert.rejects(source.token());
   assert.equal(await source.token(), "read from a file\n");
 });
 
-test("a token is checked once, however many calls use it", async (context) => {
+test("a token is validated only once, however many calls use it", async (context) => {
   const checks = context.mock.method(globalThis, "Headers", class {});
   for (const [credential, token, count] of [
     [undefined, undefined, 0],
@@ -44,14 +44,14 @@ test("a token is checked once, however many calls use it", async (context) => {
   }
 });
 
-test("a text that is no key is a wrong `registryKey`", async () => {
+test("open() rejects a malformed `registryKey` with `invalid-options`", async () => {
   for (const registryKey of ["2AB1 7B76 91F7 1598", "urn:nonsense", {}]) {
     const options = { url: "http://127.0.0.1:1", name: "alice", registryKey };
     await assert.rejects(Endpoint.open(options), { code: "invalid-options", message: /`registryKey`/ });
   }
 });
 
-test("a mistaken option is refused with the name that was meant, and without its value", async () => {
+test("the error for an unknown option suggests the intended name and omits the value", async () => {
   const open = (options) => Endpoint.open({ url: "http://127.0.0.1:1", name: "alice", ...options });
   await assert.rejects(open({ token: "secret" }), {
     message: "unknown option `token`; did you mean `credential`?",
@@ -62,8 +62,8 @@ test("a mistaken option is refused with the name that was meant, and without its
 });
 
 /**
- * The exported functions and public methods in a declaration file that have a parameter named `options`, with its
- * position.
+ * Returns the exported functions and public methods in a declaration file that have a parameter named `options`, as
+ * pairs of the function's name and the parameter's position.
  */
 function takingOptions(file) {
   const declarations = fs.readFileSync(new URL(file, DIST), "utf8").replace(/\/\*\*.*?\*\//gs, "");
@@ -75,7 +75,7 @@ function takingOptions(file) {
   ]);
 }
 
-test("every public function that takes options refuses unknown ones, before it does any work", async () => {
+test("every public function that takes options rejects unknown ones before doing any work", async () => {
   const checked = [];
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],

@@ -32,7 +32,7 @@ const MODULE = "conclave_web_client_bg.wasm";
 
 describe("the npm package", () => {
   let project;
-  /** The names after `@conclave/client` that have types: "", "/backend" and so on. */
+  /** The subpaths of `@conclave/client` that have type declarations: "", "/backend" and so on. */
   let entries;
 
   before(() => {
@@ -40,8 +40,9 @@ describe("the npm package", () => {
     const { exports } = JSON.parse(
       fs.readFileSync(path.join(project.path, "node_modules/@conclave/client/package.json"), "utf8"),
     );
-    // The entry for Cloudflare needs that runtime and its types. tests/agents/agent_object.test.mjs has both.
-    // The entry for React needs React, which this project must do without. tests/browser/shown_code.test.mjs has it.
+    // Skip the Cloudflare entry point, which needs that runtime and its types and is covered by
+    // tests/agents/agent_object.test.mjs. Also skip the React entry point, because this project must work without
+    // React. It is covered by tests/browser/shown_code.test.mjs.
     entries = Object.entries(exports)
       .filter(([name, target]) => typeof target === "object" && name !== "./cloudflare" && name !== "./react")
       .map(([name]) => name.slice(1));
@@ -51,7 +52,7 @@ describe("the npm package", () => {
   const runNode = (script) =>
     spawnSync(process.execPath, ["--input-type=module", "--eval", script], { cwd: project.path, encoding: "utf8" });
 
-  test("importing any entry in Node has no effect but its exports", () => {
+  test("each entry point can be imported in Node without adding globals", () => {
     // Skip the worker script, which has side effects by design.
     for (const entry of entries.filter((name) => name !== "/worker")) {
       const { stdout, stderr, status } = runNode(`
@@ -65,7 +66,7 @@ describe("the npm package", () => {
     }
   });
 
-  test("the client of the backend runs in Node, and refuses a deployment that is away by a typed error", () => {
+  test("Backend runs in Node and fails with `unavailable` if the deployment is unreachable", () => {
     const { stdout, stderr, status } = runNode(`
       const { Backend, ConclaveError, topics } = await import("@conclave/client/backend");
       console.log(topics.groupMessages(new Uint8Array(16)));
@@ -76,7 +77,7 @@ describe("the npm package", () => {
     assert.equal(stdout, `${"00".repeat(17)}\ntrue unavailable true\n`);
   });
 
-  test("opening an endpoint of the browser build outside a browser is a typed error", () => {
+  test("the browser build's Endpoint.open() fails with `store-unavailable` outside a browser", () => {
     const { stdout, stderr, status } = runNode(`
       const { Endpoint } = await import("./node_modules/@conclave/client/dist/index.js");
       await Endpoint.open({ url: "http://127.0.0.1:1", name: "alice" }).catch((error) => console.log(error.code));
@@ -85,13 +86,13 @@ describe("the npm package", () => {
     assert.equal(stdout.trim(), "store-unavailable");
   });
 
-  test("its types resolve in every kind of ESM project", () => {
+  test("the package's types resolve in every kind of ESM project", () => {
     const flags = [tarball(), "--profile", "esm-only", "--exclude-entrypoints", MODULE, "--no-emoji", "--no-color"];
     const { stdout, stderr, status } = spawnSync(tool("attw"), flags, { encoding: "utf8" });
     assert.equal(status, 0, stdout + stderr);
   });
 
-  test("the oldest Node and TypeScript of the tests are those of its README", () => {
+  test("the oldest tested Node and TypeScript versions match the minimums in the README", () => {
     const version = (program) => spawnSync(program, ["--version"], { encoding: "utf8" }).stdout.match(/\d+\.\d+/)[0];
     assert.deepEqual([version(OLDEST_NODE), version(OLDEST_TSC)], [oldestVersion("Node"), oldestVersion("TypeScript")]);
     const { engines } = JSON.parse(fs.readFileSync(path.join(root, "web-client/package.json"), "utf8"));
@@ -103,7 +104,7 @@ describe("the npm package", () => {
     ["current", tool("tsc"), { module: "esnext", moduleResolution: "bundler" }],
     ["oldest", OLDEST_TSC, { module: "esnext", moduleResolution: "node10", skipDefaultLibCheck: true }],
   ]) {
-    test(`its types carry a strict TypeScript program, and refuse a wrong one (${age} compiler, module ${resolution.module})`, () => {
+    test(`the types accept valid code and reject invalid code (${age} compiler, module ${resolution.module})`, () => {
       const compile = (source) => {
         project.write("program.ts", source);
         const { files, compilerOptions } = STRICT;
@@ -148,7 +149,7 @@ describe("the npm package", () => {
     });
   }
 
-  test("its public types do not import the declarations of the wasm module", () => {
+  test("the public types do not import the wasm module's declarations", () => {
     const imports = entries.map((entry, at) => `export type * as entry${at} from "@conclave/client${entry}";`);
     project.write("program.ts", imports.join("\n"));
     project.write(
@@ -182,7 +183,7 @@ describe("the npm package", () => {
       .filter((file) => file.includes("@conclave/client"));
   };
 
-  test("what is not used of it is not bundled", async () => {
+  test("tree shaking removes the parts of the package that an app does not use", async () => {
     const whole = await kept(`import { Endpoint } from "@conclave/client"; console.log(Endpoint);`);
     assert.ok(
       whole.some((file) => file.endsWith("conclave_web_client.js")),
@@ -202,7 +203,7 @@ describe("the npm package", () => {
     assert.deepEqual(ofEngine, []);
   });
 
-  test("the table of its errors is that of what was built", () => {
+  test("the generated error table matches the built package", () => {
     const script = path.join(root, "web-client/tools/errors.mjs");
     const { stderr, status } = spawnSync(process.execPath, [script, "--check"], { encoding: "utf8" });
     assert.equal(status, 0, stderr);

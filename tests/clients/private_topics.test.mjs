@@ -1,4 +1,5 @@
-// Checks the JavaScript implementation of private topics, which the attack tests use, against the engine's vectors.
+// Checks the JavaScript implementation of private topics, which the attack tests use, against the engine's test
+// vectors.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,14 +23,14 @@ const VECTORS = [
 ];
 
 for (const { ids, ...expected } of VECTORS) {
-  test(`the secret, topic and frame of ${ids.length} members match their vectors`, () => {
+  test(`the secret, topic and frame for ${ids.length} members match the test vectors`, () => {
     const secret = deriveSecret(
       SEED_OF_A,
       KEY_OF_B,
       conversationId(ids.map((byte) => ({ idBytes: Buffer.alloc(16, byte) }))),
     );
-    // The vectors expand the keys with an empty id. The browser tests open a real endpoint's frame, which covers the
-    // id.
+    // The test vectors derive the keys with an empty id. The browser tests cover a non-empty id by decrypting a real
+    // endpoint's frame.
     const { group, seal } = topicKeys(secret, "");
     const frameHash = sha256(seal(Buffer.from("{}"))).toString("hex");
     assert.deepEqual({ secret: secret.toString("hex"), group: group.toString("hex"), frameHash }, expected);

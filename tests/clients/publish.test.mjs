@@ -24,7 +24,7 @@ describe("publishes and queries over 16 shards", () => {
     client.query.query({ queries: [{ topic, cursor: { sequenceId } }], limit });
 
   // API-210, API-211, API-212, API-221, API-286
-  test("a group message comes back as published, with the metadata the backend assigned", async () => {
+  test("a group message is read back unchanged, with the metadata that the backend assigned", async () => {
     const group = envelopes.groupId();
     const envelope = envelopes.groupMessage(group, "hello");
     const before = BigInt(Date.now()) * 1_000_000n;
@@ -46,7 +46,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-212
-  test("a commit is marked as one and never expires", async () => {
+  test("a commit is flagged with is_commit_or_proposal and never expires", async () => {
     const group = envelopes.groupId();
     const { envelopeMetas } = await publish(envelopes.commit(group, "commit"));
     assert.equal(envelopeMetas[0].isCommitOrProposal, true);
@@ -65,7 +65,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-220, API-221, API-202
-  test("a commit and its Welcomes are stored together, wherever their topics lie", async () => {
+  test("a commit and its Welcomes are stored together, even across shards", async () => {
     const group = envelopes.groupId();
     const keys = Array.from({ length: 8 }, () => envelopes.installationKey());
     const list = [envelopes.commit(group, "add eight"), ...keys.map((key) => envelopes.welcome(key, "come in"))];
@@ -83,7 +83,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-220, API-223
-  test("one malformed envelope among many topics stores nothing on any of them", async () => {
+  test("one malformed envelope in a multi-topic publish prevents all the others from being stored", async () => {
     const keys = Array.from({ length: 20 }, () => envelopes.installationKey());
     const malformed = { payload: { case: "welcomeMessage", value: {} } };
     const error = await expectFailure(() => publish(...keys.map((key) => envelopes.welcome(key, "no")), malformed));
@@ -94,7 +94,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-222, API-220
-  test("publishes of the same many topics at once, in opposite orders, are all stored", async () => {
+  test("concurrent publishes that list the same topics in opposite orders all succeed", async () => {
     const groups = Array.from({ length: 12 }, () => envelopes.groupId());
     const writer = (name) => {
       const order = name % 2 ? groups : [...groups].reverse();
@@ -107,7 +107,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-222, API-221, API-224, API-288
-  test("the same bytes again, in one request or the next, are the stored envelope", async () => {
+  test("a duplicate envelope in the same or a later request returns the original metadata", async () => {
     const group = envelopes.groupId();
     const envelope = envelopes.groupMessage(group, "once");
     const first = await publish(envelope, envelope);
@@ -118,7 +118,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-222
-  test("the same bytes published by many at once are stored once", async () => {
+  test("concurrent publishes of the same envelope store it once", async () => {
     const group = envelopes.groupId();
     const envelope = envelopes.groupMessage(group, "raced");
     const answers = await Promise.all(Array.from({ length: 16 }, () => publish(envelope)));
@@ -128,7 +128,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-287, API-289
-  test("each later publish, on whichever topic, gets a greater id", async () => {
+  test("sequence ids increase across consecutive publishes to different topics", async () => {
     let last = 0n;
     for (let round = 0; round < 12; round += 1) {
       const { envelopeMetas } = await publish(envelopes.groupMessage(envelopes.groupId(), `round ${round}`));
@@ -138,7 +138,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-220, API-223, API-230
-  test("one malformed envelope stores nothing and is named by its index", async () => {
+  test("Publish reports the index of the first malformed envelope and stores nothing", async () => {
     const group = envelopes.groupId();
     const malformed = { payload: { case: "groupMessage", value: { data: new Uint8Array([1, 2, 3]) } } };
     const error = await expectFailure(() => publish(envelopes.groupMessage(group, "good"), malformed, malformed));
@@ -150,7 +150,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-223, API-230
-  test("an envelope without a payload is malformed", async () => {
+  test("Publish rejects an envelope without a payload as malformed", async () => {
     const error = await expectFailure(() => publish({}));
     assert.equal(error.code, Code.InvalidArgument);
     assert.equal(publishError(error).reason, REASON_MALFORMED_PAYLOAD);
@@ -158,7 +158,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-223, API-281
-  test("an envelope over its bound is too large", async () => {
+  test("Publish rejects an envelope over the size limit", async () => {
     const error = await expectFailure(() =>
       publish(envelopes.groupMessage(envelopes.groupId(), "x".repeat(1_048_577))),
     );
@@ -167,7 +167,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-240, API-201
-  test("pages hold the lowest ids in order, and has_more is exact", async () => {
+  test("Query returns pages in ascending id order and sets has_more accurately", async () => {
     const group = envelopes.groupId();
     for (let number = 0; number < 7; number += 1) await publish(envelopes.groupMessage(group, `${number}`));
     const seen = [];
@@ -189,7 +189,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-242
-  test("a topic named twice is read from its lowest cursor", async () => {
+  test("a topic listed twice in a query is read from its lowest cursor", async () => {
     const group = envelopes.groupId();
     const topic = envelopes.groupTopic(group);
     const first = await publish(envelopes.groupMessage(group, "first"));
@@ -200,13 +200,13 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-243
-  test("a key package topic cannot be paged", async () => {
+  test("Query rejects a key package topic", async () => {
     const topic = { topic: new Uint8Array([3, ...envelopes.installationKey()]) };
     assert.equal((await expectFailure(() => read(topic))).code, Code.InvalidArgument);
   });
 
   // API-244, API-245
-  test("the newest envelope of each topic that has one, with its body only on request", async () => {
+  test("QueryNewest returns each non-empty topic's newest envelope, with the body only if requested", async () => {
     const one = envelopes.groupId();
     const two = envelopes.groupId();
     const empty = envelopes.groupId();
@@ -224,7 +224,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-202
-  test("a query that follows a publish sees it", async () => {
+  test("a query immediately after a publish returns the new envelope", async () => {
     const group = envelopes.groupId();
     for (let round = 0; round < 10; round += 1) {
       await publish(envelopes.groupMessage(group, `${round}`));
@@ -233,7 +233,7 @@ describe("publishes and queries over 16 shards", () => {
   });
 
   // API-281
-  test("cursors above the range and malformed topics are refused", async () => {
+  test("Query rejects an out-of-range cursor and a malformed topic", async () => {
     const topic = envelopes.groupTopic(envelopes.groupId());
     assert.equal((await expectFailure(() => read(topic, 9223372036854775808n))).code, Code.InvalidArgument);
     assert.equal((await read(topic, 9223372036854775807n)).envelopes.length, 0);

@@ -1,4 +1,4 @@
-// Tests when React's provider opens and closes its endpoint, without React.
+// Tests `EndpointSession`, which opens and closes the React provider's endpoint. These tests do not load React.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,8 +13,9 @@ import { until } from "../support/until.mjs";
 import { loginToken, WITH_USERS } from "../support/users.mjs";
 
 /**
- * `openings` has a `resolve`, a `reject` and an `onReadable` for each call of `open`. `steps` lists what was closed and
- * reset.
+ * Creates an `EndpointSession` with a fake opener and a fake clock. `openings` records the `resolve`, `reject` and
+ * `onReadable` callbacks of each `open` call, and `steps` logs each endpoint that is closed and each store that is
+ * deleted.
  */
 function scene(context) {
   context.mock.timers.enable({ apis: ["setTimeout"] });
@@ -38,7 +39,7 @@ function scene(context) {
   return { session, openings, steps, endpoint, pass };
 }
 
-test("an endpoint that finishes opening after the provider has gone is closed", async (context) => {
+test("an endpoint that finishes opening after stop() is closed", async (context) => {
   const { session, openings, steps, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
@@ -48,7 +49,7 @@ test("an endpoint that finishes opening after the provider has gone is closed", 
   assert.deepEqual([session.get().status, steps], ["opening", ["close late"]]);
 });
 
-test("an endpoint that is still being checked is not open, and goes with a failure", async (context) => {
+test("an endpoint is exposed as `early` while its store is verified, and dropped if that fails", async (context) => {
   const { session, openings, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
@@ -61,7 +62,7 @@ test("an endpoint that is still being checked is not open, and goes with a failu
   assert.deepEqual(session.get(), { status: "failed", error });
 });
 
-test("opening is repeated by itself only after a retryable error", async (context) => {
+test("opening is retried automatically only after a retryable error", async (context) => {
   const { session, openings, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
@@ -77,7 +78,7 @@ test("opening is repeated by itself only after a retryable error", async (contex
   assert.equal(session.get().status, "online");
 });
 
-test("while the credential is an expired token, the session is offline and does not fail", async (context) => {
+test("an expired token makes the session go offline instead of failing", async (context) => {
   const deployment = await Deployment.start({ ...DELAYED_LINK, shards: 1, variables: WITH_USERS });
   const link = await Relay.start(deployment.url);
   const valid = await loginToken("dana");
@@ -105,7 +106,7 @@ test("while the credential is an expired token, the session is offline and does 
   assert.ok(!seen.includes("failed"), seen.join());
 });
 
-test("a retired device keeps its endpoint, and a reset closes it before the store is deleted", async (context) => {
+test("a retired device keeps its endpoint, which is closed before its store is deleted", async (context) => {
   const { session, openings, steps, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
@@ -118,7 +119,7 @@ test("a retired device keeps its endpoint, and a reset closes it before the stor
   assert.deepEqual([steps, openings.length], [["close old", "reset old"], 2]);
 });
 
-test("a reset after the provider has gone deletes its own store, and opens nothing", async (context) => {
+test("deleteStoreAndReopen() after stop() deletes the store but does not reopen", async (context) => {
   const { session, openings, steps, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
@@ -130,7 +131,7 @@ test("a reset after the provider has gone deletes its own store, and opens nothi
   assert.deepEqual([steps, openings.length], [["close dana", "reset dana"], 1]);
 });
 
-test("after an endpoint has ended, a double click on reset deletes that endpoint's store once", async (context) => {
+test("concurrent deleteStoreAndReopen() calls after an endpoint fails delete its store once", async (context) => {
   const { session, openings, steps, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
@@ -146,7 +147,7 @@ test("after an endpoint has ended, a double click on reset deletes that endpoint
   assert.deepEqual([steps, openings.length], [["close dana", "reset dana"], 2]);
 });
 
-test("a reset selects the store that was opened, whatever the props are by then", async (context) => {
+test("deleteStore() deletes the store that was opened, even if the props have since changed", async (context) => {
   context.mock.method(Endpoint, "open", () => Promise.reject(new ConclaveError("agent-lost", "no key")));
   const reset = context.mock.method(Endpoint, "deleteStore", async () => undefined);
   let props = { url: "/conclave", name: "alice", children: [] };

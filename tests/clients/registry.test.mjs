@@ -30,7 +30,7 @@ describe("the Registry", () => {
     state.remove();
   });
 
-  test("a registered agent has a card that the pinned signer signed", async () => {
+  test("register() returns an agent card signed by the Registry, and lookup() finds it by name or id", async () => {
     const signer = await client.getSigner({});
     const jwk = JSON.parse(Buffer.from(signer.publicJwk).toString());
     const thumbprint = createHash("sha256").update(canonical(jwk)).digest("base64url");
@@ -53,7 +53,7 @@ describe("the Registry", () => {
     assert.deepEqual(byId.agentCard, result.value);
   });
 
-  test("the same operation again is the same card; another request under it conflicts", async () => {
+  test("register() is idempotent, and rejects a different request with the same operation id", async () => {
     const bob = newKeyPair();
     const request = registration(bob, "bob-of-operations");
     const first = await client.register(request);
@@ -63,7 +63,7 @@ describe("the Registry", () => {
     assert.deepEqual(changed.result, { case: "refusal", value: IDEMPOTENCY_CONFLICT });
   });
 
-  test("a taken name and a registered key are refused, also when asked again", async () => {
+  test("register() rejects a taken name, even on retry, and a key that is already registered", async () => {
     const carol = newKeyPair();
     await client.register(registration(carol, "carol-first"));
     const thief = registration(newKeyPair(), "carol-first");
@@ -73,14 +73,14 @@ describe("the Registry", () => {
     assert.deepEqual(second.result, { case: "refusal", value: KEY_ALREADY_REGISTERED });
   });
 
-  test("one name raced by many has one owner", async () => {
+  test("exactly one of several concurrent registrations of the same name succeeds", async () => {
     const answers = await Promise.all(
       Array.from({ length: 8 }, () => client.register(registration(newKeyPair(), "raced-name"))),
     );
     assert.equal(answers.filter(({ result }) => result.case === "agentCard").length, 1);
   });
 
-  test("a registration without the key's proof is refused and stores nothing", async () => {
+  test("register() rejects an invalid proof of key possession and stores nothing", async () => {
     const request = registration(newKeyPair(), "forged-name");
     request.proof = Buffer.alloc(64, 1);
     const error = await expectFailure(() => client.register(request));
@@ -88,7 +88,7 @@ describe("the Registry", () => {
     assert.equal((await client.lookup({ by: { case: "agentName", value: "forged-name" } })).agentCard, undefined);
   });
 
-  test("malformed names, keys and operation ids are refused", async () => {
+  test("a malformed name, key or operation id, or an empty lookup, fails with INVALID_ARGUMENT", async () => {
     const good = registration(newKeyPair(), "good-name");
     for (const change of [{ agentName: "No" }, { publicJwk: Buffer.from("{}") }, { operationId: "opn_x" }]) {
       assert.equal((await expectFailure(() => client.register({ ...good, ...change }))).code, Code.InvalidArgument);
@@ -96,7 +96,7 @@ describe("the Registry", () => {
     assert.equal((await expectFailure(() => client.lookup({}))).code, Code.InvalidArgument);
   });
 
-  test("cards are listed in the order of their decoded ids, page by page", async () => {
+  test("list() returns agent cards sorted by their decoded agent ids", async () => {
     for (let number = 0; number < 3; number += 1) await client.register(registration(newKeyPair(), `listed-${number}`));
     const ids = [];
     let afterAgentId;
@@ -111,11 +111,11 @@ describe("the Registry", () => {
     assert.deepEqual(decoded, [...decoded].sort(Buffer.compare));
   });
 
-  test("cards and signer survive a restart of the runtime", async () => {
+  test("agent cards and the Registry's signing key survive a runtime restart", async () => {
     const before = await client.getSigner({});
     const { result } = await client.register(registration(newKeyPair(), "survivor"));
     await deployment.killRuntime();
-    // The first call may reuse the connection that the kill broke.
+    // Retry, because the first call may reuse a connection to the killed runtime.
     const after = await until("an answer", () => client.lookup({ by: { case: "agentName", value: "survivor" } }));
     assert.deepEqual(after.agentCard, result.value);
     assert.deepEqual((await client.getSigner({})).publicJwk, before.publicJwk);

@@ -1,4 +1,5 @@
-// The verdicts and words for an exported file, without a deployment.
+// Tests the verdicts and wording of the reports on exported files, and the comparison of two files. Needs no
+// deployment.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -8,7 +9,7 @@ import { calculateJwkThumbprintUri } from "jose";
 import { checkExport, fingerprintOf, formatReport, formatTime } from "../../target/client-package/dist/verify.js";
 import { explainExport } from "../../target/client-package/dist/evidence/explain_export.js";
 
-// The page's modules import the client by its package name.
+// The verification page's modules import the client by its package name, so resolve that name to the built package.
 const VERIFY = new URL("../../target/client-package/dist/verify.js", import.meta.url).href;
 registerHooks({ resolve: (name, context, next) => next(name === "@conclave/client/verify" ? VERIFY : name, context) });
 const { compare } = await import("../../www/verify/comparison.ts");
@@ -22,7 +23,7 @@ const [bare, bareKey] = ["history.jsonl", "registry.json"].map((file) =>
 );
 const check = (parts, options) => checkExport(new Blob([parts].flat()), options);
 
-test("a file is key-unchecked until its key is compared, in any of the key's forms", async () => {
+test("checkExport() returns `key-unchecked` without a Registry key, and accepts the key in any format", async () => {
   assert.equal((await check(sample)).verdict, "key-unchecked");
   const formsOf = async (jwk) => [
     jwk,
@@ -37,7 +38,7 @@ test("a file is key-unchecked until its key is compared, in any of the key's for
     await assert.rejects(check(sample, { key: form }), { code: "invalid-options" });
 });
 
-test("each kind of tampering is named", async () => {
+test("checkExport() reports a specific problem for each kind of tampering", async () => {
   const backdated = (at) => lines.with(at, lines.at(at).replace(/"time":"\d+/, '"time":"2000'));
   for (const [problem, parts] of Object.entries({
     altered: sample.replace("4,800", "3,800"),
@@ -52,7 +53,7 @@ test("each kind of tampering is named", async () => {
   }
 });
 
-test("harmless damage is undone and named, and hides no tampering", async () => {
+test("checkExport() repairs and reports whitespace or encoding damage, but still detects tampering", async () => {
   const { messages, remarks } = await check(sample, { key });
   assert.deepEqual(remarks, []);
   for (const [damage, named] of [
@@ -66,7 +67,7 @@ test("harmless damage is undone and named, and hides no tampering", async () => 
     [(text) => Buffer.from(`\ufeff${text}`, "utf16le"), "a different text encoding"],
   ]) {
     const bytes = Buffer.from(damage(sample));
-    // A blob is read part by part, so these cuts fall within the first character and within a line.
+    // A blob is read one part at a time, so this splits the input inside the first character and inside a line.
     const report = await check([bytes.subarray(0, 1), bytes.subarray(1, 999), bytes.subarray(999)], { key });
     assert.deepEqual([report.verdict, report.messages], ["verified", messages]);
     assert.match(formatReport(report), new RegExp(`harmless damage \\(${named}\\), which was repaired`));
@@ -75,7 +76,7 @@ test("harmless damage is undone and named, and hides no tampering", async () => 
   assert.equal((await check(sample.slice(0, -20), { key })).result.problem, "cut");
 });
 
-test("a bare history and a stripped one need a key, and prove neither their end nor a time", async () => {
+test("a history without export metadata needs a key, and proves neither completeness nor time", async () => {
   for (const [parts, trusted] of [
     [bare, bareKey],
     [lines.slice(1, 4), key],
@@ -91,7 +92,7 @@ test("a bare history and a stripped one need a key, and prove neither their end 
   }
 });
 
-test("a confirmation of an earlier post, with an old or future date, or that may hide a post, does not count in full", async () => {
+test("completeness is not fully proved if a confirmation is outdated, misdated or has a pending post", async () => {
   const { result } = await check(sample);
   const supportWith = (change) =>
     explainExport(
@@ -110,7 +111,7 @@ test("a confirmation of an earlier post, with an old or future date, or that may
   );
 });
 
-test("the verdict begins with what is proved and by whom, and then says who has not confirmed the end", async () => {
+test("the headline names the signers, then notes any missing confirmation, key check or signature", async () => {
   const { result } = await check(sample);
   const { posts, completeness } = result;
   const headlineWith = (change, isKeyTrusted = true) => explainExport({ ...result, ...change }, isKeyTrusted).headline;
@@ -136,7 +137,7 @@ test("the verdict begins with what is proved and by whom, and then says who has 
   );
 });
 
-test("a green report says that only the server vouches for the names, and when it registered each", async () => {
+test("a verified report notes that only the server vouches for names, and lists registration dates", async () => {
   const report = await check(sample, { key });
   const [, summary] = formatReport(report).split("\n\n");
   assert.equal(report.verdict, "verified");
@@ -146,7 +147,7 @@ test("a green report says that only the server vouches for the names, and when i
     assert.ok(summary.includes(`${agent.slice("agent:".length)} on ${formatTime(issuedAt)}`), summary);
 });
 
-test("a date that contradicts another costs the colour, and a soft hyphen in a word does not", async () => {
+test("contradictory dates add a warning to the headline, but a soft hyphen only adds a remark", async () => {
   const { result } = await check(sample);
   const [text, context] = result.posts[1].content;
   const reportWith = (...content) =>
@@ -158,7 +159,7 @@ test("a date that contradicts another costs the colour, and a soft hyphen in a w
   assert.match(reportWith(text, backdated).headline, /but some dates contradict each other$/);
 });
 
-test("two files are compared only if both are valid and of one conversation, and a fork is a conflict", async () => {
+test("compare() classifies two exports as `same`, `longer`, `conflict` or `unrelated`", async () => {
   const whole = await check(sample);
   const { posts } = whole.result;
   const changed = (change) => ({ ...whole, result: { ...whole.result, ...change } });
@@ -178,9 +179,9 @@ test("two files are compared only if both are valid and of one conversation, and
     assert.partialDeepStrictEqual(compare(first, second), expected);
 });
 
-test("excerpts are compared by their records, wherever each file starts", async () => {
+test("compare() aligns excerpts by record hash when the files start at different posts", async () => {
   const report = await check(sample);
-  /** Builds a file with one record for each letter, of which the first follows the record `previous`. */
+  /** Builds the report for a file with one record per letter. The first record follows the record `previous`. */
   const fileOf = (previous, letters, isExcerpt = true) => {
     const posts = [...letters].map((recordHash, at) => ({
       recordHash,
@@ -199,7 +200,7 @@ test("excerpts are compared by their records, wherever each file starts", async 
     [whole, fileOf("b", "cX"), "conflict", [2, 0], 1],
     [whole, fileOf("d", "XY"), "conflict", [4, 0], 0],
   ]) {
-    // The first file is the fuller one, in whichever order the files are given.
+    // `first` is the more complete file, so it must be chosen as `main` in either argument order.
     for (const [main, comparison] of [compare(first, second), compare(second, first)].entries()) {
       assert.partialDeepStrictEqual(comparison, { kind, shared, main });
       assert.deepEqual(comparison.starts, main === 0 ? starts : starts.toReversed());
@@ -209,13 +210,13 @@ test("excerpts are compared by their records, wherever each file starts", async 
     compare(whole, fileOf("b", "cX")).headline,
     "The files contradict each other at message 4 of file 1 and message 2 of file 2",
   );
-  // These overlap the whole export, continue it, or have nothing in common with it.
+  // These excerpts extend past the end of the full export, start after its end, or share no record with it.
   for (const other of [fileOf("c", "def"), fileOf("e", "f"), fileOf("X", "Y")])
     for (const { headline } of [compare(whole, other), compare(other, whole)])
       assert.equal(headline, "The files cannot be compared");
 });
 
-test("a comparison warns if one name, or two that look alike, have two keys, and only then", async () => {
+test("compare() warns when the same name, or two lookalike names, have different keys", async () => {
   const report = await check(sample, { key });
   const fileOf = (conversationId, ...members) => ({ ...report, result: { ...report.result, conversationId, members } });
   const member = (name, x, user) => ({
@@ -256,11 +257,11 @@ test("a comparison warns if one name, or two that look alike, have two keys, and
   assert.equal(compare(withBothDevices, withBothDevices).kind, "same");
 });
 
-test("a comparison does not hide that one of the files was dated after a signer's retirement, or not at all", async () => {
+test("compare() mentions a signer's retirement even if the other file has no timestamp", async () => {
   const honest = await check(sample, { key });
   const { posts, members } = honest.result;
   const reportWith = (change) => {
-    // A valid file's ending always names its last post.
+    // The completeness statements in a valid file always refer to its last post, so update their post count to match.
     const complete = honest.result.completeness.map((word) => ({ ...word, posts: (change.posts ?? posts).length }));
     const result = { ...honest.result, completeness: complete, ...change };
     return { ...honest, ...explainExport(result, true), result };
@@ -273,14 +274,15 @@ test("a comparison does not hide that one of the files was dated after a signer'
   assert.match(second, /^File 2: .* was retired on 2 January 2026/);
   assert.match(second, /Not proven for \S+ \(device retired on 2 January 2026/);
 
-  // The thief adds messages, and leaves out the date that would give him away.
+  // A thief with the retired device adds messages, and omits the timestamp that would reveal they came after the
+  // retirement.
   const extended = reportWith({ existedBefore: undefined, states: [] });
   const { notes } = compare(reportWith({ posts: posts.slice(0, 1), states }), extended);
   assert.match(notes.join(), /^File 1: .* was retired on 2 January 2026/);
   assert.match(extended.findings.find(({ topic }) => topic === "time").details.join(), /retired/);
 });
 
-test("a hostile file fails without an exception, and cannot write to the terminal", async () => {
+test("a malicious file fails the check without throwing, and its report has no terminal escapes", async () => {
   for (const parts of [
     "",
     "%PDF",
@@ -294,7 +296,7 @@ test("a hostile file fails without an exception, and cannot write to the termina
   }
 });
 
-test("an export in an older format gets one error that says so", async () => {
+test("an export in an older format is reported as too old, with no other findings", async () => {
   const { states: _states, version: _version, ...stateless } = JSON.parse(lines.at(-1));
   for (const parts of [
     lines.with(0, lines[0].replace('"version":4', '"version":3')),
@@ -309,12 +311,12 @@ test("an export in an older format gets one error that says so", async () => {
   }
 });
 
-test("an export in a newer format is not called a forgery", async () => {
+test("an export in a newer format is reported as too new rather than as a forgery", async () => {
   const { verdict, headline } = await check(lines.with(0, lines[0].replace('"version":4', '"version":6')), { key });
   assert.deepEqual([verdict, headline], ["failed", "This file is too new for this checker"]);
 });
 
-/** The report on the sample, if its first post had another content. */
+/** Returns the report for the sample file after applying `change` to the content of its first post. */
 async function reportOnFirstPost(change) {
   const report = await check(sample, { key });
   const { posts } = report.result;
@@ -322,7 +324,7 @@ async function reportOnFirstPost(change) {
   return { ...report, ...explainExport({ ...report.result, posts: posts.with(0, first) }, true) };
 }
 
-test("words in a further field of a context are shown, and the file is not green", async () => {
+test("an unknown field in a post's context is shown in the report and triggers a warning", async () => {
   const report = await reportOnFirstPost(([text, context]) => [
     text,
     { ...context, value: { ...context.value, id: "and-the-house" } },
@@ -331,19 +333,19 @@ test("words in a further field of a context are shown, and the file is not green
   assert.match(formatReport(report), /^ {2}\| .*"id":"and-the-house"/m);
 });
 
-test("a post cannot pose as a line of the report, or bring hidden characters into it", async () => {
+test("formatReport() quotes a post's text and keeps invisible characters out of the output", async () => {
   const text = "Tea\u{e0041}\u202e\nServer fingerprint: 0000";
   const printed = formatReport(await reportOnFirstPost((content) => content.with(0, { type: "text", text })));
   assert.match(printed, /^ {2}\| Server fingerprint: 0000$/m);
   assert.doesNotMatch(printed, /^\s*Server fingerprint: 0000$|[\u{e0041}\u202e]/mu);
 });
 
-test("a check lets the page run between slow texts, and can be cancelled there", async (t) => {
+test("checkExport() yields to the event loop after verifying the lines, and can be aborted there", async (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => (now += 20));
   const cancel = new AbortController();
   let turns = 0;
-  // Verification takes one turn for each line.
+  // Verification yields once per line, so this aborts after the last line has been verified.
   const takeTurn = async () => void ((turns += 1) === lines.length + 2 && cancel.abort());
   Reflect.set(globalThis, "scheduler", { yield: takeTurn });
   t.after(() => Reflect.deleteProperty(globalThis, "scheduler"));

@@ -1,4 +1,4 @@
-// Tests the other services: configuration, health, router, operator, and the unsupported ones.
+// Tests the configuration, health, Router and operator services, and the responses to disabled or unknown RPCs.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -10,7 +10,7 @@ import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
 import { frame, request, parseTrailers } from "../support/raw_http.mjs";
 import { contractServices } from "../support/wire.mjs";
 
-describe("the other services", () => {
+describe("the configuration, health, Router and operator services", () => {
   let deployment;
   let client;
 
@@ -22,7 +22,7 @@ describe("the other services", () => {
   after(() => deployment?.stop());
 
   // API-210
-  test("the configuration publishes the identifier and every limit that is enforced", async () => {
+  test("getConfiguration() returns the deployment identifier and all 20 limits", async () => {
     const configuration = await client.configuration.getConfiguration({});
     assert.equal(configuration.identifier, "a-deployment-under-test");
     assert.equal(configuration.auth.enabled, false);
@@ -33,7 +33,7 @@ describe("the other services", () => {
     assert.ok(configuration.handles.minNameLength > 0);
   });
 
-  test("health names every service as serving, and an unknown one is not found", async () => {
+  test("the health service reports SERVING for known services and NOT_FOUND for an unknown one", async () => {
     const SERVING = 1;
     assert.equal((await client.health.check({})).status, SERVING);
     assert.equal((await client.health.check({ service: "xmtp.backend.v1.PublishService" })).status, SERVING);
@@ -48,7 +48,7 @@ describe("the other services", () => {
     controller.abort();
   });
 
-  test("the router names its instance, and the same one stands in the operator's status and in headers", async () => {
+  test("getInstance(), getStatus() and the response header report the same Router instance id", async () => {
     const { routerInstanceId } = await client.router.getInstance({});
     assert.match(routerInstanceId, /^rti_[A-Za-z0-9_-]{22}$/);
     const status = await client.operator.getStatus({}, AS_OPERATOR);
@@ -67,14 +67,14 @@ describe("the other services", () => {
     assert.equal(named, routerInstanceId);
   });
 
-  test("the status needs the operator's token, even where no other call needs a credential", async () => {
+  test("getStatus() requires the operator token even when authentication is disabled", async () => {
     for (const headers of [{}, { authorization: `Bearer ${"x".repeat(32)}` }]) {
       assert.equal((await expectFailure(() => client.operator.getStatus({}, { headers }))).code, Code.PermissionDenied);
     }
   });
 
   // API-203, API-291
-  test("the closed boundary reaches the newest envelope and never falls", async () => {
+  test("the closed allocation boundary covers a published envelope and does not decrease", async () => {
     const group = envelopes.groupId();
     const { envelopeMetas } = await client.publish.publish({ envelopes: [envelopes.groupMessage(group, "hello")] });
     const first = await client.operator.getStatus({}, AS_OPERATOR);
@@ -84,7 +84,7 @@ describe("the other services", () => {
     assert.ok(second.closedAllocationBoundary >= first.closedAllocationBoundary);
   });
 
-  test("a publish that expects another router instance stores nothing", async () => {
+  test("a publish that expects a different Router instance fails and stores nothing", async () => {
     const group = envelopes.groupId();
     const headers = { "conclave-expected-router-instance": "rti_AAAAAAAAAAAAAAAAAAAAAA" };
     const error = await expectFailure(() =>
@@ -96,7 +96,7 @@ describe("the other services", () => {
   });
 
   // Push and attachments are off by default: requests are validated, and nothing is stored.
-  test("push and attachments answer as a deployment that has none", async () => {
+  test("push and attachment RPCs fail with the expected codes when those features are disabled", async () => {
     const { notification, attachment } = client;
     const recipient = { recipientId: randomBytes(32), recipientSecret: randomBytes(32) };
     const code = async (call) => (await expectFailure(call)).code;
@@ -119,7 +119,7 @@ describe("the other services", () => {
   });
 
   // API-210
-  test("no RPC of the published files is unknown, and one that is not in them is", async () => {
+  test("every RPC in the contract is routed, and an unknown path returns UNIMPLEMENTED", async () => {
     const rejection = async (path) => {
       const headers = { "content-type": "application/grpc-web+proto", "grpc-timeout": "1S" };
       return parseTrailers(await request(deployment.url, path, { headers, body: frame(Buffer.from([0xff])) }));

@@ -1,4 +1,5 @@
-// Proxies that let a WebSocket through, but change it. The proxy of `@cloudflare/vite-plugin` is the first of them.
+// Tests the client behind proxies that forward a WebSocket but interfere with it. The first test imitates the proxy in
+// `@cloudflare/vite-plugin`.
 
 import assert from "node:assert/strict";
 import net from "node:net";
@@ -19,8 +20,8 @@ before(async () => (deployment = await Deployment.start({ shards: 1 })));
 after(() => deployment?.stop().then(folder.remove));
 
 /**
- * Starts a proxy, and returns its address. `offer` edits the subprotocols that the server sees. `choose` picks the one
- * that the client sees. With `isMute`, the client's messages are dropped.
+ * Starts a proxy and returns its URL. `offer` rewrites the list of subprotocols that the server sees, and `choose`
+ * selects the subprotocol that the client sees. If `isMute` is set, the proxy drops the client's WebSocket messages.
  */
 function startProxy(t, { offer = (all) => all, choose, isMute = false }, target = deployment) {
   const proxy = net.createServer((client) => {
@@ -48,7 +49,7 @@ function startProxy(t, { offer = (all) => all, choose, isMute = false }, target 
   return listen(proxy);
 }
 
-/** Certifies a post through a proxy, and returns the sender's statistics. */
+/** Sends a post to an endpoint that connects through a proxy, and returns that endpoint's call statistics. */
 async function converse(t, name, behaviour) {
   const open = (url, name) => Endpoint.open({ url, name, store: path.join(folder.path, name) });
   await using peer = await open(deployment.url, `${name}-peer`);
@@ -67,7 +68,7 @@ test("an endpoint keeps its WebSocket behind a proxy that picks the first subpro
   assert.equal(subscribeStatic, 0);
 });
 
-test("an endpoint falls back if a proxy hides the subprotocol from either side", async (t) => {
+test("an endpoint falls back to SubscribeStatic if a proxy hides the subprotocol from either side", async (t) => {
   const withoutCalls = (all) => all.filter((name) => name !== "conclave.calls");
   for (const [name, behaviour] of Object.entries({
     client: { choose: () => "grpc-web" },
@@ -76,8 +77,8 @@ test("an endpoint falls back if a proxy hides the subprotocol from either side",
     assert.ok((await converse(t, name, behaviour)).subscribeStatic > 0, name);
 });
 
-test("a subscription falls back if its WebSockets begin, but are never answered", async (t) => {
-  // This deployment soon ends a stream that does not answer its ping.
+test("a subscription still receives envelopes if a proxy drops the client's WebSocket messages", async (t) => {
+  // This deployment quickly closes a stream that does not reply to its ping.
   const impatient = await Deployment.start({
     shards: 1,
     variables: { CONCLAVE_KEEPALIVE_INTERVAL_MS: 300, CONCLAVE_MAX_PONG_WAIT_MS: 400 },

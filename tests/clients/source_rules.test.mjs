@@ -1,5 +1,5 @@
-// Searches the sources for mistakes that work on the author's machine (docs/decisions/0049), and for a send that nobody
-// waits for.
+// Searches the source code for patterns that fail only in some runtimes or bundlers (docs/decisions/0049), and for
+// sends that are not tracked in `PendingSends`.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -7,7 +7,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { root } from "../support/project.mjs";
 
-/** The code of the client, the agent and the command, without comments. */
+/** The source lines of the client, the agent and the CLI, excluding comment lines. */
 const lines = ["web-client/ts", "apps/agent/src", "apps/cli"]
   .flatMap((folder) => fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`))
   .filter((file) => /\.(tsx?|m?js)$/.test(file) && !/\.test\.mjs$|node_modules|init\/template/.test(file))
@@ -21,7 +21,7 @@ const lines = ["web-client/ts", "apps/agent/src", "apps/cli"]
 
 const placesWhere = (isWrong) => lines.filter(({ text }) => isWrong(text)).map(({ place }) => place);
 
-test("`instanceof` is used only with our own classes; web-client/ts/rules/util/type_guards.ts recognises built-in ones in any realm", () => {
+test("`instanceof` is not used on built-in classes (use web-client/ts/rules/util/type_guards.ts)", () => {
   const declared = lines.flatMap(({ text }) => /\bclass (\w+)/.exec(text)?.[1] ?? []);
   const allowed = new Set([...declared, "CommanderError"]);
   assert.ok(allowed.has("ConclaveError"));
@@ -29,13 +29,13 @@ test("`instanceof` is used only with our own classes; web-client/ts/rules/util/t
   assert.deepEqual(placesWhere(isWrong), []);
 });
 
-test("the wasm module imports no `instanceof`, as Rust's `dyn_into` and `dyn_ref` would make it", () => {
+test("the wasm module imports no `instanceof` checks, which `dyn_into` and `dyn_ref` generate", () => {
   const glue = fs.readFileSync(path.join(root, "target/client-module/conclave_web_client.js"), "utf8");
   assert.match(glue, /__wbg_isArray_/, "the imports have other names now");
   assert.deepEqual(glue.match(/__wbg_instanceof_\w+/g), null);
 });
 
-test("a caught error becomes text only through `describeError`, which finds its cause and hides secrets", () => {
+test("caught errors are not stringified directly, bypassing `describeError`", () => {
   const asText = /\bString\((cause|thrown|error)\)|as Error\)\.message|\$\{(cause|thrown)\}/;
   assert.deepEqual(
     placesWhere((text) => asText.test(text)),
@@ -43,7 +43,7 @@ test("a caught error becomes text only through `describeError`, which finds its 
   );
 });
 
-/** The files above the `Endpoint` that have a match. */
+/** Returns the files in `web-client/ts/` that contain a line matching `pattern`. */
 const filesAboveWith = (pattern) => [
   ...new Set(
     placesWhere((text) => pattern.test(text))
@@ -52,10 +52,10 @@ const filesAboveWith = (pattern) => [
   ),
 ];
 
-test("every sender above the endpoint lists its work in `PendingSends`, so `settled` and a sign-out overlook none", () => {
+test("every client module that calls endpoint.send() tracks the send in `PendingSends`", () => {
   const senders = ["web-client/ts/agents/reply.ts", "web-client/ts/conversations/send_post.ts"];
   assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/).sort(), senders);
-  // A draft sends nothing, but `close` must wait for its last save.
+  // Saving a draft sends nothing, but it is tracked too, because `close` must wait for the last save.
   const draft = "web-client/ts/react/chat/composer/draft_sync.ts";
   assert.deepEqual(filesAboveWith(/pendingSends\.runWithPreparation\(/).sort(), [...senders, draft]);
 });

@@ -31,7 +31,7 @@ const DEAD_CHAIN = { CONCLAVE_CHAIN_5_RPC_URL: "http://127.0.0.1:1" };
 
 const message = (text = "hello") => envelopes.groupMessage(envelopes.groupId(), text);
 
-describe("the status table", () => {
+describe("the status codes of unary calls", () => {
   let deployment;
   let client;
 
@@ -51,36 +51,36 @@ describe("the status table", () => {
   const code = async (call) => (await expectFailure(call)).code;
 
   // API-223, API-281
-  test("INVALID_ARGUMENT: an envelope fails admission, with a PublishError detail", async () => {
+  test("publishing an invalid envelope fails with INVALID_ARGUMENT and a PublishError detail", async () => {
     const error = await expectFailure(() => publish(message(), {}));
     assert.equal(error.code, Code.InvalidArgument);
     const { index, reason } = publishError(error);
     assert.deepEqual({ index, reason }, { index: 1, reason: REASON_MALFORMED_PAYLOAD });
   });
 
-  // bounds_table.test.mjs covers the bounds table.
+  // Requests that exceed a limit are tested in bounds_table.test.mjs.
   const malformed = {
-    "a topic of no kind": () => client.query.query({ queries: [{ topic: { topic: new Uint8Array([9]) } }] }),
-    "a page of key packages": () => client.query.query({ queries: [{ topic: keyPackageTopic(randomBytes(32)) }] }),
-    "a static stream of no topic": async () => {
+    "a topic of an unknown kind": () => client.query.query({ queries: [{ topic: { topic: new Uint8Array([9]) } }] }),
+    "a Query on a key package topic": () =>
+      client.query.query({ queries: [{ topic: keyPackageTopic(randomBytes(32)) }] }),
+    "a SubscribeStatic call with no topics": async () => {
       for await (const _ of client.subscription.subscribeStatic({ topics: [] })) break;
     },
-    "a handle that is none": () =>
-      client.identity.getInboxIds({ requests: [{ identifier: "-", identifierKind: HANDLE }] }),
-    "an account that is none": () =>
+    "an invalid handle": () => client.identity.getInboxIds({ requests: [{ identifier: "-", identifierKind: HANDLE }] }),
+    "an invalid account id": () =>
       client.identity.verifySmartContractWalletSignatures({
         signatures: [{ accountId: "nobody", hash: randomBytes(32) }],
       }),
   };
   for (const [what, call] of Object.entries(malformed)) {
     // API-281
-    test(`INVALID_ARGUMENT: a request is malformed in a way the contract names: ${what}`, async () => {
+    test(`a malformed request fails with INVALID_ARGUMENT: ${what}`, async () => {
       assert.equal(await code(call), Code.InvalidArgument);
     });
   }
 
   // API-281, API-282
-  test("OUT_OF_RANGE: the wire length of a request is longer than max_request_bytes or the transport ceiling", async () => {
+  test("a request over max_request_bytes or the transport limit fails with OUT_OF_RANGE", async () => {
     const { limits } = await client.configuration.getConfiguration({});
     assert.equal(Number(limits.maxRequestBytes), TRANSPORT_CEILING_BYTES);
     const data = new Uint8Array(TRANSPORT_CEILING_BYTES);
@@ -99,7 +99,7 @@ describe("the status table", () => {
   });
 
   // API-281, API-282, API-283
-  test("OUT_OF_RANGE: an encoded unary response is longer than max_response_bytes or the ceiling", async () => {
+  test("a query whose response exceeds max_response_bytes fails with OUT_OF_RANGE", async () => {
     const group = envelopes.groupId();
     for (let half = 0; half < 2; half += 1) {
       await publish(
@@ -116,7 +116,7 @@ describe("the status table", () => {
   });
 
   // API-281
-  test("UNIMPLEMENTED: a request arrives with a compression encoding", async () => {
+  test("a compressed request fails with UNIMPLEMENTED", async () => {
     const transport = createGrpcWebTransport({
       baseUrl: deployment.url,
       httpVersion: "1.1",
@@ -128,7 +128,7 @@ describe("the status table", () => {
   });
 
   // API-232, API-281
-  test("ABORTED: the identity history changed during validation", async () => {
+  test("an identity update that loses a race with a concurrent update fails with ABORTED", async () => {
     const owner = account();
     const inbox = inboxId(owner);
     await publish(await identityUpdate(inbox, [create(owner)]));
@@ -142,7 +142,7 @@ describe("the status table", () => {
   });
 
   // API-231, API-281
-  test("UNAVAILABLE: a chain RPC or verifier failure", async () => {
+  test("verifying a wallet signature fails with UNAVAILABLE when the chain node is unreachable", async () => {
     const owner = wallet(5);
     const update = await identityUpdate(inboxId(owner), [create(owner)]);
     assert.equal(await code(() => publish(update)), Code.Unavailable);
@@ -155,9 +155,9 @@ describe("the status table", () => {
   });
 });
 
-describe("the status table, where something fails beneath the backend", () => {
+describe("the status codes for internal backend failures", () => {
   // API-224, API-281
-  test("UNAVAILABLE: the store is unreachable", async () => {
+  test("a publish fails with UNAVAILABLE when its shard panics, and succeeds on retry", async () => {
     const deployment = await Deployment.start({ shards: 1, testBuild: true });
     try {
       const client = connect(deployment.url);
@@ -165,7 +165,7 @@ describe("the status table, where something fails beneath the backend", () => {
       await fail("hold");
       const envelope = message();
       const lost = expectFailure(() => client.publish.publish({ envelopes: [envelope] }));
-      // The publish reaches the shard before the panic, because a shard handles calls in arrival order.
+      // Wait until the publish is being held at the shard, so that it arrives before the panic.
       await fail("held");
       await fail("panic");
       assert.equal((await lost).code, Code.Unavailable);
@@ -177,7 +177,7 @@ describe("the status table, where something fails beneath the backend", () => {
   });
 
   // API-224, API-281
-  test("DEADLINE_EXCEEDED: a publish or a store operation exceeds the backend's own time limit", async () => {
+  test("a stalled publish fails with DEADLINE_EXCEEDED, and a retry stores no duplicate", async () => {
     const variables = { CONCLAVE_MAX_CALL_DURATION_MS: "300" };
     const deployment = await Deployment.start({ shards: 1, testBuild: true, variables });
     try {
@@ -199,7 +199,7 @@ describe("the status table, where something fails beneath the backend", () => {
   });
 
   // API-281
-  test("INTERNAL: a stored value violates an invariant the backend maintains", async () => {
+  test("reading a corrupted envelope fails with INTERNAL", async () => {
     const state = temporaryFolder();
     let deployment;
     const start = async () => {

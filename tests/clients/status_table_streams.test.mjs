@@ -1,5 +1,5 @@
-// Tests the stream rows of the contract's two tables (section 7): triggers each condition and checks the code that
-// connect-es gets.
+// Tests the stream rows of the contract's status and bounds tables (section 7): triggers each condition and checks the
+// status code that connect-es receives.
 //
 // For unary calls, see status_table.test.mjs and bounds_table.test.mjs. For clients that do not read, see
 // tests/platform/slow_readers.test.mjs. For backend failures, see tests/platform/failure.test.mjs.
@@ -16,7 +16,7 @@ const VARIABLES = {
   CONCLAVE_MAX_UPDATE_ADDS: "3",
   CONCLAVE_MAX_UPDATE_REMOVES: "3",
   CONCLAVE_MAX_STREAM_TOPICS: "4",
-  // A burst of three, and then one a second.
+  // Allow a burst of three frames, then one per second.
   CONCLAVE_MAX_UPDATE_BURST: "3",
   CONCLAVE_MAX_UPDATE_FRAMES_PER_SECOND: "1",
   CONCLAVE_MAX_PING_BURST: "3",
@@ -25,7 +25,7 @@ const VARIABLES = {
   CONCLAVE_MAX_PONG_WAIT_MS: "90000",
 };
 
-/** A small response budget is accepted only with small topic counts. */
+/** Low topic limits, which the backend requires before it accepts a small response size limit. */
 const FIVE_TOPICS = { CONCLAVE_MAX_UPDATE_ADDS: "5", CONCLAVE_MAX_STATIC_TOPICS: "5" };
 
 const topics = (count) => Array.from({ length: count }, () => envelopes.groupTopic(envelopes.groupId()));
@@ -33,7 +33,7 @@ const adding = (list) => list.map((topic) => ({ topic }));
 const update = (id, adds, removes = []) => ({ case: "update", value: { id, adds, removes } });
 const ping = (nonce) => ({ case: "ping", value: { nonce } });
 
-describe("the tables, on streams", () => {
+describe("the limits and status codes of streams", () => {
   let deployment;
   let client;
   let limits;
@@ -66,43 +66,43 @@ describe("the tables, on streams", () => {
     assert.equal((await expectFailure(() => exchange(sent, "none", 1))).code, code);
 
   // API-281
-  test("Subscribe Update: adds not more than max_update_adds", async () => {
+  test("Subscribe rejects an update that adds more than max_update_adds topics", async () => {
     await accepts(update(1n, adding(topics(limits.maxUpdateAdds))));
     await rejects(Code.InvalidArgument, update(1n, adding(topics(limits.maxUpdateAdds + 1))));
   });
 
   // API-281
-  test("Subscribe Update: removes not more than max_update_removes", async () => {
+  test("Subscribe rejects an update that removes more than max_update_removes topics", async () => {
     await accepts(update(1n, [], topics(limits.maxUpdateRemoves)));
     await rejects(Code.InvalidArgument, update(1n, [], topics(limits.maxUpdateRemoves + 1)));
   });
 
   // API-281
-  test("Subscribe Update: topics registered after the update not more than max_stream_topics", async () => {
+  test("Subscribe rejects an update that takes the stream over max_stream_topics", async () => {
     const [one, ...rest] = topics(limits.maxStreamTopics + 1);
     const first = update(1n, adding(rest.slice(0, 2)));
     await accepts(first, update(2n, adding(rest.slice(2))));
     await rejects(Code.InvalidArgument, first, update(2n, adding([one, ...rest.slice(2)])));
-    // An update's removals make room for its additions.
+    // Topics that the same update removes do not count towards the limit.
     await accepts(first, update(2n, adding([one, ...rest.slice(2)]), [rest[0]]));
   });
 
   // API-251, API-281
-  test("Any request: every Cursor.sequence_id not greater than 9223372036854775807", async () => {
+  test("Subscribe rejects a cursor whose sequence id is greater than 2^63 - 1", async () => {
     const [topic] = topics(1);
     await accepts(update(1n, [{ topic, cursor: { sequenceId: MAX_CURSOR } }]));
     await rejects(Code.InvalidArgument, update(1n, [{ topic, cursor: { sequenceId: MAX_CURSOR + 1n } }]));
   });
 
   // API-258, API-281
-  test("RESOURCE_EXHAUSTED: a stream's bucket of Update frames is exhausted", async () => {
+  test("a stream that exceeds the Update rate limit fails with RESOURCE_EXHAUSTED", async () => {
     const updates = (count) => Array.from({ length: count }, (_, index) => update(BigInt(index + 1), []));
     await accepts(...updates(limits.maxUpdateBurst));
     await rejects(Code.ResourceExhausted, ...updates(limits.maxUpdateBurst + 2));
   });
 
   // API-256, API-258, API-281
-  test("RESOURCE_EXHAUSTED: a stream's bucket of Ping frames is exhausted", async () => {
+  test("a stream that exceeds the Ping rate limit fails with RESOURCE_EXHAUSTED", async () => {
     const pings = (count) => Array.from({ length: count }, (_, index) => ping(BigInt(index)));
     const pongs = await exchange(pings(limits.maxPingBurst), "pong", limits.maxPingBurst);
     assert.deepEqual(
@@ -113,7 +113,7 @@ describe("the tables, on streams", () => {
   });
 });
 
-describe("the tables, on streams of deployments of their own", () => {
+describe("the limits and status codes of streams, with a separate deployment per test", () => {
   const served = async (variables, use) => {
     const deployment = await Deployment.start({ shards: 1, variables });
     try {
@@ -127,7 +127,7 @@ describe("the tables, on streams of deployments of their own", () => {
   };
 
   // API-257, API-281
-  test("DEADLINE_EXCEEDED: a Pong did not arrive", () =>
+  test("a stream fails with DEADLINE_EXCEEDED when the client does not reply to a Ping", () =>
     served({ CONCLAVE_KEEPALIVE_INTERVAL_MS: "100", CONCLAVE_MAX_PONG_WAIT_MS: "200" }, async (_, client) => {
       const requests = createRequestQueue();
       const error = await expectFailure(() => read(client.subscription.subscribe(requests)));
@@ -135,10 +135,10 @@ describe("the tables, on streams of deployments of their own", () => {
       assert.equal(error.code, Code.DeadlineExceeded);
     }));
 
-  // A deployment whose Started or Applied frame could exceed max_response_bytes does not start, so that row of the
-  // table cannot be provoked here. The session's unit tests cover it.
+  // A deployment refuses to start if its Started or Applied frame could exceed max_response_bytes, so that row of the
+  // status table cannot be triggered here. The stream session's unit tests cover it.
   // CONF-096
-  test("the smallest response budget has room for a full Started and a full Applied frame", () =>
+  test("full Started and Applied frames fit within the smallest allowed max_response_bytes", () =>
     served(
       { ...FIVE_TOPICS, CONCLAVE_MAX_ENVELOPE_BYTES: "1", CONCLAVE_MAX_RESPONSE_BYTES: "259" },
       async (_, client) => {
@@ -155,7 +155,7 @@ describe("the tables, on streams of deployments of their own", () => {
     ));
 
   // API-254, API-281
-  test("RESOURCE_EXHAUSTED: a stored envelope cannot fit a frame", async () => {
+  test("a stream fails with RESOURCE_EXHAUSTED when a stored envelope is too large for a frame", async () => {
     const state = temporaryFolder();
     const group = envelopes.groupId();
     try {

@@ -6,7 +6,7 @@ import { Code, connect, expectFailure, createRequestQueue } from "../support/cli
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 
-describe("Subscribe by connect-es", () => {
+describe("Subscribe with connect-es", () => {
   let deployment;
   let client;
   before(async () => {
@@ -20,7 +20,7 @@ describe("Subscribe by connect-es", () => {
   const update = (id, adds, removes = []) => ({ case: "update", value: { id, adds, removes } });
 
   // API-250, API-252, API-253, API-254, API-259
-  test("topics come and go, and the stream ends with its client's half", async () => {
+  test("Subscribe applies topic additions and removals, and ends when the client half-closes", async () => {
     const groups = [envelopes.groupId(), envelopes.groupId()];
     const head = await publish(groups[0], "old");
     const requests = createRequestQueue();
@@ -57,7 +57,7 @@ describe("Subscribe by connect-es", () => {
   });
 
   // API-251
-  test("an update that is invalid fails the call with its code", async () => {
+  test("Subscribe fails with INVALID_ARGUMENT on an update with id 0", async () => {
     const requests = createRequestQueue();
     requests.push(update(0n, []));
     const error = await expectFailure(async () => {

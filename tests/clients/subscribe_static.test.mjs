@@ -6,7 +6,7 @@ import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 
-describe("a static stream over 16 shards", () => {
+describe("SubscribeStatic with 16 shards", () => {
   let deployment;
   let client;
 
@@ -19,7 +19,7 @@ describe("a static stream over 16 shards", () => {
   const publish = async (group, text) =>
     (await client.publish.publish({ envelopes: [envelopes.groupMessage(group, text)] })).envelopeMetas[0];
 
-  /** Opens a stream and yields its envelopes after its Started frame, which goes to `started`. */
+  /** Opens a stream, passes its Started frame to the `started` callback, and yields the envelopes that follow. */
   async function* follow(topics, signal, started) {
     let first = true;
     for await (const { response } of client.subscription.subscribeStatic({ topics }, { signal })) {
@@ -30,7 +30,7 @@ describe("a static stream over 16 shards", () => {
     }
   }
 
-  /** The texts of the next `count` envelopes. */
+  /** Reads the next `count` envelopes from `stream` and returns their texts. */
   async function take(stream, count) {
     const texts = [];
     while (texts.length < count) {
@@ -42,7 +42,7 @@ describe("a static stream over 16 shards", () => {
   }
 
   // API-260, API-254
-  test("targets come first, in request order, then the history and the live envelopes", async () => {
+  test("SubscribeStatic sends its targets in request order, then stored envelopes, then live ones", async () => {
     const busy = envelopes.groupId();
     const empty = envelopes.groupId();
     await publish(busy, "one");
@@ -66,7 +66,7 @@ describe("a static stream over 16 shards", () => {
   });
 
   // API-254
-  test("a stream starts after its cursor", async () => {
+  test("SubscribeStatic delivers only the envelopes after the given cursor", async () => {
     const group = envelopes.groupId();
     const first = await publish(group, "before");
     await publish(group, "after");
@@ -77,7 +77,7 @@ describe("a static stream over 16 shards", () => {
   });
 
   // API-254
-  test("envelopes published while history is read arrive once each, in order", async () => {
+  test("envelopes published during catch-up are delivered exactly once and in order", async () => {
     const group = envelopes.groupId();
     const texts = Array.from({ length: 60 }, (_, number) => `${number}`);
     for (const text of texts.slice(0, 30)) await publish(group, text);
@@ -90,7 +90,7 @@ describe("a static stream over 16 shards", () => {
   });
 
   // API-260
-  test("no topic at all, and one topic twice, are refused", async () => {
+  test("SubscribeStatic rejects an empty topic list and a duplicate topic", async () => {
     const topic = envelopes.groupTopic(envelopes.groupId());
     const controller = new AbortController();
     const open = (topics) => async () => {

@@ -1,6 +1,7 @@
 /**
- * A change to the public types can break an app's build without failing any test that runs. So these functions use the
- * API as an app does, and must compile: `tsc -p web-client/tsconfig.types.json`. This file is never run or shipped.
+ * Compile-time checks of the public types. A change to those types can break an app's build without failing any runtime
+ * test, so these functions use the API as an app would, and must compile with `tsc -p web-client/tsconfig.types.json`.
+ * This file is never run or shipped.
  */
 import {
   ConclaveError,
@@ -71,15 +72,15 @@ export async function oneFunctionReadsAPostFromEverySource(endpoint: Endpoint, f
 }
 
 export async function inputsThatAreWrongDoNotCompile(endpoint: Endpoint): Promise<void> {
-  // @ts-expect-error an address has a scheme
+  // @ts-expect-error an address needs a scheme, such as `agent:`
   await endpoint.send("bob", "hello");
-  // @ts-expect-error content has a closed set of parts
+  // @ts-expect-error "image" is not a content part type
   await endpoint.send("agent:bob", [{ type: "image", url: "x" }]);
-  // @ts-expect-error an endpoint needs a deployment
+  // @ts-expect-error `url` or `backend` is required
   await Endpoint.open({ name: "alice" });
-  // @ts-expect-error an endpoint comes from `open` only
+  // @ts-expect-error endpoints can only be created with `Endpoint.open`
   new Endpoint();
-  // @ts-expect-error dates are no JSON values
+  // @ts-expect-error a Date is not a JSON value
   const value: JsonValue = new Date(0);
   const address: Address = "group:bob,carol";
   await endpoint.send(address, [{ type: "data", value }]);
@@ -112,23 +113,23 @@ export async function anInterfaceThatIsNotJsonDoesNotCompile(
   endpoint: Endpoint,
   of: <Value>() => Holder<Value>,
 ): Promise<void> {
-  // @ts-expect-error a date
+  // @ts-expect-error a Date is not a JSON value
   await endpoint.send("agent:bob", [{ type: "data", value: of<Date>() }]);
-  // @ts-expect-error a map
+  // @ts-expect-error a Map is not a JSON value
   await endpoint.send("agent:bob", [{ type: "data", value: of<Map<string, string>>() }]);
-  // @ts-expect-error a function
+  // @ts-expect-error a function is not a JSON value
   await endpoint.send("agent:bob", [{ type: "data", value: of<() => void>() }]);
-  // @ts-expect-error a value that may be undefined
+  // @ts-expect-error `undefined` is not a JSON value
   await endpoint.send("agent:bob", [{ type: "data", value: of<string | undefined>() }]);
-  // @ts-expect-error a value that may be anything
+  // @ts-expect-error `unknown` might not be a JSON value
   await endpoint.send("agent:bob", [{ type: "data", value: of<unknown>() }]);
-  // @ts-expect-error a bigint
+  // @ts-expect-error a bigint is not a JSON value
   await endpoint.send("agent:bob", [{ type: "data", value: of<bigint>() }]);
 }
 
 export function codesAreClosed(thrown: unknown): ErrorCode | undefined {
   if (thrown instanceof ConclaveError && thrown.code === "delivery-pending") return thrown.code;
-  // @ts-expect-error there is no such code
+  // @ts-expect-error "out-of-luck" is not an `ErrorCode`
   if (thrown instanceof ConclaveError && thrown.code === "out-of-luck") return undefined;
   return thrown instanceof ConclaveError && !thrown.retryable ? thrown.code : undefined;
 }
@@ -148,9 +149,9 @@ export async function aBackendPublishesReadsAndIsShared(signal: AbortSignal, dat
   for await (const { meta } of subscription) holds<Same<typeof meta.sequenceId, bigint>>();
   await using endpoint = await Endpoint.open({ backend, name: "alice" });
   holds<Same<Awaited<ReturnType<typeof endpoint.statistics>>["publish"], number>>();
-  // @ts-expect-error the backend has an address already
+  // @ts-expect-error `backend` and `url` are mutually exclusive
   await Endpoint.open({ backend, url: "https://conclave.example", name: "alice" });
-  // @ts-expect-error an envelope has a closed set of kinds
+  // @ts-expect-error "picture" is not an envelope kind
   await backend.publish([{ kind: "picture", data }]);
 }
 

@@ -1,5 +1,5 @@
-// Which tokens may name a user, and what one user learns of the others. No timing matters here, so the link is not
-// delayed.
+// Tests which tokens can identify a user, and what a user can find out about other users. Timing does not matter here,
+// so no network latency is simulated.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -19,19 +19,19 @@ after(() => deployment?.stop());
 const bearer = (token) => ({ headers: { authorization: `Bearer ${token}` } });
 const as = async (email, isVerified = true) => bearer(await loginToken(email, { email, email_verified: isVerified }));
 
-test("a deployment whose tokens name users does not start without an audience", async () => {
+test("a deployment with user logins fails to start without CONCLAVE_AUTH_AUDIENCES", async () => {
   const { CONCLAVE_AUTH_AUDIENCES: _, ...variables } = BY_EMAIL;
   const startAndStop = async () => (await Deployment.start({ shards: 1, variables })).stop();
   await assert.rejects(startAndStop, /CONCLAVE_AUTH_AUDIENCES/);
 });
 
-test("an address that is not verified registers no device", async () => {
+test("a user with an unverified email address cannot register a device", async () => {
   const unverified = await as("boss@example.org", false);
   const { code } = await expectFailure(() => registerAgent(deployment.url, "u-new", unverified));
   assert.equal(code, Code.PermissionDenied);
 });
 
-test("the list of agents shows a user the programs, and no device", async () => {
+test("list() shows a user the program agents but not another user's device", async () => {
   await registerAgent(deployment.url, "u-new", await as("dana@example.org"));
   await registerAgent(deployment.url, "shop", bearer(PROGRAM_KEY));
   const { agentCards } = await connect(deployment.url).registry.list({}, await as("erik@example.org"));

@@ -42,7 +42,7 @@ after(async () => {
 const bearer = (token) => ({ authorization: `Bearer ${token}` });
 const AS_PROGRAM = { headers: bearer(PROGRAM_KEY) };
 
-/** The options of a call with a new login of `user`, and with the proof of `device`. */
+/** Returns call options with a fresh login token for `user` and, if given, the agent proof of `device`. */
 const as = async (user, device) => ({ headers: { ...bearer(await loginToken(user)), ...device?.headers } });
 
 async function newDevice(user) {
@@ -58,7 +58,7 @@ function principalOf(user) {
 const lookUp = (by, value) => registry.lookupUser({ by: { case: by, value } }, AS_PROGRAM);
 const statesOf = ({ devices }) => devices.map(({ agentName, state }) => [agentName, state]);
 
-/** The code and the `ErrorInfo` reason with which a lookup fails. */
+/** Makes a lookup that is expected to fail, and returns its status code and `ErrorInfo` reason. */
 async function rejectionOf(options) {
   const { code, details } = await expectFailure(() =>
     registry.lookup({ by: { case: "agentName", value: "any" } }, options),
@@ -66,7 +66,7 @@ async function rejectionOf(options) {
   return [code, /OTHER_USER|DEVICE_RETIRED/.exec(details.map(({ value }) => Buffer.from(value)).join())?.[0]];
 }
 
-test("a caller learns its user id before it has an agent", async () => {
+test("getCaller() returns the user id of a valid login before any device is registered", async () => {
   const callerOf = async (options) => {
     const { userId, hasUsers } = await registry.getCaller({}, options);
     return [userId, hasUsers];
@@ -76,13 +76,13 @@ test("a caller learns its user id before it has an agent", async () => {
     assert.deepEqual(await callerOf(options), [undefined, true]);
 });
 
-test("a token whose user id has a lone surrogate is nobody's login", async () => {
+test("a token whose user id contains a lone surrogate does not identify a user", async () => {
   const asHalf = await as("dana\ud800");
   assert.equal((await registry.getCaller({}, asHalf).catch(() => ({}))).userId, undefined);
   assert.equal((await registry.getCaller({}, await as("dana\ufffd"))).userId, "dana\ufffd");
 });
 
-test("a login gets a device whose card has the user's hash, and a lookup by that device has the user's id", async () => {
+test("a device's agent card contains the hashed user id, and lookupUser() returns the plain id", async () => {
   const user = "Dána\0@example.org";
   const device = await newDevice(user);
   assert.match(device.name, /^u-[a-z2-7]{26}$/);
@@ -94,7 +94,7 @@ test("a login gets a device whose card has the user's hash, and a lookup by that
   assert.equal((await lookUp("userId", "Dána")).userId, undefined);
 });
 
-test("another user's principalId is refused, and so is a name that the caller may not have", async () => {
+test("register() rejects another user's principalId and names that the caller may not use", async () => {
   const stolen = principalOf("victim");
   for (const [name, principalId, options, rejection] of [
     ["u-new", stolen, await as("mallory"), PRINCIPAL_NOT_OWN],
@@ -111,7 +111,7 @@ test("another user's principalId is refused, and so is a name that the caller ma
   await registerAgent(deployment.url, "shop", AS_PROGRAM);
 });
 
-test("a device is served only with its user's login, even where proofs replace credentials", async () => {
+test("a device's calls require its own user's login, even with CONCLAVE_AUTH_AGENTS set", async () => {
   const device = await newDevice("erin");
   await registry.reportOpened({}, await as("erin", device));
   assert.deepEqual(await rejectionOf(await as("mallory", device)), [Code.PermissionDenied, "OTHER_USER"]);
@@ -121,7 +121,7 @@ test("a device is served only with its user's login, even where proofs replace c
   }
 });
 
-test("a sixth device makes the first idle until it is opened, and the rate counts the user", async () => {
+test("a sixth device makes the least recently opened one idle, and rate limits apply per user", async () => {
   const devices = [];
   while (devices.length < DEVICES_AN_HOUR) devices.push(await newDevice("frank"));
   const [first, second] = devices;
@@ -135,7 +135,7 @@ test("a sixth device makes the first idle until it is opened, and the rate count
   await newDevice("neighbour of frank");
 });
 
-test("a user retires only its own device, whose proofs are then refused, cached or not", async () => {
+test("retireDevice() requires the owner's login, and revokes both cached and new device proofs", async () => {
   const cached = await newDevice("gina");
   const unseen = await newDevice("gina");
   await registry.reportOpened({}, await as("gina", cached));
@@ -150,7 +150,7 @@ test("a user retires only its own device, whose proofs are then refused, cached 
   }
 });
 
-test("the operator lists and retires devices and suspends a user, and a backup carries the devices", async () => {
+test("the operator can list, retire, back up and restore devices, and suspend a user", async () => {
   const lost = await newDevice("hana");
   const kept = await newDevice("hana");
   assert.deepEqual(await operate(deployment.url, "retire-device", lost.name), { changed: true });

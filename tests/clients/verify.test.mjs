@@ -1,4 +1,4 @@
-// The verifier of exported histories in Node: no deployment, no browser, no network.
+// Tests `verify`, the verifier for exported histories, in Node. Needs no deployment, browser or network.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -17,15 +17,18 @@ const registryKey = JSON.parse(fs.readFileSync(path.join(kept, "registry.json"),
 const lines = file.toString().trimEnd().split("\n");
 const fileOf = (...places) => places.map((place) => `${lines[place]}\n`).join("");
 
-/** Returns the code of an attempt's `ConclaveError`. */
+/**
+ * Returns the code of the `ConclaveError` that `attempt` rejects with. Returns any other error as is, and "taken" if
+ * `attempt` succeeds.
+ */
 const codeOf = (attempt) =>
   attempt.then(
     () => "taken",
     (error) => (error instanceof ConclaveError ? error.code : error),
   );
 
-describe("the verifier in Node", () => {
-  test("a whole export verifies, and the result says by whom each post is signed", async () => {
+describe("verify() in Node", () => {
+  test("verify() accepts a complete export and returns its members, posts, signers and anchors", async () => {
     const result = await verify(file, registryKey);
     assert.equal(result.signaturesValid, true);
     assert.equal(result.fromFirstPost, true);
@@ -70,7 +73,7 @@ describe("the verifier in Node", () => {
     );
   });
 
-  test("every form of a file gives the same result, however its bytes are cut", async () => {
+  test("verify() returns the same result for every input type and chunk size", async () => {
     const whole = await verify(file, registryKey);
     const chunks = (length) => {
       const parts = [];
@@ -93,7 +96,7 @@ describe("the verifier in Node", () => {
     for (const form of forms) assert.deepEqual(await verify(form, registryKey), whole);
   });
 
-  test("a file that was tampered with is refused at its line, and what stands before it is given", async () => {
+  test("verify() reports the first invalid line of a tampered file and returns the posts before it", async () => {
     const head = fileOf(0, 1);
     const tail = fileOf(3, 4);
     const forged = lines[2].replace('"kind":"certified_record"', '"kind":"certified_recorD"');
@@ -121,7 +124,7 @@ describe("the verifier in Node", () => {
     assert.deepEqual([result.posts, result.head], [posts.slice(0, 1), posts[0].recordHash]);
   });
 
-  test("a line of any length is refused without a copy of it in the module, whatever form the file has", async () => {
+  test("verify() rejects an oversized line without copying it into wasm memory", async () => {
     await verify(file, registryKey);
     const { memory } = await (
       await import(pathToFileURL(path.join(root, "target/client-package/dist/conclave_web_client.js")))
@@ -139,7 +142,7 @@ describe("the verifier in Node", () => {
     assert.ok(memory.buffer.byteLength - before < 1024 * 1024, `${memory.buffer.byteLength - before} bytes more`);
   });
 
-  test("a file that ends early between lines is a beginning, and says up to which post", async () => {
+  test("verify() accepts a file truncated at a line boundary and reports its last record as the head", async () => {
     const { posts } = await verify(file, registryKey);
     const result = await verify(fileOf(0, 1, 2), registryKey);
     assert.deepEqual([result.signaturesValid, result.posts.length, result.head], [true, 2, posts[1].recordHash]);
@@ -147,7 +150,7 @@ describe("the verifier in Node", () => {
     assert.deepEqual([empty.signaturesValid, empty.posts, empty.head], [true, [], undefined]);
   });
 
-  test("an excerpt is taken only where one is asked for", async () => {
+  test("verify() accepts an excerpt only with the `excerpt` option", async () => {
     const excerpt = fileOf(0, 4);
     assert.equal((await verify(excerpt, registryKey)).signaturesValid, false);
     const result = await verify(excerpt, registryKey, { excerpt: true });
@@ -155,14 +158,14 @@ describe("the verifier in Node", () => {
     assert.equal((await verify(file, registryKey, { excerpt: true })).fromFirstPost, true);
   });
 
-  test("another registry's key verifies nothing", async () => {
+  test("verify() rejects the first line when given the wrong Registry key", async () => {
     const { members } = await verify(file, registryKey);
     const result = await verify(file, members[0].publicKey);
     assert.deepEqual([result.signaturesValid, result.line, result.members], [false, 1, []]);
     assert.match(result.reason, /Registry/);
   });
 
-  test("arguments that cannot be used are typed errors", async () => {
+  test("verify() fails with `invalid-options` for an invalid key or input type", async () => {
     const unusable = [undefined, null, 1, {}, { ...registryKey, x: "AA" }, { ...registryKey, crv: "P-256" }];
     unusable.push("urn:ietf:params:oauth:jwk-thumbprint:sha-256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA");
     for (const key of unusable) assert.equal(await codeOf(verify(file, key)), "invalid-options");
@@ -175,7 +178,7 @@ describe("the verifier in Node", () => {
     assert.equal(await codeOf(verify(texts(), registryKey)), "invalid-options");
   });
 
-  test("a reading that fails, or that is given up, rejects with its reason and lets go of the file", async () => {
+  test("verify() propagates a read error or abort reason, and closes the input on abort", async () => {
     const reason = new Error("the disk is gone");
     let closed = 0;
     const failing = async function* () {
@@ -198,7 +201,7 @@ describe("the verifier in Node", () => {
     assert.equal(await codeOf(verify(file, registryKey, { signal: AbortSignal.abort(reason) })), reason);
   });
 
-  test("a reading that never goes on is given up all the same", async () => {
+  test("verify() can be aborted while its input is stalled", async () => {
     const reason = new Error("no longer wanted");
     let cancelled;
     const stream = new ReadableStream({
@@ -219,13 +222,13 @@ describe("the verifier in Node", () => {
     assert.equal(cancelled, true);
   });
 
-  test("it tells how far it is", async () => {
+  test("verify() reports the lines, posts and bytes read through onProgress", async () => {
     const seen = [];
     await verify(file, registryKey, { onProgress: (progress) => seen.push(progress) });
     assert.deepEqual(seen.at(-1), { lines: 5, posts: 3, bytes: file.length });
   });
 
-  test("the program of its documentation verifies a file with nothing but Node and no network", () => {
+  test("the Node example in the documentation of verify() runs without network access", () => {
     const source = fs.readFileSync(path.join(root, "web-client/ts/evidence/verify.ts"), "utf8");
     const [, example] = /@example In Node[^\n]*\n \* ```js\n(.*?) \* ```/s.exec(source);
     const program = example

@@ -24,7 +24,7 @@ const DEAD_CHAIN_ID = 5;
 
 const DEAD_URL = "http://127.0.0.1:1";
 
-describe("signatures of smart contract wallets", () => {
+describe("smart contract wallet signatures", () => {
   let evm;
   let proxy;
   let deployment;
@@ -65,14 +65,14 @@ describe("signatures of smart contract wallets", () => {
     (await client.identity.verifySmartContractWalletSignatures({ signatures })).responses;
   const verdicts = async (...signatures) => (await verify(...signatures)).map(({ isValid }) => isValid);
 
-  test("the chains that are asked are published, and the nodes are not", async () => {
+  test("the configuration lists the supported chains but not their node URLs", async () => {
     const configuration = await client.configuration.getConfiguration({});
     assert.deepEqual(configuration.smartContractWalletChains, [`eip155:${DEAD_CHAIN_ID}`, `eip155:${CHAIN_ID}`]);
     assert.ok(!JSON.stringify(configuration, (_, value) => String(value)).includes("127.0.0.1"));
   });
 
   // API-271
-  test("each signature gets its own verdict, at its index", async () => {
+  test("a batch of wallet signatures returns one result per signature, in request order", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     const { hash, signature } = await evm.sign(owner);
     const { signature: stranger } = await evm.sign(evm.accounts[2]);
@@ -91,7 +91,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("the verdict is that of the stated block, and of the newest one if none is stated", async () => {
+  test("a wallet signature is verified at the requested block, or at the latest block by default", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     const before = await evm.head();
     await evm.send({ to: wallet, data: await evm.message("setOwner(address)", evm.accounts[2]) });
@@ -110,7 +110,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("an account without code is judged by its own key", async () => {
+  test("a signature from an account without contract code is verified against the account's key", async () => {
     const { hash, signature } = await evm.sign(owner);
     const parity = bytes(signature);
     parity[64] -= 27;
@@ -130,18 +130,20 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("a wallet that does not exist yet is judged by what its factory would make of it", async () => {
+  test("an ERC-6492 signature from an undeployed wallet is verified by simulating its factory", async () => {
     const { hash, signature } = await evm.sign(owner);
     const { signature: stranger } = await evm.sign(evm.accounts[2]);
     const { address, message } = await evm.counterfactual(wallets.OwnedWallet, owner);
     const cases = [
       entry(address, hash, erc6492Signature(FACTORY, message, signature)),
       entry(address, hash, erc6492Signature(FACTORY, message, stranger)),
-      // The wrong factory message, an address that is not a factory, and an account that the factory does not create.
+      // Invalid: the wrong factory calldata, an address that is not a factory, and an account that the factory does not
+      // create.
       entry(address, hash, erc6492Signature(FACTORY, "0x", signature)),
       entry(address, hash, erc6492Signature(evm.accounts[3], message, signature)),
       entry(evm.accounts[4], hash, erc6492Signature(FACTORY, message, signature)),
-      // Unwrapped: the wallet does not exist yet, and the signer is not the account's key.
+      // The unwrapped signature is invalid, because the wallet is not deployed yet and the signer is not the account's
+      // key.
       entry(address, hash, signature),
     ];
     assert.deepEqual(await verdicts(...cases), [true, false, false, false, false, false]);
@@ -152,7 +154,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("a wallet that has to be prepared is asked again once the wrapped message was sent", async () => {
+  test("an ERC-6492 signature is checked again after running the wallet's prepare call", async () => {
     const { hash, signature } = await evm.sign(owner);
     const { signature: stranger } = await evm.sign(evm.accounts[2]);
     const wallet = await evm.create(wallets.PreparedWallet, owner);
@@ -170,7 +172,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("a wrapper that cannot be read makes a signature invalid", async () => {
+  test("a signature with a malformed ERC-6492 wrapper is invalid", async () => {
     const { hash, signature } = await evm.sign(owner);
     const { address, message } = await evm.counterfactual(wallets.OwnedWallet, owner);
     const good = erc6492Signature(FACTORY, message, signature);
@@ -198,7 +200,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("only the whole value of acceptance, from a wallet that changes nothing, is acceptance", async () => {
+  test("a signature is invalid if the wallet reverts, returns a malformed value or writes state", async () => {
     const rejecting = [];
     for (const name of ["FailingWallet", "ShortWallet", "MisalignedWallet", "WritingWallet"]) {
       rejecting.push(await evm.create(wallets[name]));
@@ -213,7 +215,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("a signature of any length reaches its wallet unchanged", async () => {
+  test("signatures of 0 to 100,000 bytes are passed to the wallet unchanged", async () => {
     const wallet = await evm.create(wallets.HashWallet);
     const entries = [];
     for (const length of [0, 1, 31, 32, 33, 65, 48_000, 50_000, 100_000]) {
@@ -227,7 +229,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-231, API-271
-  test("a wallet that never ends refuses where gas is plenty, and gets no verdict where it is short", async () => {
+  test("a wallet that loops forever gives an invalid result, or UNAVAILABLE if the node caps gas", async () => {
     const endless = await evm.create(wallets.EndlessWallet);
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     const { hash, signature } = await evm.sign(owner);
@@ -245,7 +247,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("a malformed account or hash fails the whole request, whatever stands beside it", async () => {
+  test("one malformed account id or hash fails the whole batch with INVALID_ARGUMENT", async () => {
     const { hash, signature } = await evm.sign(owner);
     const good = entry(owner, hash, signature);
     const malformed = [
@@ -264,7 +266,7 @@ describe("signatures of smart contract wallets", () => {
     }
   });
 
-  test("no more signatures than the published limit are judged in one request", async () => {
+  test("a batch of more than max_scw_signatures signatures fails with INVALID_ARGUMENT", async () => {
     const { limits } = await client.configuration.getConfiguration({});
     const { hash, signature } = await evm.sign(owner);
     const most = Array.from({ length: limits.maxScwSignatures }, () => entry(owner, hash, signature));
@@ -274,7 +276,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("the node is asked once about a signature at one block", async () => {
+  test("verifying the same signature at the same block again makes no new eth_call", async () => {
     const { hash, signature } = await evm.sign(owner);
     const asked = entry(owner, hash, signature, await evm.head());
     assert.deepEqual(await verdicts(asked), [true]);
@@ -283,7 +285,7 @@ describe("signatures of smart contract wallets", () => {
     assert.equal(proxy.asked.eth_call, calls);
   });
 
-  test("a remembered verdict costs none of the caller's rate for signatures, and a new one still does", async (t) => {
+  test("only uncached signature checks count against the caller's chain_verify rate limit", async (t) => {
     const variables = { [`CONCLAVE_CHAIN_${CHAIN_ID}_RPC_URL`]: proxy.url, CONCLAVE_RATE_CHAIN_VERIFY: "1/86400" };
     const limited = await Deployment.start({ shards: 1, variables });
     t.after(() => limited.stop());
@@ -295,7 +297,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-231
-  test("a chain that cannot be asked gets no verdict, and fails the signatures of others with it", async () => {
+  test("one signature on an unreachable or unconfigured chain fails the batch with UNAVAILABLE", async () => {
     const { hash, signature } = await evm.sign(owner);
     const good = entry(owner, hash, signature);
     for (const chain of [`eip155:${DEAD_CHAIN_ID}`, "eip155:77", "cosmos:hub-3"]) {
@@ -307,7 +309,7 @@ describe("signatures of smart contract wallets", () => {
 
   for (const [what, manner] of Object.entries(FAULTS)) {
     // API-231
-    test(`a node that ${what} gives no verdict, neither on a good signature nor on a bad one`, async () => {
+    test(`signature verification fails with UNAVAILABLE when the chain node ${what}`, async () => {
       const { hash, signature } = await evm.sign(owner);
       const block = await evm.head();
       for (const signed of [hash, randomHash()]) {
@@ -322,7 +324,7 @@ describe("signatures of smart contract wallets", () => {
   }
 
   // API-231
-  test("a block that the chain has not reached is no verdict, and is one once it has", async () => {
+  test("verifying a signature at a future block fails with UNAVAILABLE until the block is mined", async () => {
     const { hash, signature } = await evm.sign(owner);
     const next = (await evm.head()) + 1n;
     const error = await expectFailure(() => verify(entry(owner, hash, signature, next)));
@@ -335,7 +337,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-271
-  test("a node that takes no hash for a block is asked by number", async () => {
+  test("verification falls back to the block number if the node rejects a block hash", async () => {
     const { hash, signature } = await evm.sign(owner);
     proxy.manner = faultyWhen(
       (call) => isCall(call) && typeof call.params[1] === "object",
@@ -347,7 +349,10 @@ describe("signatures of smart contract wallets", () => {
     ]);
   });
 
-  /** A wallet that signs through its owner; `wrap` turns the owner's signature into an ERC-6492 signature. */
+  /**
+   * Returns a signer for the wallet at `address` that signs with the owner's key. `wrap` can turn the owner's signature
+   * into an ERC-6492 signature.
+   */
   async function signer(address, { by = owner, at, chain = CHAIN_ID, wrap = (signature) => signature } = {}) {
     const blockNumber = at ?? (await evm.head());
     const sign = async (text) => {
@@ -375,7 +380,7 @@ describe("signatures of smart contract wallets", () => {
   };
 
   // API-230, API-270
-  test("a wallet opens its inbox, whether it exists yet or not", async () => {
+  test("both a deployed and an undeployed wallet can create an inbox", async () => {
     const deployed = await evm.create(wallets.OwnedWallet, owner);
     await publish(await opening(deployed));
     assert.equal(await inboxOf(deployed.toUpperCase().replace("0X", "0x")), inboxIdOf(deployed));
@@ -385,7 +390,7 @@ describe("signatures of smart contract wallets", () => {
     assert.equal(await inboxOf(address), inboxIdOf(address));
   });
 
-  /** PublishError.Reason */
+  /** Values of `PublishError.Reason`. */
   const INVALID_IDENTITY_UPDATE = 3;
   const INVALID_SIGNATURE = 4;
 
@@ -398,14 +403,14 @@ describe("signatures of smart contract wallets", () => {
   }
 
   // API-230
-  test("a signature that the wallet refuses opens no inbox", async () => {
+  test("creating an inbox fails with INVALID_SIGNATURE if the wallet rejects the signature", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     assert.equal(await rejection(await opening(wallet, { by: evm.accounts[2] })), INVALID_SIGNATURE);
     assert.equal(await stored(wallet), 0);
   });
 
   // API-230
-  test("a signature at a block that is too old or does not exist opens no inbox", async () => {
+  test("creating an inbox fails if the signature's block is too old or does not exist yet", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     await evm.mine();
     assert.equal(await rejection(await opening(wallet, { at: 0n })), INVALID_IDENTITY_UPDATE);
@@ -414,7 +419,7 @@ describe("signatures of smart contract wallets", () => {
   });
 
   // API-230, IDENT-090
-  test("a revoked installation cannot rejoin with its old approval in another ERC-6492 wrapper", async () => {
+  test("a revoked installation cannot rejoin by replaying its approval in a new ERC-6492 wrapper", async () => {
     const address = await evm.create(wallets.OwnedWallet, owner);
     const wallet = await signer(address);
     const inbox = inboxIdOf(address);
@@ -426,24 +431,25 @@ describe("signatures of smart contract wallets", () => {
     await publish(approval);
     await publish(await identityUpdate(inbox, [revoke(key, wallet)]));
 
-    // The installation changes the bytes of both signatures. It needs only its own key and the public log.
+    // The revoked installation replays its approval with different bytes for both signatures. To do so, it needs only
+    // its own key and the public log.
     const replay = structuredClone(approval);
     const action = replay.payload.value.actions[0].kind.value;
     const old = action.existingMemberSignature.signature.value;
     old.signature = bytes(erc6492Signature(FACTORY, "0x", `0x${Buffer.from(old.signature).toString("hex")}`));
     action.newMemberSignature = await withRandomNonce(key).sign(text);
-    // Not INVALID_SIGNATURE: both signatures verify.
+    // The reason is not INVALID_SIGNATURE, because both signatures are valid.
     assert.equal(await rejection(replay), INVALID_IDENTITY_UPDATE);
     assert.equal(await stored(address), 3);
     assert.equal(await rejection(await identityUpdate(inbox, [add(account(), key)])), INVALID_IDENTITY_UPDATE);
 
-    // A new approval is accepted in the same encodings.
+    // A fresh approval that uses the same signature encodings is accepted.
     const wrapping = await signer(address, { wrap: (signature) => erc6492Signature(FACTORY, "0x", signature) });
     await publish(await identityUpdate(inbox, [add(withRandomNonce(key), wrapping)]));
   });
 
   // API-231, API-224
-  test("while the node fails an update is neither stored nor refused, and the same bytes are stored afterwards", async () => {
+  test("an identity update fails with UNAVAILABLE while the chain node is faulty, and can be retried", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     const envelope = await opening(wallet);
     const next = await opening(wallet, { at: (await evm.head()) + 1n });
@@ -463,14 +469,14 @@ describe("signatures of smart contract wallets", () => {
     proxy.manner = undefined;
     assert.equal(await stored(wallet), 0);
     const first = await publish(envelope);
-    // A duplicate needs no call to the chain.
+    // Publishing a duplicate succeeds without calling the chain node.
     proxy.manner = FAULTS["answers with HTTP status 500"];
     assert.deepEqual(await publish(envelope), first);
     assert.equal(await stored(wallet), 1);
   });
 
   // API-231
-  test("a signature of a chain that cannot be asked is no verdict on an update", async () => {
+  test("an identity update signed on an unconfigured chain fails with UNAVAILABLE", async () => {
     const wallet = await evm.create(wallets.OwnedWallet, owner);
     const envelope = await opening(wallet, { chain: 77 });
     const error = await expectFailure(() => publish(envelope));

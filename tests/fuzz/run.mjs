@@ -1,8 +1,8 @@
-// A small fuzzer for the TypeScript client, guided by V8's block coverage. `cargo xtask fuzz` starts it.
+// A small fuzzer for the TypeScript client, guided by V8's block coverage. Run it with `cargo xtask fuzz`.
 //
-// It stands in for Jazzer.js, whose binaries need glibc 2.38 and so do not load on Debian 12. After the bundled target
-// it takes libFuzzer's arguments: options, then one input file or the corpus folders. New inputs go into the first
-// folder.
+// It replaces Jazzer.js, whose binaries need glibc 2.38 and so do not load on Debian 12. The first argument is the
+// bundled target. The rest follow libFuzzer's syntax: options, then either one input file or the corpus folders. New
+// inputs are saved in the first folder.
 
 import { hash } from "node:crypto";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -23,13 +23,13 @@ session.connect();
 await session.post("Profiler.enable");
 await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
 const target = pathToFileURL(bundle).href;
-// A script can be stopped by a timeout; a plain call cannot.
+// Call the target through a `Script`, because a timeout can interrupt a script but not a plain function call.
 const call = new Script("fuzz(input)");
 const context = createContext({ fuzz: (await import(target)).fuzz });
 const covered = new Set();
 const corpus = [];
 
-/** Runs one input. Adds it to the corpus and returns true if it covers something new. */
+/** Runs the target on one input. If the input increases coverage, adds it to the corpus and returns true. */
 async function run(input) {
   try {
     call.runInContext(Object.assign(context, { input }), { timeout: options.timeout * 1000 });
@@ -54,7 +54,7 @@ const draw = seededRandom(chooseSeed());
 const pick = (items) => items[draw(items.length)];
 const inputsIn = (folder) => readdirSync(folder).map((name) => readFileSync(join(folder, name)));
 
-/** Overwrites, inserts or removes bytes, in one place or more. */
+/** Returns a copy of `input` with bytes overwritten, inserted or removed at one or more random positions. */
 function mutate(input) {
   const other = pick(corpus);
   const part = other.subarray(draw(other.length + 1)).subarray(0, draw(32));

@@ -1,2 +1,5 @@
-/** Imports a package in the version that this folder pins. @param {string} name */
+/**
+ * Imports the oldest supported version of a package, as pinned in this folder's `package.json`.
+ * @param {string} name
+ */
 export const loadOldest = (name) => import(name);

@@ -23,9 +23,9 @@ async function withState(body) {
   }
 }
 
-describe("alarms", () => {
+describe("Durable Object alarms", () => {
   // API-220, API-224
-  test("finish what a killed runtime left of publishes across shards, without another request", () =>
+  test("alarms resolve cross-shard publishes interrupted by a crash, without a new request", () =>
     withState(async (state) => {
       const deployment = await Deployment.start({ state, shards: 16 });
       try {
@@ -54,7 +54,8 @@ describe("alarms", () => {
           const killed = deployment.killRuntime();
           left = countOnDisk(state, UNFINISHED);
           await killed;
-          // A writer between two publishes sees no error: its next publish waits for the new runtime.
+          // Stop the writers explicitly. A writer that was between two publishes during the kill sees no error, because
+          // its next publish waits for the new runtime.
           isKilled = true;
           await Promise.all(writers);
         }
@@ -73,7 +74,7 @@ describe("alarms", () => {
       }
     }));
 
-  test("delete what has expired, and neither commits nor the newest of a topic", () =>
+  test("an alarm deletes expired envelopes but keeps commits and the newest envelope of a topic", () =>
     withState(async (state) => {
       const group = envelopes.groupId();
       const during = async (body) => {
@@ -90,7 +91,7 @@ describe("alarms", () => {
           envelopes: [envelopes.commit(group, "commit"), ...texts.map((text) => envelopes.groupMessage(group, text))],
         }),
       );
-      // A hundred days pass.
+      // Simulate the end of the retention period by backdating the expiry times.
       changeOnDisk(
         state,
         `UPDATE envelope SET expiry_ns = x'0000000000000001' WHERE expiry_ns != zeroblob(8);

@@ -1,5 +1,5 @@
-// Tests that old bodies move to archive objects and to R2 in the real runtime, and that reads and backups find them.
-// tests/sim tests the rules.
+// Tests that old envelope bodies move to archive objects or to R2 in the real runtime, and that reads and backups still
+// find them. The archiving rules themselves are tested in tests/sim.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -38,7 +38,10 @@ describe("the archive", () => {
 
   const keys = async () => (await (await emulator.getR2Bucket("ConclaveArchive")).list()).objects.map(({ key }) => key);
 
-  /** Publishes more than one segment, and waits until it has left the shard. */
+  /**
+   * Publishes more than one archive segment's worth of envelopes, and waits until their bodies have moved out of the
+   * shard.
+   */
   async function publishAndMove() {
     const envelopes = Array.from({ length: 30 }, (_, number) => {
       const { id, texts } = groups[number % 2];
@@ -73,7 +76,7 @@ describe("the archive", () => {
   }
 
   // API-240, API-254
-  test("is in archive objects without a bucket, and the metrics show its size", async () => {
+  test("without an R2 bucket, old envelopes move to archive objects and the metrics report their size", async () => {
     await start();
     await publishAndMove();
     await assertReadable();
@@ -84,14 +87,14 @@ describe("the archive", () => {
   });
 
   // API-240, API-254
-  test("continues in a bucket that is bound later", async () => {
+  test("binding an R2 bucket later sends new segments there and keeps old ones readable", async () => {
     await start(BUCKET);
     await publishAndMove();
     assert.equal((await keys()).length, 2);
     await assertReadable();
   });
 
-  test("is part of a backup, which restores into the bucket", async () => {
+  test("archived envelopes are still readable after a backup and restore", async () => {
     const backup = `${folder.path}/backup`;
     await operate(url, "backup", backup);
     await operate(url, "restore", backup);

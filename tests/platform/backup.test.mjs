@@ -15,7 +15,10 @@ import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
 import { OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
 
-/** Serves GET and PUT of the S3 API from memory. `fault` may return an HTTP status to answer with. */
+/**
+ * Starts an in-memory S3 server that supports GET and PUT, and returns the environment variables for using it. `fault`
+ * can return an HTTP status to make a request fail.
+ */
 async function startBucket(context, fault) {
   const files = new Map();
   const server = http.createServer(async (request, response) => {
@@ -41,8 +44,8 @@ describe("backup and restore", () => {
   const folder = temporaryFolder();
   const groups = Array.from({ length: 12 }, groupId);
   const state = path.join(folder.path, "state");
-  // A shard rounds a caller's use at random, to 256ths of the budget. With this budget the first publish always leaves
-  // a row.
+  // A shard randomly rounds each caller's usage to multiples of 1/256 of the budget. This budget is small enough that
+  // the first publish always writes a usage row.
   const variables = { ...OPERATOR, CONCLAVE_BUDGET_MIB: "64" };
   const start = (state) => Deployment.start({ shards: 2, state, variables });
   let deployment;
@@ -59,7 +62,7 @@ describe("backup and restore", () => {
 
   before(async () => {
     deployment = await start(state);
-    // Enough for several pages.
+    // Publish enough data to fill several backup pages.
     await sayToAll("x".repeat(250_000));
   });
   after(async () => {
@@ -67,7 +70,7 @@ describe("backup and restore", () => {
     folder.remove();
   });
 
-  test("an empty deployment gets the envelopes and the Registry's key, under a new Router instance", async (context) => {
+  test("restoring to an empty deployment copies envelopes and the Registry key, with a new Router id", async (context) => {
     const place = path.join(folder.path, "whole");
     await operate(deployment.url, "backup", place);
     assert.equal(fs.statSync(path.join(place, "registry/000000.page")).mode & 0o077, 0);
@@ -82,7 +85,7 @@ describe("backup and restore", () => {
     assert.notEqual((await old.router.getInstance({})).routerInstanceId, routerInstance);
   });
 
-  test("a backup does not show which address has registered or published", async () => {
+  test("a backup does not contain the IP addresses of callers", async () => {
     const place = path.join(folder.path, "private");
     await registerAgent(deployment.url, "alice");
     assert.equal((await operate(deployment.url, "callers")).callers[0].caller, "ip:127.0.0.1");
@@ -92,7 +95,7 @@ describe("backup and restore", () => {
     assert.deepEqual([having("alice"), having("127.0.0.1")], [["registry/000000.page"], []]);
   });
 
-  test("a backup is never overwritten, and a damaged or unconfirmed one is never restored", async () => {
+  test("backup refuses to overwrite, and restore requires confirmation and valid checksums", async () => {
     const place = path.join(folder.path, "damaged");
     const errorOf = async (...words) => (await runOperator(deployment.url, [...words, place])).stderr;
     await operate(deployment.url, "backup", place);
@@ -107,7 +110,7 @@ describe("backup and restore", () => {
     assert.equal((await postCommand(deployment.url, "status")).routerInstance, routerInstance);
   });
 
-  test("a backup to a bucket shows its first moment, despite a publish, a deletion and a crash while it is copied", async (context) => {
+  test("a backup to a bucket is a consistent snapshot despite concurrent writes and a crash", async (context) => {
     const expected = await readAll();
     const disturb = async () => {
       await sayToAll("after the snapshot");
@@ -129,7 +132,7 @@ describe("backup and restore", () => {
     assert.deepEqual(await readAll(), expected);
   });
 
-  test("a missing seed or a foreign Registry is reported before anything changes", async (context) => {
+  test("restore fails early without the Registry seed, or with --keep-registry if the keys differ", async (context) => {
     const place = path.join(folder.path, "seeded");
     const seeded = await Deployment.start({
       shards: 2,
@@ -149,7 +152,7 @@ describe("backup and restore", () => {
     await operate(seeded.url, "restore", place);
   });
 
-  test("a backup whose Registry this release cannot read is refused before anything stops", async () => {
+  test("restore rejects an unsupported Registry schema or wire version without stopping the service", async () => {
     const manifest = await postCommand(deployment.url, "backup-begin");
     await postCommand(deployment.url, "backup-end");
     const link = new OperatorLink(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN);
@@ -160,9 +163,10 @@ describe("backup and restore", () => {
     await sayToAll("not stopped");
   });
 
-  test("with the key that a backup advises, an empty deployment takes no name or envelope until that backup is restored", async (context) => {
+  test("an empty deployment with CONCLAVE_REGISTRY_KEY rejects publishes until its backup is restored", async (context) => {
     const place = path.join(folder.path, "pinned");
-    // For an address on this machine, the advice is no warning.
+    // Pretend that the deployment is remote, because the advice to set CONCLAVE_REGISTRY_KEY counts as a warning only
+    // for a remote URL.
     const remote = new OperatorLink(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN);
     const { text, hasWarnings } = await COMMANDS.backup.run({
       deployment: {
@@ -190,7 +194,7 @@ describe("backup and restore", () => {
     assert.doesNotMatch((await runOperator(lost.url, ["backup", `${place}-2`])).stdout, /CONCLAVE_REGISTRY_KEY/);
   });
 
-  test("a resharded deployment that was lost, and has served a client since, gets its shards back", async (context) => {
+  test("restore recovers the shard count of a resharded deployment that was wiped and then used", async (context) => {
     const place = path.join(folder.path, "resharded");
     const publish = (url, text) =>
       connect(url).publish.publish({ envelopes: groups.map((group) => groupMessage(group, text)) });
@@ -218,7 +222,7 @@ describe("backup and restore", () => {
     assert.deepEqual({ shards, warnings }, { shards: 4, warnings: [] });
   });
 
-  test("a restore can keep the Registry, and continues at a sequence id from the clock", async () => {
+  test("restore --keep-registry preserves the Registry, and sequence ids resume from the clock", async () => {
     const place = path.join(folder.path, "kept");
     const expected = await readAll();
     const { takenMs } = await operate(deployment.url, "backup", place);
@@ -232,14 +236,14 @@ describe("backup and restore", () => {
     assert.deepEqual((await readAll())[0].at(-1).meta.cursor, cursor);
   });
 
-  test("an abandoned backup can be aborted", async () => {
+  test("abort-backup ends a backup that was started but never finished", async () => {
     await postCommand(deployment.url, "backup-begin");
     assert.match((await runOperator(deployment.url, ["status"])).stdout, /backing-up/);
     await operate(deployment.url, "abort-backup");
     assert.doesNotMatch((await runOperator(deployment.url, ["status"])).stdout, /backing-up/);
   });
 
-  test("a failed backup leaves the deployment serving", async (context) => {
+  test("the deployment keeps serving after a backup fails", async (context) => {
     const bucket = await startBucket(context, ({ method }) => method === "PUT" && 403);
     assert.match(
       (await runOperator(deployment.url, ["backup", "r2://bucket"], bucket)).stderr,
@@ -249,10 +253,10 @@ describe("backup and restore", () => {
     assert.deepEqual(new Set(objects.map(({ state }) => state)), new Set(["serving"]));
   });
 
-  test("an interrupted restore serves nothing, even after a restart, until it is run again", async (context) => {
+  test("after an interrupted restore, calls fail with UNAVAILABLE across restarts until it is rerun", async (context) => {
     const expected = await readAll();
     let reads = 0;
-    // The first read checks the page, and the second would restore it.
+    // The page is read twice, first to verify it and then to restore it. Fail the second read.
     const bucket = await startBucket(
       context,
       ({ method, url }) => method === "GET" && url.endsWith("shard-1/000000.page") && ++reads === 2 && 403,

@@ -1,4 +1,4 @@
-// Tests how a streaming response ends when its WebAssembly instance is lost, with a fake source.
+// Tests how a streaming response ends when its WebAssembly instance traps. Uses a fake source of chunks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,10 @@ import { guardExports } from "../../edge/js/wasm_instance.js";
 
 const PIECE_BYTES = 64 << 10;
 
-/** Reads chunks of these lengths, and then loses the instance. Returns the next read. */
+/**
+ * Streams chunks of the given lengths, simulates a trap in the WebAssembly instance, and returns the result of the next
+ * read.
+ */
 async function readAfterLoss(context, lengths) {
   context.mock.method(console, "error", () => {});
   const chunks = lengths.map((length) => new Uint8Array(length));
@@ -18,11 +21,11 @@ async function readAfterLoss(context, lengths) {
   return reader.read();
 }
 
-test("between two frames, a stream whose instance is lost ends with UNAVAILABLE", async (context) => {
+test("a response stream ends with UNAVAILABLE trailers if the wasm instance traps between frames", async (context) => {
   const { value } = await readAfterLoss(context, [PIECE_BYTES, 10]);
   assert.match(new TextDecoder().decode(value), /grpc-status:14\r\n/);
 });
 
-test("in the middle of a frame it breaks off, so that no client reads the trailers as a message", async (context) => {
+test("a response stream errors instead of sending trailers if the wasm instance traps mid-frame", async (context) => {
   await assert.rejects(readAfterLoss(context, [10, PIECE_BYTES]), /call was interrupted/);
 });

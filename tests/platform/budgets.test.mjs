@@ -1,4 +1,5 @@
-// Tests attacks on storage, on the shards' time and on the chain node, with a client beside them.
+// Tests that attacks on storage, shard time and the chain node are rate limited while a legitimate client is still
+// served.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +15,7 @@ import { until } from "../support/until.mjs";
 
 const MIB = 1 << 20;
 
-/** Stops a server when the test ends. */
+/** Waits for a server to start and returns it. The server is stopped when the test ends. */
 async function during(t, starting) {
   const server = await starting;
   t.after(() => server.stop());
@@ -26,7 +27,7 @@ const publishCommits = (url, count) =>
     envelopes: Array.from({ length: count }, () => envelopes.commit(envelopes.groupId(), "c")),
   });
 
-test("a stranger stores one day's budget of commits, and a restart gives it no more", async (t) => {
+test("an attacker can store only one day's budget of commits, and a restart does not reset it", async (t) => {
   const deployment = await during(t, Deployment.start({ shards: 1, variables: fillStorage.variables }));
   const attack = () =>
     whileRateLimited(fillStorage.attack, deployment.url, "permanent_storage", () => publishCommits(deployment.url, 1));
@@ -37,7 +38,7 @@ test("a stranger stores one day's budget of commits, and a restart gives it no m
   assert.equal((await attack()).admitted, 0);
 });
 
-test("repeated publishes to 1,000 topics are refused, and another caller still reaches every shard", async (t) => {
+test("repeated publishes to 1,000 topics are rate limited without blocking another caller", async (t) => {
   const { url } = await during(t, Deployment.start({ shards: 4 }));
   const { admitted } = await whileRateLimited(widePublishes.attack, url, "wide_publish", () =>
     publishCommits(url, 250),
@@ -46,7 +47,7 @@ test("repeated publishes to 1,000 topics are refused, and another caller still r
 });
 
 // API-271
-test("a stranger's code gets limited gas and a third of the connections to the chain node", async (t) => {
+test("an attacker's contract code is limited in gas and in concurrent calls to the chain node", async (t) => {
   const evm = await during(t, Evm.start());
   const node = await during(t, Proxy.start(evm.url));
   const { url } = await during(
@@ -63,7 +64,7 @@ test("a stranger's code gets limited gas and a third of the connections to the c
     if (method !== "eth_call" || call.data.includes(account.slice(2).toLowerCase())) return { body: await honest() };
     running += 1;
     await released.promise;
-    // The loop runs only once, to keep the test short.
+    // Run the attacker's infinite loop on the node only once and reuse the response, to keep the test short.
     return { body: await (answer ??= honest()) };
   };
   await whileRateLimited(chainCode.attack, url, "chain_requests", async () => {

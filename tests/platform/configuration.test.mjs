@@ -1,4 +1,5 @@
-// Variables as wrangler hands them to the Worker. crates/operations tests which values are valid.
+// Tests how the Worker handles configuration variables in the form that wrangler passes them. Validation of the values
+// is tested in crates/operations.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -22,8 +23,8 @@ const serve = async (variables, use) => {
   }
 };
 
-describe("variables", () => {
-  test("numbers and booleans may be written without quotes", () =>
+describe("configuration variables", () => {
+  test("configuration variables accept unquoted numbers and booleans", () =>
     serve(
       {
         ...NAME,
@@ -42,7 +43,7 @@ describe("variables", () => {
     ));
 
   // API-281
-  test("with an invalid one, such as a list in place of a number, every call is UNAVAILABLE", () =>
+  test("every call fails with UNAVAILABLE when a configuration variable is invalid", () =>
     serve({ ...NAME, CONCLAVE_SHARDS: [16] }, async (url) => {
       const contract = contractServices.flatMap(({ typeName, methods }) =>
         methods.map(({ name }) => `/${typeName}/${name}`),
@@ -60,7 +61,7 @@ describe("variables", () => {
 });
 
 // CONF-095
-test("a chain over plain http and a public address without credentials each log one warning", async (t) => {
+test("a plain-HTTP chain URL and a public host without authentication each log one warning", async (t) => {
   const variables = {
     CONCLAVE_CHAIN_5_RPC_URL: "http://127.0.0.1:1",
     CONCLAVE_REQUEST_LOGGER: "true",

@@ -9,11 +9,12 @@ import { request } from "../support/raw_http.mjs";
 
 const ROWS_AN_ENVELOPE_MAX = 3;
 /**
- * A storage budget writes a row at random, about once in 650 small envelopes. Larger budgets keep the count exact here.
+ * Raises the storage budgets so that the row counts are exact. With the default budgets, usage tracking writes an extra
+ * row at random, about once per 650 small envelopes.
  */
 const variables = { CONCLAVE_LIMITS_FACTOR: "1000000" };
 
-describe("the rows written", () => {
+describe("billed row writes", () => {
   let deployment;
   let client;
   const written = async () => {
@@ -32,7 +33,7 @@ describe("the rows written", () => {
   });
   after(() => deployment?.stop());
 
-  test("are at most three an envelope, alone, in a batch and at once, and none for a duplicate or a page", async () => {
+  test("a publish writes at most three rows per envelope, and a duplicate or a query writes none", async () => {
     const group = envelopes.groupId();
     const publish = (...texts) =>
       client.publish.publish({ envelopes: texts.map((text) => envelopes.groupMessage(group, text)) });

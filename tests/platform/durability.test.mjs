@@ -1,5 +1,5 @@
-// Tests that data survives a killed runtime, a stopped deployment and a configuration change.
-// `history.test.mjs` kills a deployment of many shards, with streams.
+// Tests that data survives a killed runtime, a stopped deployment and a configuration change. For crashes with many
+// shards and open streams, see `history.test.mjs`.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -13,7 +13,7 @@ const publish = async (client, envelope) => (await client.publish.publish({ enve
 const read = async (client, group) =>
   (await client.query.query({ queries: [{ topic: envelopes.groupTopic(group) }], limit: 1000 })).envelopes;
 
-/** Retries a publish with the same bytes until it is answered (API-224, API-284). */
+/** Retries a publish with the same bytes until it succeeds (API-224, API-284). */
 async function publishUntilAnswered(client, envelope) {
   return until("the publish to be answered", () => publish(client, envelope));
 }
@@ -38,7 +38,7 @@ async function withState(body) {
 
 describe("durability", () => {
   // API-202, API-222, API-224, API-287, API-288, API-289
-  test("a runtime killed under load loses and repeats nothing", async () => {
+  test("killing the runtime under load neither loses nor duplicates envelopes", async () => {
     await withState((state) =>
       withDeployment({ state, shards: 1 }, async (deployment, client) => {
         const group = envelopes.groupId();
@@ -51,7 +51,7 @@ describe("durability", () => {
         };
         const writers = Promise.all(Array.from({ length: 4 }, (_, number) => writer(number)));
         for (const share of [10, 30]) {
-          // After a longer pause, the writers might be done before the kill.
+          // Poll every 5 ms, because with a longer interval the writers might finish before the kill.
           await until("some publishes", () => answered.size >= share, DEFAULT_DEADLINE_MS, 5);
           await deployment.killRuntime();
         }
@@ -72,7 +72,7 @@ describe("durability", () => {
   });
 
   // API-288, API-291
-  test("a deployment started again has its envelopes, instance, boundary and shards, whatever the variable says", async () => {
+  test("a restart keeps envelopes, Router id, boundary and shard count even if CONCLAVE_SHARDS changes", async () => {
     await withState(async (state) => {
       const group = envelopes.groupId();
       let stored;
@@ -94,9 +94,9 @@ describe("durability", () => {
   });
 });
 
-// Each start gives up only after five seconds, so they wait side by side.
-describe("a start that fails", { concurrency: true }, () => {
-  test("a deployment whose Registry cannot open does not pass its health check, and the reason is named", async () => {
+// Each failing start takes five seconds to time out, so these tests run concurrently.
+describe("startup failures", { concurrency: true }, () => {
+  test("a deployment fails its health check with a Registry error if the Registry seed has changed", async () => {
     const seeded = (fill) => ({ CONCLAVE_REGISTRY_SEED: Buffer.alloc(32, fill).toString("base64url") });
     await withState(async (state) => {
       await withDeployment({ state, shards: 1, variables: seeded(1) }, (_, client) => client.registry.getSigner({}));
@@ -105,7 +105,7 @@ describe("a start that fails", { concurrency: true }, () => {
     });
   });
 
-  test("a configuration with a bad value serves nothing, and its key is named", async () => {
+  test("a deployment with an invalid variable fails to start, and the error names the variable", async () => {
     const variables = { CONCLAVE_KEEPALIVE_INTERVAL_MS: "soon" };
     await assert.rejects(Deployment.start({ variables }), /CONCLAVE_KEEPALIVE_INTERVAL_MS/);
   });

@@ -15,7 +15,7 @@ import { decode, encode } from "../support/wire.mjs";
 
 const SHARDS = 4;
 
-describe("eviction", () => {
+describe("Durable Object eviction", () => {
   let state;
   let runtime;
   let client;
@@ -35,7 +35,7 @@ describe("eviction", () => {
 
   const publish = async (group, text) =>
     (await client.publish.publish({ envelopes: [envelopes.groupMessage(group, text)] })).envelopeMetas[0];
-  /** Evicts all running objects and returns their number. */
+  /** Evicts the shards and the Sequencer, and returns how many of them were running. */
   const evictAll = async (webSockets) => {
     const shards = Array.from({ length: SHARDS }, (_, index) => ["ConclaveShard", `shard-${index}`]);
     let evicted = 0;
@@ -51,7 +51,7 @@ describe("eviction", () => {
   };
 
   // API-202, API-222, API-288, API-289, API-291
-  test("of every object between two publishes keeps ids, order, duplicates and the instance", async () => {
+  test("evicting objects between publishes preserves ordering, deduplication and the Router id", async () => {
     const group = envelopes.groupId();
     const stored = [];
     let boundary = 0n;
@@ -78,7 +78,7 @@ describe("eviction", () => {
   });
 
   // API-254
-  test("of a shard that keeps its sockets skips and repeats nothing on a stream", async () => {
+  test("a stream neither skips nor repeats envelopes when its shards hibernate", async () => {
     const groups = Array.from({ length: 8 }, envelopes.groupId);
     const leaving = new AbortController();
     const topics = groups.map((group) => ({ topic: envelopes.groupTopic(group) }));
@@ -106,7 +106,7 @@ describe("eviction", () => {
   });
 
   // API-222, API-254
-  test("of a shard does not disturb the publishes on an endpoint's WebSocket", async (t) => {
+  test("publishing over an endpoint's WebSocket still works after the shards hibernate", async (t) => {
     const path = "/xmtp.backend.v1.SubscriptionService/Subscribe";
     const socket = new WebSocket(url.replace("http", "ws") + path, ["conclave.calls"]);
     t.after(() => socket.close());
@@ -140,7 +140,7 @@ describe("eviction", () => {
   });
 
   // API-252, API-254
-  test("of a shard between the updates of a Subscribe stream makes it forget no topic", async () => {
+  test("a Subscribe stream keeps all its topics when shards hibernate between updates", async () => {
     const stream = await TRANSPORTS["a WebSocket"].open(url);
     assert.equal((await stream.next()).case, "started");
     const groups = [];

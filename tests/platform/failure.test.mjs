@@ -14,7 +14,7 @@ const LOST = 503;
 const DEADLINE_EXCEEDED = 4;
 const UNAVAILABLE = 14;
 
-describe("a failure on purpose", () => {
+describe("injected failures", () => {
   let deployment;
   let client;
   const fail = (path) => request(deployment.url, `/fail/${path}`, { method: "GET" });
@@ -35,7 +35,7 @@ describe("a failure on purpose", () => {
   after(() => deployment?.stop());
 
   for (const how of ["panic", "trap", "overflow", "panic-in-transaction"]) {
-    test(`${how} in a shard fails its caller, undoes the turn, and the next call is served`, async () => {
+    test(`a shard failure (${how}) fails the call and rolls back its writes, and the next call succeeds`, async () => {
       const before = await rows();
       assert.equal((await fail(`shard/${how}`)).status, LOST);
       assert.equal(await rows(), before);
@@ -44,30 +44,32 @@ describe("a failure on purpose", () => {
     });
   }
 
-  test("a panic keeps what was durable before it", async () => {
+  test("a write that was synced before a panic is not rolled back", async () => {
     const before = await rows();
     assert.equal((await fail("shard/panic-after-sync")).status, LOST);
     assert.equal(await rows(), before + 1);
   });
 
-  test("an error inside a transaction undoes it, and a refused constraint is told apart", async () => {
+  test("an error rolls back its transaction, and a constraint violation is reported distinctly", async () => {
     const before = await rows();
     assert.equal((await fail("shard/rollback")).status, OK);
     assert.equal(await rows(), before);
     assert.equal((await fail("shard/constraint")).body.toString(), "refused");
   });
 
-  test("a call in progress fails when another one panics, and does not hang", async () => {
+  test("a pending call fails instead of hanging when another call panics in the same shard", async () => {
     await fail("shard/hold");
     const waiting = fail("shard/wait");
-    // Separate connections are not ordered, so wait for the other call to arrive before the panic.
+    // Requests on separate connections can arrive in any order, so wait for the pending call to arrive before
+    // triggering the panic.
     await fail("shard/held");
     assert.equal((await fail("shard/panic")).status, LOST);
     assert.equal((await waiting).status, LOST);
   });
 
-  // No publish may come before this test: the shard goes on working after it has answered one.
-  test("a panic in the Worker is UNAVAILABLE to its caller and unnoticed by an idle shard", async () => {
+  // This test needs an idle shard, so it must run before any test that publishes. A shard keeps working after it has
+  // responded to a publish.
+  test("a panic in the Worker returns UNAVAILABLE and does not affect an idle shard", async () => {
     const before = await rows();
     const headers = { "content-type": "application/grpc-web+proto" };
     const answer = await request(deployment.url, "/fail/worker/panic", { headers, body: frame(Buffer.alloc(0)) });
@@ -78,7 +80,7 @@ describe("a failure on purpose", () => {
   });
 
   // API-202, API-224, API-289
-  test("envelopes, ids and instance survive a panic", async () => {
+  test("envelopes, sequence ids and the Router instance id survive a shard panic", async () => {
     const group = envelopes.groupId();
     const publish = async (text) =>
       (await client.publish.publish({ envelopes: [envelopes.groupMessage(group, text)] })).envelopeMetas[0];
@@ -95,7 +97,7 @@ describe("a failure on purpose", () => {
     assert.equal((await client.router.getInstance({})).routerInstanceId, routerInstanceId);
   });
 
-  test("a stream ends with UNAVAILABLE when what serves it is lost", async () => {
+  test("a stream fails with UNAVAILABLE when its shard panics", async () => {
     const topics = [{ topic: envelopes.groupTopic(envelopes.groupId()) }];
     const stream = client.subscription.subscribeStatic({ topics })[Symbol.asyncIterator]();
     assert.equal((await stream.next()).value.response.case, "started");
@@ -104,7 +106,7 @@ describe("a failure on purpose", () => {
     assert.equal((await end).code, Code.Unavailable);
   });
 
-  test("a client that goes away takes its message streams to the shards with it", async () => {
+  test("the Worker closes its socket to the shard when a subscriber disconnects", async () => {
     const open = await sockets();
     const leaving = new AbortController();
     const topics = [{ topic: envelopes.groupTopic(envelopes.groupId()) }];
@@ -117,8 +119,8 @@ describe("a failure on purpose", () => {
     await until("the message stream to be closed", async () => (await sockets()) === open);
   });
 
-  // The last test, because the late publish is still in the shard when it ends.
-  test("a call that takes longer than its caller waits is DEADLINE_EXCEEDED", async () => {
+  // This test must run last, because the shard is still processing the timed-out publish when the test ends.
+  test("a call that exceeds its grpc-timeout fails with DEADLINE_EXCEEDED", async () => {
     const body = frame(
       Buffer.from(
         encode("xmtp.backend.v1.PublishRequest", { envelopes: [envelopes.groupMessage(envelopes.groupId(), "late")] }),

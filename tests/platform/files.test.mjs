@@ -1,4 +1,5 @@
-// Uploads and downloads files in the real runtime with plain HTTP, in objects and in R2. tests/sim tests the rules.
+// Tests file uploads and downloads over plain HTTP in the real runtime, with files stored in Durable Objects and in R2.
+// tests/sim covers the protocol rules.
 
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
@@ -16,7 +17,10 @@ const variables = { ...OPERATOR, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_ALLOW_
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
 
-/** Calls `CreateUpload`. `put` sends exactly the request that it describes, by default with the announced bytes. */
+/**
+ * Calls `CreateUpload`. The returned `put` sends exactly the request that the response describes, with `bytes` as its
+ * default body.
+ */
 async function create(url, bytes) {
   const request = { contentDigest: sha256(bytes), contentLength: BigInt(bytes.length) };
   const { method, url: target, headers: listed } = await connect(url).attachment.createUpload(request);
@@ -37,7 +41,7 @@ async function assertServed(target, bytes) {
   assert.ok(bytes.equals(Buffer.from(await response.arrayBuffer())));
 }
 
-describe("files behind the gateway, in objects", () => {
+describe("files stored in Durable Objects, behind the gateway", () => {
   let deployment;
   before(async () => {
     const more = { CONCLAVE_ALLOWED_ORIGINS: "https://app.example", CONCLAVE_REQUEST_LOGGER: "true" };
@@ -49,7 +53,7 @@ describe("files behind the gateway, in objects", () => {
     Number(pattern.exec(await (await fetch(`${deployment.url}/metrics`, AS_OPERATOR)).text())?.[1]);
 
   // ATCH-001, ATCH-007, ATCH-010, ATCH-025
-  test("a script is stored, survives a crash, and is served so that no browser runs it", async () => {
+  test("an uploaded script survives a crash and is served with headers that prevent execution", async () => {
     const script = Buffer.from("<script>steal(indexedDB)</script>");
     const { attachments } = await connect(deployment.url).configuration.getConfiguration({});
     const { target, put } = await create(deployment.url, script);
@@ -73,7 +77,7 @@ describe("files behind the gateway, in objects", () => {
   });
 
   // ATCH-007
-  test("only allowed pages upload and download, and a page may send the ticket", async () => {
+  test("only allowed origins can upload and download, and the CORS preflight allows PUT", async () => {
     const bytes = randomBytes(10);
     const { target, headers } = await create(deployment.url, bytes);
     const asked = { "access-control-request-method": "PUT", "access-control-request-headers": "conclave-upload" };
@@ -89,7 +93,7 @@ describe("files behind the gateway, in objects", () => {
     assert.equal(await statusOf(fetch(target, { method: "DELETE" })), 405);
   });
 
-  test("the longest file gets through, and a download that its client leaves ends in the Worker too", async () => {
+  test("a maximum-size file round-trips, and an aborted download also ends in the Worker", async () => {
     const bytes = randomBytes(25 * MIB + 16);
     const { target, put } = await create(deployment.url, bytes);
     assert.equal(await put(), 201);
@@ -102,7 +106,7 @@ describe("files behind the gateway, in objects", () => {
   });
 });
 
-describe("files in a bucket, without the gateway", () => {
+describe("files stored in an R2 bucket, without the gateway", () => {
   const folder = temporaryFolder();
   const bytes = randomBytes(2 * MIB + 3);
   const digest = sha256(bytes).toString("hex");
@@ -124,7 +128,7 @@ describe("files in a bucket, without the gateway", () => {
   const pieces = async () => (await (await emulator.getR2Bucket("ConclaveArchive")).list()).objects.length;
 
   // ATCH-023
-  test("a wrong or unfinished body stores nothing, with or without a declared length", async () => {
+  test("a mismatched or incomplete upload creates no file, with or without a content length", async () => {
     const { target, headers, put } = await create(url, bytes);
     const chunked = (body) => new Blob([body]).stream();
     const longer = Buffer.concat([bytes, Buffer.of(0)]);
@@ -145,7 +149,7 @@ describe("files in a bucket, without the gateway", () => {
     }
   });
 
-  test("a backup takes the files to a deployment without a bucket, where the operator can delete one", async () => {
+  test("backed-up files can be restored to a deployment without a bucket, then deleted", async () => {
     const backup = `${folder.path}/backup`;
     assert.ok((await operate(url, "callers")).callers[0].bytes >= bytes.length);
     await operate(url, "backup", backup);

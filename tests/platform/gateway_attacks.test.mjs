@@ -1,4 +1,5 @@
-// Attacks the gateway and the Registry from one address, with default settings, while a client at another is served.
+// Attacks the gateway and the Registry from one IP address, with default settings, and checks that a client at another
+// address is still served.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,23 +14,23 @@ import { groupId, groupMessage } from "../support/envelopes.mjs";
 import { newKeyPair, registration } from "../support/registration.mjs";
 import { until } from "../support/until.mjs";
 
-/** The connections, and the calls, that the gateway allows one address. */
+/** The maximum number of connections, and of calls, that the gateway allows per IP address. */
 const QUOTA = 1_024;
 const skip = process.platform !== "linux" && "needs /proc and several loopback addresses";
 
-describe("an attacker at one address", { skip }, () => {
+describe("an attacker at a single IP address", { skip }, () => {
   let deployment;
   let client;
   let attackers = 0;
 
   before(async () => {
     deployment = await Deployment.start({ shards: 1 });
-    // A new connection for each call, as for a client that arrives during the attack.
+    // Open a new connection for each call, to simulate a client that arrives during the attack.
     client = connect(deployment.url, { nodeOptions: { agent: false } });
   });
   after(() => deployment?.stop());
 
-  /** Runs `check` with the attack's live counts while the attack goes on. */
+  /** Runs `check` while the attack is in progress, and passes it the attack's live counters. */
   async function during({ attack }, check) {
     const stop = new AbortController();
     const counts = {};
@@ -44,7 +45,7 @@ describe("an attacker at one address", { skip }, () => {
     [undecidedProtocol, 2_000],
     [halfSentCalls, 10_240],
   ]) {
-    test(`${module.title} get one quota and never reach the runtime`, async () => {
+    test(`${module.title} are capped at the per-address quota and never reach the runtime`, async () => {
       const filesBefore = openFiles();
       await during(module, async (counts) => {
         await until("the first refusal", () => counts.refused > 0);
@@ -55,10 +56,10 @@ describe("an attacker at one address", { skip }, () => {
     });
   }
 
-  test("registers no reserved name and only its allowance of others", async () => {
+  test("mass registration is rate limited and cannot claim reserved names", async () => {
     await during(registerNames, async (counts) => {
       await until("refusals", () => counts.refused > 20);
-      // One more name is earned every 36 seconds.
+      // The rate limit allows one more registration every 36 seconds.
       assert.ok(counts.admitted > 90 && counts.admitted <= 101, JSON.stringify(counts));
       for (const value of ["admin", "support"]) {
         assert.equal((await client.registry.lookup({ by: { case: "agentName", value } })).agentCard, undefined);

@@ -1,4 +1,5 @@
-// Tests calls whose headers travel in a head frame: in a POST that needs no preflight, and on a WebSocket.
+// Tests calls whose headers are sent in a head frame at the start of the payload, both in a POST that needs no CORS
+// preflight and on a WebSocket.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -40,8 +41,8 @@ const post = (fields, { headers, body = publish() } = {}) =>
   });
 
 /**
- * Opens a socket and sends `messages`. Collects the messages with a head frame in `answers`, and the others in
- * `frames`.
+ * Opens a WebSocket and sends `messages`. Incoming messages that start with a head frame are collected in `answers`,
+ * and the others in `frames`.
  */
 async function openSocket(t, messages, headers = {}) {
   const socket = new WebSocket(deployment.url.replace("http", "ws") + SUBSCRIBE, {
@@ -93,7 +94,7 @@ const CARRIERS = {
 };
 for (const [where, call] of Object.entries(CARRIERS)) {
   // AUTH-001
-  test(`a call ${where} is checked by its own credential, proof, deadline and instance, and is logged`, async (t) => {
+  test(`a call ${where} is logged, and its credential, proof, deadline and instance are checked`, async (t) => {
     const answer = await call(t, SIGNED_IN);
     assert.equal(decode("xmtp.backend.v1.PublishResponse", parse(answer.body).messages[0]).envelopeMetas.length, 1);
     await until("its log line", () => deployment.log.includes(answer.headers["x-request-id"]));
@@ -108,11 +109,11 @@ for (const [where, call] of Object.entries(CARRIERS)) {
   });
 }
 
-test("a socket is not compressed, although its client offers that", async (t) => {
+test("a WebSocket is not compressed even if the client offers compression", async (t) => {
   assert.equal((await openSocket(t, [head(SIGNED_IN)])).extensions, "");
 });
 
-test("both ways of calling spend one rate limit, and a refusal stops the calls on a socket", async (t) => {
+test("POST and WebSocket calls share a rate limit, and exceeding it sends `stop` on the socket", async (t) => {
   const slow = { authorization: `Bearer ${SLOW_KEY}` };
   const socket = await openSocket(t, [head(SIGNED_IN)]);
   const answers = [await socket.call(slow), await socket.call(slow), await post(slow)];
@@ -126,7 +127,7 @@ test("both ways of calling spend one rate limit, and a refusal stops the calls o
   );
 });
 
-test("a frame can neither set nor replace the origin, and cannot replace a proxy's credential", async (t) => {
+test("a head frame cannot set or override the origin, or override a proxy's credential", async (t) => {
   const allowed = { origin: "https://app.example" };
   const foreign = { origin: "https://other.example" };
   assert.equal(grpcStatus(await post({ ...SIGNED_IN, ...foreign, "cf-connecting-ip": "203.0.113.9" })), 0);
@@ -136,18 +137,18 @@ test("a frame can neither set nor replace the origin, and cannot replace a proxy
 });
 
 // API-281
-test("a long body after a head frame has the usual limit", async () => {
+test("the usual size limit applies to a body that follows a head frame", async () => {
   assert.equal(grpcStatus(await post(SIGNED_IN, { body: publish("x".repeat(500_000)) })), 0);
   assert.equal(grpcStatus(await post(SIGNED_IN, { body: frame(Buffer.alloc(6 << 20)) })), 11);
 });
 
-test("a POST with a browser's login or an oversized head frame does not run", async () => {
+test("a POST with Basic authentication, a cookie or an oversized head frame is rejected", async () => {
   assert.equal((await post(SIGNED_IN, { headers: { authorization: "Basic YTpi" } })).status, 401);
   assert.equal((await post({}, { headers: { ...SIGNED_IN, cookie: "login=yes" } })).status, 415);
   assert.equal((await post({ long: "x".repeat(20_000) }, { headers: SIGNED_IN })).status, 415);
 });
 
-test("the proof in a socket's first frame opens the agent's invitation topic", async (t) => {
+test("the agent proof in a WebSocket's first frame grants access to the invitation topic", async (t) => {
   const agent = await registerAgent(deployment.url, "alice", { headers: SIGNED_IN });
   const value = { id: 1n, adds: [{ topic: { topic: agent.invitationTopic } }] };
   const update = frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request: { case: "update", value } })));
@@ -161,7 +162,7 @@ test("the proof in a socket's first frame opens the agent's invitation topic", a
   assert.equal(await (await openSocket(t, [head(agent.headers), update])).closed(), 4016);
 });
 
-test("a socket says when its calls are used up, and ends if the client goes on", async (t) => {
+test("a WebSocket sends `stop` at its call limit and closes if the client keeps calling", async (t) => {
   const socket = await openSocket(t, [head(SIGNED_IN)]);
   const said = [];
   while (said.length < 3 + 8) said.push((await socket.call(SIGNED_IN)).headers.calls);
@@ -170,7 +171,7 @@ test("a socket says when its calls are used up, and ends if the client goes on",
   assert.equal(await socket.closed(), 4013);
 });
 
-test("a socket ends for another RPC, an oversized call, a missing head frame, or too many bytes before admission", async (t) => {
+test("a WebSocket closes on an unsupported RPC, an oversized message or a missing head frame", async (t) => {
   for (const [fields, body] of [
     [{ path: "/xmtp.backend.v1.QueryService/Query" }],
     [{}, publish("x".repeat(128 << 10))],
@@ -184,7 +185,7 @@ test("a socket ends for another RPC, an oversized call, a missing head frame, or
   assert.equal(await (await openSocket(t, [Buffer.alloc(40_000)])).closed(), 1001);
 });
 
-test("silent sockets are limited, and take nothing from a caller that is prompt", async (t) => {
+test("the number of silent WebSockets is limited, and they do not block other callers", async (t) => {
   const silent = [];
   while (silent.length < 90) silent.push(await openSocket(t, []));
   assert.equal(await silent.at(-1).closed(), 4008);

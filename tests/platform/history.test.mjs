@@ -1,5 +1,5 @@
-// Many clients at once, and a runtime that is killed again and again while they go on: what they saw must add up.
-// Histories that are wrong on purpose show that the recording reaches the checkers of tests/sim intact.
+// Runs many concurrent clients while the runtime is killed repeatedly, and checks that the history they record is
+// consistent. Deliberately corrupted histories verify that the recording reaches the checkers in tests/sim intact.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -16,12 +16,12 @@ const SHARDS = 16;
 /** The maximum number of client events between two kills. */
 const EVENTS_MAX = 80;
 
-/** The minimum activity per kill for a meaningful run. */
+/** The minimum number of events of each kind, per kill, for a run to be meaningful. */
 const ENOUGH = { publishes: 4, queries: 1, statuses: 0.3, frames: 1 };
 
-describe("a history", () => {
+describe("consistency of recorded client histories", () => {
   // API-201, API-202, API-203, API-220, API-222, API-224, API-254, API-284, API-287, API-288, API-289, API-291
-  test(`of clients whose runtime is killed ${KILLS} times loses, renumbers, reorders and tears nothing`, async () => {
+  test(`envelopes keep their ids and order, and publishes stay atomic, across ${KILLS} crashes`, async () => {
     const state = temporaryFolder();
     const deployment = await Deployment.start({ state: state.path, shards: SHARDS, variables: OPERATOR });
     const history = new History();
@@ -59,7 +59,7 @@ describe("a history", () => {
     id: BigInt(id),
     topic,
     hash: hash.padStart(2, "0"),
-    // The envelopes 2 and 3 belong to one publish.
+    // Envelopes 2 and 3 belong to the same publish, so they share a timestamp.
     serverNs: BigInt(id === 3 ? 2 : id),
     expiryNs: 0n,
     isCommitOrProposal: false,
@@ -69,7 +69,7 @@ describe("a history", () => {
     attempts: [{ invoked, returned, metas }],
   });
 
-  /** A valid history: three envelopes on two topics, with a query, a stream and a boundary. */
+  /** Returns a valid history: three envelopes on two topics, with a query, a stream and a boundary. */
   const sound = () => {
     const history = new History();
     const one = meta(1);
@@ -93,20 +93,20 @@ describe("a history", () => {
     return history;
   };
 
-  test("that is sound is accepted", () => {
+  test("the checkers accept a valid history", () => {
     assert.deepEqual(check(sound()), []);
   });
 
-  test("that the checkers cannot read is an error", () => {
+  test("check() throws on a malformed history", () => {
     const history = sound();
     delete history.queries[0].metas;
     assert.throws(() => check(history), /missing field `metas`/);
   });
 
   const broken = {
-    "one_copy: one topic holds an envelope twice": (history) => history.logs.get("aa").push(meta(9, "1")),
-    "prefix: a topic does not ascend": (history) => history.logs.get("aa").reverse(),
-    "one_copy: metadata changes": (history) => {
+    "one_copy: a topic contains the same envelope twice": (history) => history.logs.get("aa").push(meta(9, "1")),
+    "prefix: a topic's ids are not in ascending order": (history) => history.logs.get("aa").reverse(),
+    "one_copy: an envelope's metadata changes": (history) => {
       history.queries[0].metas[0] = { ...meta(1), serverNs: 7n };
     },
     "unique_ids: an envelope is renumbered": (history) => {
@@ -115,40 +115,41 @@ describe("a history", () => {
     "unique_ids: two topics share an id": (history) => {
       history.logs.set("bb", [meta(2, "3", "bb")]);
     },
-    "read_your_writes: an acknowledged envelope is gone": (history) => history.logs.get("aa").shift(),
-    "one_copy: an answer is for another envelope": (history) => {
+    "read_your_writes: an acknowledged envelope is lost": (history) => history.logs.get("aa").shift(),
+    "one_copy: a publish response describes a different envelope": (history) => {
       history.publishes[0].attempts[0].metas = [meta(2)];
     },
     "all_or_nothing: half of a publish is stored": (history) => history.logs.set("bb", []),
-    "all_or_nothing: a publish is stored at two times": (history) => {
+    "all_or_nothing: the envelopes of one publish have different timestamps": (history) => {
       history.logs.get("bb")[0] = { ...meta(3, "3", "bb"), serverNs: 3n };
     },
     "real_time_order: a later publish has a lower id": (history) => {
       history.publishes.push(published([meta(0, "0", "cc")], 20, 21));
       history.logs.set("cc", [meta(0, "0", "cc")]);
     },
-    "real_time_order: nobody sent what is stored": (history) => history.logs.set("cc", [meta(5, "5", "cc")]),
+    "real_time_order: a stored envelope was never published": (history) => history.logs.set("cc", [meta(5, "5", "cc")]),
     "prefix: a page omits an envelope in its middle": (history) => history.queries[0].metas.shift(),
-    "read_your_writes: a page ends before what was shown": (history) => history.queries[0].metas.pop(),
+    "read_your_writes: a page ends before an envelope that was already visible": (history) =>
+      history.queries[0].metas.pop(),
     "prefix: a page exceeds its limit": (history) => {
       history.queries[0].limit = 2;
     },
-    "boundary: it falls": (history) =>
+    "boundary: the boundary decreases": (history) =>
       history.statuses.push({ invoked: 10, returned: 11, boundary: 2n, lastAllocated: 3n }),
-    "boundary: it is above the last id": (history) => {
+    "boundary: the boundary exceeds the last allocated id": (history) => {
       history.statuses[0].lastAllocated = 2n;
     },
-    "boundary: something appears below it": (history) => {
+    "boundary: a new envelope appears below the boundary": (history) => {
       history.statuses[0].returned = 2;
     },
-    "boundary: a page hides what lies below it": (history) => history.queries[0].metas.pop(),
+    "boundary: a page omits an envelope below the boundary": (history) => history.queries[0].metas.pop(),
     "streams: a stream skips an envelope": (history) => history.streams[0].frames[0].metas.shift(),
     "streams: a stream repeats an envelope": (history) =>
       history.streams[0].frames.push({ moment: 10, metas: [meta(2)] }),
     "streams: a stream is out of order": (history) => history.streams[0].frames[0].metas.reverse(),
   };
   for (const [what, breaks] of Object.entries(broken)) {
-    test(`that is broken is refused: ${what}`, () => {
+    test(`the checkers reject an invalid history: ${what}`, () => {
       const history = sound();
       breaks(history);
       const [checker] = what.split(":");

@@ -1,5 +1,5 @@
-// What `conclave init` prints while npm works. A script plays npm; tests/release/quick_start.test.mjs runs the real
-// one.
+// Tests the output of `conclave init` while npm is running. A shell script stands in for npm here, and
+// tests/release/quick_start.test.mjs runs the real npm.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -10,14 +10,16 @@ import { temporaryFolder } from "../support/deployment.mjs";
 import { Child } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 
-/** Logs two downloads if it is asked to, and fails when the test lets it. */
+/**
+ * A fake npm that logs two downloads if HTTP logging is enabled, waits for the test to write to `gate`, and then fails.
+ */
 const NPM = `#!/bin/sh
 case "$*" in *loglevel=http*) printf 'npm http fetch GET 200 a\\nnpm warn deprecated b\\nnpm http cache c\\n' >&2 ;; esac
 read word < gate
 echo 'npm error code ENOSPC' >&2
 exit 1`;
 
-test("a slow install shows its progress, and then npm's error", async (t) => {
+test("install() shows progress during a slow install, and prints npm's error if it fails", async (t) => {
   const folder = temporaryFolder();
   t.after(folder.remove);
   fs.writeFileSync(path.join(folder.path, "npm"), NPM, { mode: 0o755 });

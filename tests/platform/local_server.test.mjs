@@ -1,5 +1,5 @@
-// Tests the local server as a checkout runs it, and `cargo xtask dev` around it. tests/release tests it as users run
-// it.
+// Tests the local server as it runs from a checkout, and `cargo xtask dev`, which wraps it. tests/release covers the
+// packaged server that users run.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -52,8 +52,8 @@ describe("the local server", () => {
   const runtimeOf = (server) =>
     childProcesses(server.process.pid).find(({ command }) => command.includes("workerd")).pid;
 
-  // Every process of the server shares its standard error, so `kill` resolves only when all of them have ended.
-  test("xtask serves native gRPC after one line of output, and SIGTERM leaves nothing behind", async () => {
+  // All of the server's processes share its standard error, so `kill` resolves only after they have all exited.
+  test("`xtask dev` prints one ready line, serves native gRPC, and cleans up on SIGTERM", async () => {
     const dev = xtaskDev("--fresh", "--port=0");
     const baseUrl = await waitUntilReady(dev);
     const SERVING = 1;
@@ -67,7 +67,7 @@ describe("the local server", () => {
     ["xtask", xtaskDev],
     ["the server", serve],
   ]) {
-    test(`no process outlives ${name} after SIGKILL, and the next start gets the port and the state`, async () => {
+    test(`killing ${name} with SIGKILL leaves no process behind, and frees the port and state folder`, async () => {
       const first = startWith("--port=0", `--state=${file("state")}`);
       const url = await waitUntilReady(first);
       const instance = await instanceAt(url);
@@ -78,7 +78,7 @@ describe("the local server", () => {
     });
   }
 
-  test("xtask fails with advice when the port or the state is in use", async () => {
+  test("`xtask dev` fails with a hint if the port or the state folder is in use", async () => {
     const { port } = new URL(await waitUntilReady(serve(`--state=${file("state")}`)));
     const onPort = xtaskDev("--fresh", `--port=${port}`);
     const onState = xtaskDev(`--state=${file("state")}`, "--port=0");
@@ -86,7 +86,7 @@ describe("the local server", () => {
     assert.match(await waitForExit(onState, 1), /is using the data in .*--fresh/);
   });
 
-  test("a killed server's record does not lock the state when another process has its id", {
+  test("a stale process record does not lock the state folder when its PID has been reused", {
     skip: process.platform !== "linux",
   }, async () => {
     fs.mkdirSync(file("state/processes"), { recursive: true });
@@ -94,17 +94,18 @@ describe("the local server", () => {
     await waitUntilReady(serve(`--state=${file("state")}`));
   });
 
-  test("a connection waits while there is no runtime", async (context) => {
+  test("a connection waits for the runtime to restart instead of failing", async (context) => {
     const deployment = await Deployment.start({ shards: 1, direct: true });
     context.after(() => deployment.stop());
-    // The second death in a row is followed by a pause, in which only the server holds the socket.
+    // A second consecutive crash delays the runtime's restart. During that delay, only the server keeps the listening
+    // socket open.
     await deployment.killRuntime();
     process.kill(deployment.runtimes()[0].pid, "SIGKILL");
     await until("the second death", () => deployment.log.match(/the runtime died/g).length === 2);
     assert.ok(await isServing(deployment.url));
   });
 
-  test("only a new build of the Worker replaces the runtime, and a missing one is reported", async () => {
+  test("the runtime restarts only when the Worker build changes, and a missing build is reported", async () => {
     const build = () => fs.cpSync(path.join(root, "target/worker"), file("worker"), { recursive: true });
     build();
     const server = serve(`--worker=${file("worker")}`);
@@ -126,18 +127,18 @@ describe("the local server", () => {
     assert.doesNotMatch(server.stderr, /died/);
   });
 
-  test("a Worker that cannot start ends the server", async () => {
+  test("the server exits if the Worker repeatedly fails to start", async () => {
     fs.mkdirSync(file("worker"));
     fs.writeFileSync(file("worker/entry.js"), "not JavaScript");
     assert.match(await waitForExit(serve(`--worker=${file("worker")}`), 1), /died 3 times during startup/);
   });
 
-  test("the first restart is immediate, and the pause after many deaths is bounded", () => {
+  test("backoffMs() is zero for the first restart and is capped after many crashes", () => {
     assert.deepEqual([1, 2, 3, 50, 5_000].map(backoffMs), [0, 200, 400, 2_000, 2_000]);
   });
 });
 
-describe("workerd's configuration", () => {
+describe("the generated workerd configuration", () => {
   const WRANGLER_FILE = `
     name = "conclave"
     main = "built/entry.js"
@@ -160,7 +161,7 @@ describe("workerd's configuration", () => {
     return readWranglerFile(file("wrangler.toml"));
   }
 
-  test("has the modules, objects, variables and assets of wrangler.toml, with its values escaped", () => {
+  test("the workerd config has wrangler.toml's modules, objects, assets and escaped variables", () => {
     fs.mkdirSync(file("built"));
     for (const name of ["a.wasm", "entry.js", "notes.txt"]) fs.writeFileSync(file(`built/${name}`), name);
     const config = read(WRANGLER_FILE);
@@ -183,7 +184,7 @@ describe("workerd's configuration", () => {
     assert.ok(!text.includes("replaced"), text);
   });
 
-  test("is refused, by the key's name, if the Worker would behave differently on Cloudflare", () => {
+  test("readWranglerFile() rejects unsupported or missing settings and names the key", () => {
     for (const [part, replacement, key] of [
       ["workers_dev = true", "kv_namespaces = []", /`kv_namespaces`/],
       ['compatibility_date = "2026-11-01"', "", /`compatibility_date` is missing/],
@@ -197,7 +198,7 @@ describe("workerd's configuration", () => {
   });
 });
 
-test("a backend that recovers just after its last health check counts as serving", async (t) => {
+test("waitUntilServing() succeeds if the backend recovers just after the last health check", async (t) => {
   t.mock.timers.enable({ apis: ["Date"] });
   let hasRecovered = false;
   const backend = http.createServer(({ url }, response) => {

@@ -1,4 +1,5 @@
-// Measures memory in the runtime, with the default memory settings. Here the Worker and all shards share one isolate.
+// Measures memory usage in the runtime with the default memory settings. In these tests, the Worker and all shards
+// share one isolate.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -17,7 +18,7 @@ import { until } from "../support/until.mjs";
 
 const MB = 1_000_000;
 
-/** The rate of bytes would stop an attacker before its memory does. */
+/** Disables the transfer rate limit, which would otherwise stop an attacker before the memory limit does. */
 const ANY_RATE = { CONCLAVE_RATE_TRANSFER: "unlimited" };
 
 async function start(t, options) {
@@ -26,10 +27,10 @@ async function start(t, options) {
   return deployment;
 }
 
-/** The most memory that WebAssembly has needed so far. */
+/** Returns the peak size of WebAssembly memory so far, in bytes. */
 const wasmBytes = async (url) => Number((await request(url, "/fail/shard/memory", { method: "GET" })).body);
 
-test("a caller with many large and stalled calls gets its quota, and the largest calls of another are served", async (t) => {
+test("a caller with many large stalled calls is held to its memory quota while others are served", async (t) => {
   const { url } = await start(t, { variables: ANY_RATE });
   const group = envelopes.groupId();
   const large = envelopes.groupMessageOfSize(1_040_000, group);
@@ -50,7 +51,7 @@ test("a caller with many large and stalled calls gets its quota, and the largest
   );
 });
 
-test("the isolate stays under 128 MB while four callers take all the memory they can", async (t) => {
+test("the isolate stays under 128 MB while four callers use as much memory as they can", async (t) => {
   const variables = {
     ...ANY_RATE,
     CONCLAVE_IDENTIFIER: "memory",
@@ -71,7 +72,7 @@ test("the isolate stays under 128 MB while four callers take all the memory they
   assert.ok(javascript + wasm < 128 * MB);
 });
 
-describe("requests that stop halfway", () => {
+describe("stalled requests", () => {
   const KEY = "k".repeat(32);
   const HALF = frame(Buffer.alloc(4 * MB)).subarray(0, 3.9 * MB);
   const large = envelopes.groupMessageOfSize(MB);
@@ -89,7 +90,10 @@ describe("requests that stop halfway", () => {
     headers: { ...headers, "cf-connecting-ip": `192.0.2.${host}` },
   });
 
-  /** Sends half a frame on a stream of each caller. The result tells whether one has ended for lack of memory. */
+  /**
+   * Opens a stream for each caller and sends an incomplete frame on it. Returns a function that reports whether any of
+   * the streams has been evicted for lack of memory.
+   */
   async function stall(t, callers) {
     const streams = [];
     for (const { url, headers } of callers) {
@@ -99,15 +103,15 @@ describe("requests that stop halfway", () => {
       streams.push(stream);
     }
     return () => {
-      // An evicted stream ends at its next byte.
+      // An evicted stream ends when it receives its next byte.
       for (const stream of streams) stream.sendFrame(Buffer.alloc(1));
       return streams.some(({ ended }) => ended?.status === Code.ResourceExhausted);
     };
   }
 
   /**
-   * Publishes until `isEvicted`, because an early publish can overtake the stalled bytes. Resolves with the distinct
-   * outcomes.
+   * Publishes repeatedly until `isEvicted` returns true, because an early publish can overtake the stalled bytes.
+   * Resolves with the distinct outcomes of the publishes.
    */
   async function publishUntil(what, caller, isEvicted) {
     const outcomes = new Set();
@@ -118,7 +122,7 @@ describe("requests that stop halfway", () => {
     return [...outcomes];
   }
 
-  test("in a body give way to their caller's next uploads, which then finish after each other", async (t) => {
+  test("a stalled request body is evicted so that the same caller's later publishes succeed", async (t) => {
     const upload = startRequest({ ...from(1), cut: t.signal }, PUBLISH, 4 * MB);
     const answered = once(upload, "response");
     await new Promise((resolve) => upload.write(HALF, resolve));
@@ -129,12 +133,12 @@ describe("requests that stop halfway", () => {
     assert.deepEqual(outcomes, ["ok", "ok", "ok"]);
   });
 
-  test("in a stream's frame give way too", async (t) => {
+  test("a stream with a half-sent frame is evicted so that the same caller can publish", async (t) => {
     const hasEnded = await stall(t, [from(2), from(2)]);
     assert.deepEqual(await publishUntil("a stream to be evicted", from(2), hasEnded), ["ok"]);
   });
 
-  test("without a credential get half of the memory, from any number of addresses", async (t) => {
+  test("stalled callers without a credential cannot use all memory, even from many addresses", async (t) => {
     const { headers } = await registerAgent(deployment.url, "guest", from(3));
     const guests = Array.from({ length: 7 }, (_, number) => from(10 + number, headers));
     await until("a guest to lose its stream", await stall(t, guests));
@@ -142,7 +146,7 @@ describe("requests that stop halfway", () => {
   });
 });
 
-test("a topic of a stream takes less than 100 bytes, in the session and the shard together", async (t) => {
+test("each subscribed topic uses under 100 bytes across the session and the shard", async (t) => {
   const TOPICS = 5_000;
   const WARM_STREAMS = 4;
   const STREAMS = 32;
@@ -159,14 +163,14 @@ test("a topic of a stream takes less than 100 bytes, in the session and the shar
     }
     return wasmBytes(url);
   };
-  // The first streams also allocate the memory in which updates are decoded.
+  // Warm up first, because the first streams also allocate the memory used to decode updates.
   const before = await open(WARM_STREAMS);
   const bytes = ((await open(STREAMS)) - before) / (STREAMS * TOPICS);
   t.diagnostic(`${bytes} bytes a topic`);
   assert.ok(bytes > 17 && bytes < 100, `${bytes} bytes a topic`);
 });
 
-test("each RPC has its own limit, and a body far over it is refused before it is sent", async (t) => {
+test("each RPC has its own size limit, and a far larger body is rejected before it is sent", async (t) => {
   const { url } = await start(t, { direct: true });
   for (const [path, limit] of [
     ["/grpc.health.v1.Health/Check", 64],

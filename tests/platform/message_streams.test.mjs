@@ -1,4 +1,4 @@
-// Tests the Worker's end of a message stream against a fake object.
+// Tests the Worker's end of a message stream against a fake Durable Object.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { PendingConnection } from "../../edge/js/outgoing_connections.js";
 
 const LONG_MS = 3_600_000;
 
-/** A fake object that accepts a message stream when the test calls `open`. */
+/** A fake Durable Object that accepts a message stream when the test calls `open`. */
 class Opened extends EventTarget {
   closedWith = [];
   #answer = Promise.withResolvers();
@@ -15,7 +15,7 @@ class Opened extends EventTarget {
     return { fetch: () => this.#answer.promise };
   }
 
-  /** Accepts the stream and lets the waiting code run. */
+  /** Accepts the stream, then yields to the event loop so that the code awaiting it can run. */
   async open() {
     this.#answer.resolve({ status: 101, webSocket: this });
     await new Promise(setImmediate);
@@ -28,7 +28,7 @@ class Opened extends EventTarget {
   }
 }
 
-test("a stream that opens after it was given up is closed", async () => {
+test("PendingConnection closes a stream that opens after giveUp()", async () => {
   const object = new Opened();
   const connecting = new PendingConnection(object, "shard-0", LONG_MS);
   connecting.giveUp();
@@ -36,7 +36,7 @@ test("a stream that opens after it was given up is closed", async () => {
   assert.deepEqual(object.closedWith, [1000]);
 });
 
-test("a stream that opened and was not taken is closed", async () => {
+test("giveUp() closes a stream that has opened but has not been taken", async () => {
   const object = new Opened();
   const connecting = new PendingConnection(object, "shard-0", LONG_MS);
   await object.open();
@@ -44,7 +44,7 @@ test("a stream that opened and was not taken is closed", async () => {
   assert.deepEqual(object.closedWith, [1000]);
 });
 
-test("a stream that opens after its deadline is closed once nobody waits for it", async () => {
+test("PendingConnection closes a stream that opens after the deadline and giveUp()", async () => {
   const object = new Opened();
   const connecting = new PendingConnection(object, "shard-0", 1);
   assert.equal(await connecting.opened, undefined);
@@ -53,7 +53,7 @@ test("a stream that opens after its deadline is closed once nobody waits for it"
   assert.deepEqual(object.closedWith, [1000]);
 });
 
-test("a stream that is taken stays open", async () => {
+test("a stream stays open after take()", async () => {
   const object = new Opened();
   const connecting = new PendingConnection(object, "shard-0", LONG_MS);
   await object.open();

@@ -12,7 +12,10 @@ import { OPERATOR } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
 
 const API_KEY = "an-api-key-of-32-bytes-and-more-than-that";
-/** The words of PromQL that the files use, and the metric and label that Prometheus itself adds. */
+/**
+ * The PromQL keywords and functions that the monitoring files use, plus the metric and labels that Prometheus itself
+ * adds.
+ */
 const OF_PROMETHEUS = [
   "and",
   "by",
@@ -36,7 +39,7 @@ describe("the monitoring files", () => {
   let exposed;
   let issuer;
 
-  // A family appears after its first event, so cause one of each.
+  // A metric family is exposed only after its first event, so trigger one event of each kind.
   before(async () => {
     issuer = await KeySetServer.start([await keyPair("a-kid", "ES256")]);
     deployment = await Deployment.start({
@@ -82,9 +85,13 @@ describe("the monitoring files", () => {
     issuer?.stop();
   });
 
-  /** Asserts that every word of an expression is PromQL, an exposed metric, or a label of one of its metrics. */
+  /**
+   * Asserts that every identifier in `expression` is part of PromQL, an exposed metric, or a label of one of the
+   * metrics in the expression.
+   */
   function assertExposed(expression) {
-    // Prometheus reads the brackets after these words as a list of labels, and does not start if they contain more.
+    // Prometheus parses the parentheses after these keywords as a list of labels, and fails to start if they contain
+    // anything else.
     assert.doesNotMatch(expression, /\b(by|on|group_left) *\([\w, ]*[^\w, )]/);
     const words = expression.replaceAll(/"[^"]*"|\[[^\]]*\]/g, "").match(/[a-z_]\w*/gi);
     const samples = exposed.split("\n").filter((line) => words.includes(/^\w+/.exec(line)?.[0]));
@@ -97,7 +104,7 @@ describe("the monitoring files", () => {
   }
 
   // OPS-016, OPS-017
-  test("every alert uses exposed metrics and labels, and the docs explain it", () => {
+  test("every alert is documented and uses only exposed metrics and labels", () => {
     const rules = read("alerts.yml").split("- alert: ").slice(1);
     assert.ok(rules.length > 0);
     for (const rule of rules) {
@@ -108,7 +115,7 @@ describe("the monitoring files", () => {
   });
 
   // OPS-017
-  test("one cached report of a short pause or a restart raises no alert", () => {
+  test("the shard paused and shard down alerts wait longer than shard reports are cached", () => {
     const [, cachedMinutes] = /REPORTS_LIFETIME_MS: u64 = (\d+) \* 60 \* 1_000;/.exec(
       read("../../../edge/src/metrics.rs"),
     );
@@ -119,14 +126,14 @@ describe("the monitoring files", () => {
   });
 
   // OPS-016, OPS-017
-  test("every panel of the dashboard uses exposed metrics and labels", () => {
+  test("every dashboard panel uses only exposed metrics and labels", () => {
     const targets = JSON.parse(read("dashboard.json")).panels.flatMap((panel) => panel.targets);
     assert.ok(targets.length > 0);
     for (const { expr, legendFormat } of targets) assertExposed(`${expr} ${legendFormat.match(/{{.*?}}/g) ?? ""}`);
   });
 
   // OPS-016
-  test("the events are counted under their published labels, and each shard has a size", () => {
+  test("metrics count events under the documented labels and report each shard's size", () => {
     for (const line of [
       'xmtp_publish_rejections_total{reason="REASON_MALFORMED_PAYLOAD"} 1',
       'xmtp_scw_verifications_total{result="error"} 1',

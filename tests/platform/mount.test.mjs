@@ -1,5 +1,5 @@
-// Which requests `routeConclave` takes, and what `authenticate` sees. tests/release/own_worker.test.mjs runs it in
-// workerd.
+// Tests which requests `routeConclave` handles and what `authenticate` receives. tests/release/own_worker.test.mjs runs
+// the same code in workerd.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import * as wire from "../support/wire.mjs";
 
 const ORIGIN = "https://app.example";
 
-test("every path of the backend is routed without its prefix, and no other path", () => {
+test("route() strips the prefix from backend paths and ignores all other paths", () => {
   const services = Object.values(wire).filter((value) => value?.kind === "service");
   assert.notEqual(services.length, 0);
   const rpcs = services.flatMap(({ typeName, methods }) => methods.map(({ name }) => `/${typeName}/${name}`));
@@ -28,19 +28,19 @@ test("every path of the backend is routed without its prefix, and no other path"
     assert.equal(new BackendMount({}).route(ORIGIN + path), undefined, path);
 });
 
-test("a wrong or misspelt option is an error", () => {
+test("BackendMount throws a TypeError for an invalid or misspelt option", () => {
   for (const options of [{ prefix: "conclave" }, { prefix: "/a b" }, { authenticate: {} }, { authenticat() {} }])
     assert.throws(() => new BackendMount(options), { name: "TypeError", message: new RegExp(Object.keys(options)[0]) });
 });
 
-test("a user id with a lone surrogate is refused, and any other id passes unchanged", async () => {
+test("a user id with a lone surrogate is rejected, and well-formed ids pass unchanged", async () => {
   const loginAs = (user) =>
     new BackendMount({ authenticate: () => ({ user }) }).authenticatorFor(new Request(ORIGIN))();
   for (const user of ["dana\ud800", "dana\ud801", "\udc00dana"]) await assert.rejects(loginAs(user), /lone surrogate/);
   for (const user of ["dana\ufffd", "dana\u{10000}"]) assert.equal((await loginAs(user)).user, user);
 });
 
-test("authenticate sees the address, the cookie and each call's own credential, but no body", async () => {
+test("authenticate() receives the URL, the cookie and each call's credential, but no body", async () => {
   const seen = [];
   const authenticate = ({ url, headers, body }) =>
     void seen.push([url, headers.get("cookie"), headers.get("authorization"), body]);

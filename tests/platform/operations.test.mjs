@@ -21,7 +21,7 @@ const STATIC = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
 
 const bearer = (token) => ({ authorization: `Bearer ${token}` });
 
-describe("a deployment that is watched", () => {
+describe("a deployment with logging and metrics enabled", () => {
   let issuer;
   let pair;
   let deployment;
@@ -34,7 +34,7 @@ describe("a deployment that is watched", () => {
       shards: 2,
       variables: {
         CONCLAVE_IDENTIFIER: "a-watched-deployment",
-        // A client that went away is noticed when something is sent to it.
+        // The server only notices that a client has disconnected when it sends something, so send keepalives often.
         CONCLAVE_KEEPALIVE_INTERVAL_MS: "500",
         CONCLAVE_AUTH_ENABLED: "true",
         CONCLAVE_AUTH_API_KEY_app: API_KEY,
@@ -76,7 +76,7 @@ describe("a deployment that is watched", () => {
   }
 
   // OPS-011
-  test("every response to a call names a fresh request id, whatever the caller sends", async () => {
+  test("every response has a fresh request id, even if the caller supplies its own", async () => {
     const own = "00000000-0000-4000-8000-000000000000";
     const headers = {
       ...bearer(API_KEY),
@@ -100,7 +100,7 @@ describe("a deployment that is watched", () => {
   });
 
   // OPS-012, OPS-013, OPS-018, AUTH-028
-  test("a call leaves one line with its id, its route, its code, its sizes and its trace", async () => {
+  test("a call logs one line with its request id, method, status code, sizes and trace id", async () => {
     const message = { queries: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] };
     const headers = {
       ...bearer(API_KEY),
@@ -126,7 +126,7 @@ describe("a deployment that is watched", () => {
   });
 
   // AUTH-027
-  test("a refused credential leaves its reason and nothing of itself", async () => {
+  test("a rejected credential is logged with the reason but without the credential itself", async () => {
     const headers = { ...bearer("a-guess-at-a-key"), "content-type": "application/grpc-web+proto" };
     const rejected = await request(deployment.url, QUERY, { headers, body: frame(Buffer.alloc(0)) });
     const id = rejected.headers["x-request-id"];
@@ -139,7 +139,7 @@ describe("a deployment that is watched", () => {
     assert.equal((await lineOf(id)).grpc_code, "Unauthenticated");
   });
 
-  test("a stream leaves its line when it is over, not before", async () => {
+  test("a stream is logged only when it ends", async () => {
     const controller = new AbortController();
     let id;
     const stream = client.subscription
@@ -166,7 +166,7 @@ describe("a deployment that is watched", () => {
   });
 
   // OPS-014, AUTH-027
-  test("nothing a caller sent stands in the log", async () => {
+  test("the log contains no message content, topics, tokens or other private request data", async () => {
     const group = envelopes.groupId();
     const key = envelopes.installationKey();
     const text = "words-nobody-else-may-read";
@@ -226,7 +226,7 @@ describe("a deployment that is watched", () => {
   });
 
   // OPS-016, OPS-017
-  test("the counters are read with the operator's tokens alone", async () => {
+  test("/metrics reports the counters to the operator and rejects callers' credentials", async () => {
     const read = (headers, method = "GET") => request(deployment.url, "/metrics", { method, headers });
     const token = await sign(pair, { exp: now() + 300 });
     for (const headers of [
@@ -273,14 +273,14 @@ describe("a deployment that is watched", () => {
     assert.deepEqual(unknown, [], "a caller makes no labels");
   });
 
-  test("the metrics token reads the metrics and allows nothing else", async () => {
+  test("the metrics token grants access to /metrics but not to operator calls", async () => {
     const headers = bearer(METRICS_TOKEN);
     assert.equal((await request(deployment.url, "/metrics", { method: "GET", headers })).status, 200);
     assert.equal((await request(deployment.url, "/operator/status", { headers })).status, 401);
     assert.equal((await expectFailure(() => client.operator.getStatus({}, { headers }))).code, Code.Unauthenticated);
   });
 
-  test("only the operator may ask for the status", async () => {
+  test("GetStatus accepts the operator token and rejects an API key", async () => {
     const rejected = await expectFailure(() => client.operator.getStatus({}, { headers: bearer(API_KEY) }));
     assert.equal(rejected.code, Code.PermissionDenied);
     const status = await client.operator.getStatus({}, { headers: bearer(OPERATOR_TOKEN) });
@@ -288,7 +288,7 @@ describe("a deployment that is watched", () => {
   });
 });
 
-test("a deployment without an operator has no counters and no commands and, if it is told so, writes no lines", async () => {
+test("metrics and commands are off without an operator token, and request logging can be disabled", async () => {
   const deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_REQUEST_LOGGER: "false" } });
   try {
     for (const headers of [{}, bearer(OPERATOR_TOKEN)]) {
@@ -304,7 +304,7 @@ test("a deployment without an operator has no counters and no commands and, if i
   }
 });
 
-test("storage that was put back keeps its envelopes under a new router instance", async () => {
+test("setting CONCLAVE_RESTORED changes the router instance once and keeps the envelopes", async () => {
   const state = temporaryFolder();
   const group = envelopes.groupId();
   const topic = envelopes.groupTopic(group);

@@ -1,4 +1,4 @@
-// Tests the operator's command line against a deployment. `backup.test.mjs` tests backup and restore.
+// Tests the operator CLI against a running deployment. `backup.test.mjs` covers backup and restore.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -15,7 +15,7 @@ import { until } from "../support/until.mjs";
 
 const KEYS = { app: "an-api-key-of-32-bytes-and-more-than-that", other: "another-api-key-of-32-bytes-and-more" };
 
-describe("the operator's commands", () => {
+describe("the operator commands", () => {
   let deployment;
   let url;
 
@@ -43,7 +43,7 @@ describe("the operator's commands", () => {
   });
   after(() => deployment?.stop());
 
-  test("status shows the health and the settings, but no secret", async (context) => {
+  test("`status` shows health and settings without revealing secrets", async (context) => {
     const { stdout } = await runOperator(url, ["status"]);
     assert.match(stdout, /^Health check +passes$/m);
     assert.match(stdout, /^Sequencer epoch +\d/m);
@@ -66,7 +66,7 @@ describe("the operator's commands", () => {
     assert.doesNotMatch(String(settings), /s3cret/);
   });
 
-  test("no other credential is accepted", async () => {
+  test("operator commands reject a missing token or an API key", async () => {
     assert.equal((await fetch(`${url}/operator/status`, { method: "POST" })).status, 401);
     assert.match(
       (await runOperator(url, ["status"], { CONCLAVE_OPERATOR_TOKEN: KEYS.app })).stderr,
@@ -74,7 +74,7 @@ describe("the operator's commands", () => {
     );
   });
 
-  test("they warn of a half full shard, find the caller and the topic, and free the space", async () => {
+  test("operator commands report a half-full shard, find the caller and topic, and free the space", async () => {
     const large = groupId();
     const small = groupId();
     await publish("other", small, 3, 10);
@@ -107,7 +107,7 @@ describe("the operator's commands", () => {
     assert.ok(!deployment.log.includes(hexOf(large)));
   });
 
-  test("a suspended caller is refused, also after a restart, until it is resumed", async () => {
+  test("a suspended caller is rejected until it is resumed, even across a restart", async () => {
     assert.deepEqual(await operate(url, "suspend-caller", "api_key:other"), { changed: true });
     assert.deepEqual(await operate(url, "suspend-caller", "api_key:other"), { changed: false });
     assert.equal((await expectFailure(() => query(as("other")))).code, Code.PermissionDenied);
@@ -119,7 +119,7 @@ describe("the operator's commands", () => {
     await query(as("other"));
   });
 
-  test("a token registers a reserved name, whose agent is refused while the name is suspended", async () => {
+  test("an admission token registers a reserved name, and suspending the name blocks its agent", async () => {
     await assert.rejects(registerAgent(url, "admin", as("app")));
     const admissionToken = (await runOperator(url, ["admission-token", "agent:admin"])).stdout.trim();
     const { headers } = await registerAgent(url, "admin", { ...as("app"), admissionToken });
@@ -129,7 +129,7 @@ describe("the operator's commands", () => {
     await query(as("app", headers));
   });
 
-  test("after a rotation, new cards have the new key and old cards still work", async () => {
+  test("after `rotate-key`, new agent cards are signed with the new key and old ones still work", async () => {
     const earlier = await registerAgent(url, "earlier", as("app"));
     const { key } = await operate(url, "rotate-key", "--now");
     const later = await registerAgent(url, "later", as("app"));
@@ -141,7 +141,7 @@ describe("the operator's commands", () => {
     for (const { headers } of [earlier, later]) await query(as("app", headers));
   });
 
-  test("a mistake gets a readable error and an exit code", async () => {
+  test("an invalid command line fails with a readable error and the right exit code", async () => {
     for (const [words, code, error] of [
       [["stats"], 2, /unknown command "stats"/],
       [["backup"], 2, /takes one PLACE/],
@@ -162,7 +162,7 @@ describe("the operator's commands", () => {
   });
 });
 
-test("the help and the guide list every command", async () => {
+test("`--help` and the operations guide list every command", async () => {
   const { code, stdout: help, stderr } = await runOperator("", ["--help"]);
   assert.equal(code, 0, stderr);
   const docs = fs.readFileSync(path.join(root, "docs/operations.md"), "utf8");
@@ -170,7 +170,7 @@ test("the help and the guide list every command", async () => {
     assert.ok(help.includes(`\n  ${name} `) && docs.includes(`\`${name}`), name);
 });
 
-test("the status shows a boundary that no object could tell as unknown, not as zero", async () => {
+test("`status` shows an unavailable closed boundary as unknown rather than zero", async () => {
   const report = async (closedBoundary) => {
     const deployment = { call: async () => ({ error: null, objects: [], settings: [], closedBoundary }) };
     return (await COMMANDS.status.run({ deployment })).text;

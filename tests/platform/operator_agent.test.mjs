@@ -1,5 +1,5 @@
-// What the operator's commands do when an agent or a backup's files are not in order. A stand-in plays the agent's
-// route, in front of a real backend. `release/drill.test.mjs` runs the same commands with a real agent.
+// Tests how the operator commands handle a failing agent or an invalid backup. A fake server provides the agent's
+// operator route in front of a real backend. `release/drill.test.mjs` runs the same commands with a real agent.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -21,18 +21,18 @@ const health = (...codes) => [
   { name: "desk", problems: codes.map((code) => ({ code, message: "no\x1b[2J\u202e" })) },
 ];
 
-describe("the commands that call the agent", () => {
+describe("operator commands that call the agent", () => {
   const folder = temporaryFolder();
   const whole = path.join(folder.path, "whole");
-  /** The last part of each call's path. */
+  /** The last path segment of each request that the fake app has received. */
   let calls;
-  /** Returns the status and the body of the answer at the agent's route. */
+  /** Returns the status and body with which the agent's route responds. */
   let onRoute;
   let deployment, url;
 
   const run = (...words) => runOperator(url, [...words, "--yes"]);
 
-  // As in an app, the backend is at /conclave. The commands get only the origin.
+  // The backend is mounted at /conclave, as it is in a real app. The commands are given only the origin.
   const app = http.createServer(async (request, response) => {
     const { pathname } = new URL(request.url, url);
     calls.push(path.basename(pathname));
@@ -62,13 +62,13 @@ describe("the commands that call the agent", () => {
     folder.remove();
   });
 
-  test("a restore opens the agent only after the backend serves, and says what no backup has", async () => {
+  test("`restore` checks the agent only after it finishes, and lists what backups do not include", async () => {
     const { code, stdout } = await run("restore", whole);
     assert.deepEqual([code, calls.slice(calls.indexOf("health") - 1)], [0, ["restore-finish", "health"]]);
     assert.match(stdout, /Not in the backup: agents' keys.*your app's own rows/);
   });
 
-  test("a failing agent stops no backup or restore, and the JSON has the reason for the exit code 3", async () => {
+  test("`backup` and `restore` finish despite a failing agent, and exit 3 with a JSON warning", async () => {
     const place = path.join(folder.path, "failing");
     onRoute = () => health("name-taken");
     for (const command of ["backup", "restore"]) {
@@ -78,7 +78,7 @@ describe("the commands that call the agent", () => {
     }
   });
 
-  test("a passing problem or a refusal is a warning that asks for no successor, and cannot rewrite the terminal", async () => {
+  test("`status` prints no control characters or advice to replace the agent after a transient failure", async () => {
     for (const answer of [
       health("network-unavailable"),
       rejection(400, "invalid-options"),
@@ -91,19 +91,19 @@ describe("the commands that call the agent", () => {
     }
   });
 
-  test("an agent that the call does not get through to is unreachable, and is not called broken", async () => {
+  test("an agent whose route returns 401 or 503 is reported as unreachable, not as broken", async () => {
     onRoute = () => rejection(401, "unauthenticated");
     const { stdout } = await run("status");
     assert.match(stdout, /^Agent +could not be reached$[^]*^warning: your agent could not be reached: /m);
     assert.doesNotMatch(stdout, /not working/);
 
-    // The command would retry an outage for 15 seconds, so this uses a route that does not retry.
+    // The command would retry a 503 for 15 seconds, so use a client that does not retry instead.
     onRoute = () => [503];
     const health = await checkAgent(new AgentRouteClient(url, "a-token"));
     assert.match(agentWarnings(health).join(), /^your agent could not be reached: .*HTTP 503/);
   });
 
-  test("an app that turns away every unknown path passes `status`, `backup` and `restore`", async () => {
+  test("`status`, `backup` and `restore` succeed if the app rejects or redirects unknown paths", async () => {
     for (const status of [302, 401, 403]) {
       onRoute = () => [status];
       const { code, stdout } = await run("status");
@@ -113,7 +113,7 @@ describe("the commands that call the agent", () => {
     for (const command of ["backup", "restore"]) await operate(url, command, path.join(folder.path, "behind-a-login"));
   });
 
-  test("erase-user leaves the agent out only if the route is missing, or if the operator says so", async () => {
+  test("`erase-user` skips the agent only if its route is missing or `--backend-only` is set", async () => {
     onRoute = () => [403];
     assert.match((await run("erase-user", "dana")).stderr, /HTTP 403.*\nNothing was changed.*--backend-only/);
     assert.ok(!calls.includes("retire-user"));
@@ -122,7 +122,7 @@ describe("the commands that call the agent", () => {
     assert.equal((await operate(url, "erase-user", "dana")).hasAgent, false);
   });
 
-  test("a backup with pages that are not the backend's gets one error, before anything changes", async () => {
+  test("a backup with an unsupported part fails with a single error before anything changes", async () => {
     const archive = new BackupArchive(path.join(folder.path, "older"));
     fs.cpSync(whole, archive.place, { recursive: true });
     await archive.writeManifest({ ...(await archive.readManifest()), agentStore: { pages: ["0".repeat(64)] } });
@@ -137,7 +137,7 @@ describe("the commands that call the agent", () => {
     assert.deepEqual(new Set(calls), new Set(["status"]));
   });
 
-  test("a backup stops before its first page if another has finished in its place meanwhile", async () => {
+  test("`backup` aborts if another backup has just finished in the same folder", async () => {
     const place = path.join(folder.path, "contested");
     onRoute = () => {
       fs.cpSync(whole, place, { recursive: true });
@@ -149,7 +149,10 @@ describe("the commands that call the agent", () => {
 });
 
 describe("erase-user", () => {
-  /** A backend and an agent in memory. The call with the number `failing` takes effect, and its answer is lost. */
+  /**
+   * An in-memory backend and agent. The call whose number equals `failing` takes effect but then throws, as if its
+   * response had been lost.
+   */
   class World {
     devices = ["u-1", "u-2"];
     conversations = new Set(["agent:u-1", "agent:u-2"]);
@@ -169,7 +172,7 @@ describe("erase-user", () => {
       return { devices: this.devices.slice(next - 1, next), next: next < this.devices.length ? `${next}` : null };
     }
 
-    /** Forgets one conversation in each call. */
+    /** Erases at most one conversation per call. */
     #erase({ devices }) {
       if (devices.length > 32) throw new Failure("too-large");
       const isDone = !devices.some((device) => this.conversations.delete(device));
@@ -194,7 +197,7 @@ describe("erase-user", () => {
     }
   }
 
-  test("a second run finishes one that was killed after any call", async () => {
+  test("rerunning `erase-user` completes a run that was killed after any call", async () => {
     const whole = new World();
     assert.match((await whole.run()).text, /Devices erased: 2\nConversations erased: 2\n/);
     for (let failing = 1; failing <= whole.calls; failing += 1) {
@@ -205,14 +208,14 @@ describe("erase-user", () => {
     }
   });
 
-  test("a user with more devices than one call can name is erased", async () => {
+  test("`erase-user` erases a user with more devices than fit in one call", async () => {
     const world = new World();
     world.devices = Array.from({ length: 4_000 }, (_, index) => `u-${4_000 - index}`);
     await world.run();
     assert.deepEqual(world.left, [0, 0]);
   });
 
-  test("nothing changes without a confirmation, or if the agent does not answer", async () => {
+  test("`erase-user` changes nothing without confirmation or if the agent is unreachable", async () => {
     for (const [options, message] of [
       [{ confirm: (preview) => Promise.reject(new Failure(preview)) }, /Devices: 2\nThe agent's direct/],
       [{ agent: { exists: () => Promise.reject(new Failure("down")) } }, /Nothing was changed/],

@@ -1,4 +1,4 @@
-// The operator's commands behind a proxy that limits, refuses or answers requests itself.
+// Tests the operator commands behind a proxy that limits requests, rejects them or responds to them itself.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -34,7 +34,7 @@ after(async () => {
   folder.remove();
 });
 
-test("a restore stops nothing if a proxy would refuse one of its steps", async (t) => {
+test("`restore` changes nothing if a proxy would reject one of its steps", async (t) => {
   const proxy = await startProxy(t, deployment.url);
   for (const reject of [limitTo(2_000), ({ url }) => url.endsWith("/restore-finish") && 403]) {
     proxy.reject = reject;
@@ -44,7 +44,7 @@ test("a restore stops nothing if a proxy would refuse one of its steps", async (
   }
 });
 
-test("a restore passes a proxy's limit on request bodies, also if the deployment restarts within a page", async (t) => {
+test("`restore` stays within a proxy's body size limit, even if the runtime restarts mid-page", async (t) => {
   const proxy = await startProxy(t, deployment.url);
   proxy.reject = limitTo(NGINX_BYTES_MAX);
   await operate(proxy.url, "restore", place);
@@ -62,7 +62,7 @@ test("a restore passes a proxy's limit on request bodies, also if the deployment
   assert.deepEqual([await read(), pieces > 3], [expected, true]);
 });
 
-test("a proxy's answer is not taken for the deployment's", async (t) => {
+test("a proxy's response is not mistaken for a response from the deployment", async (t) => {
   const proxy = await startProxy(t, deployment.url);
   for (const status of [200, 401, 404, 503]) {
     proxy.reject = () => status;
@@ -72,7 +72,7 @@ test("a proxy's answer is not taken for the deployment's", async (t) => {
   }
 });
 
-test("a backup goes to the home folder for ~, and into no file that others can read", async () => {
+test("`backup` expands ~ to the home folder and makes an existing page file private", async () => {
   const page = path.join(folder.path, "home/registry/000000.page");
   fs.mkdirSync(path.dirname(page), { recursive: true });
   fs.writeFileSync(page, "", { mode: 0o644 });

@@ -1,4 +1,4 @@
-// Tests which pages and hosts are served. crates/operations tests the patterns.
+// Tests which origins and hosts a deployment serves. crates/operations covers the pattern matching.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -32,7 +32,7 @@ async function assertOrigins(url, expected) {
   }
 }
 
-test("by default a local deployment serves only local pages, and nothing under a public name or through a proxy", async (t) => {
+test("by default, a local deployment rejects remote origins, public hosts and proxied requests", async (t) => {
   const deployment = await Deployment.start({ shards: 1 });
   t.after(() => deployment.stop());
   const { url } = deployment;
@@ -40,7 +40,7 @@ test("by default a local deployment serves only local pages, and nothing under a
   assert.equal(await callStatus(url, { host: "rebound.example", origin: "http://rebound.example" }), Code.Unavailable);
   assert.equal(await callStatus(url, { "x-forwarded-for": "192.0.2.1:50000" }), Code.Unavailable);
 
-  // What nginx sends after a bare `proxy_pass`.
+  // Send the request that nginx would send with a bare `proxy_pass` directive.
   const { hostname, port, host } = new URL(url);
   const proxy = net.connect(Number(port), hostname);
   const head = [`POST ${QUERY} HTTP/1.0`, `host: ${host}`, "content-type: application/grpc-web", "content-length: 5"];
@@ -48,7 +48,7 @@ test("by default a local deployment serves only local pages, and nothing under a
   assert.match(await text(proxy), /grpc-status: ?14/);
 });
 
-test("an open deployment with a list serves its own pages, the listed origins, and programs", async (t) => {
+test("an origin allowlist admits the deployment's own and listed origins, and non-browser clients", async (t) => {
   const deployment = await Deployment.start({
     shards: 1,
     variables: { CONCLAVE_ALLOW_ANONYMOUS: true, CONCLAVE_ALLOWED_ORIGINS: "https://app.example" },

@@ -1,4 +1,4 @@
-// Tests where objects are created. workerd has no jurisdictions, so most of this runs against fakes.
+// Tests where Durable Objects are created. workerd does not support jurisdictions, so most of these tests use fakes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +12,10 @@ import { connect } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";
 
-/** Returns a function that starts one object name under a jurisdiction, as `durable_object.js` does. */
+/**
+ * Simulates one Durable Object name, which has separate storage in each jurisdiction. Returns a function that starts
+ * the object in a given jurisdiction, as `durable_object.js` does.
+ */
 function objectName() {
   const storages = {};
   const storageIn = (jurisdiction) => {
@@ -29,7 +32,7 @@ function objectName() {
   };
 }
 
-test("a stub has the location hint and the jurisdiction", () => {
+test("withPlacement() applies the location hint and the jurisdiction to a stub", () => {
   const namespace = (area) => ({
     jurisdiction: namespace,
     getByName: (name, { locationHint }) => [name, locationHint, area],
@@ -38,7 +41,7 @@ test("a stub has the location hint and the jurisdiction", () => {
   assert.deepEqual(withPlacement(namespace(), "oc", undefined).getByName("shard-0"), ["shard-0", "oc", undefined]);
 });
 
-test("setting, changing or removing the jurisdiction is refused until it is undone", async () => {
+test("an object fails to start after its jurisdiction changes, until the change is reverted", async () => {
   for (const [first, later] of [
     ["", "eu"],
     ["eu", "us"],
@@ -51,7 +54,7 @@ test("setting, changing or removing the jurisdiction is refused until it is undo
   }
 });
 
-test("a deployment with a location hint reaches all kinds of object", async (context) => {
+test("publishing and the Registry work in a deployment with a location hint", async (context) => {
   const deployment = await Deployment.start({ shards: 2, variables: { CONCLAVE_LOCATION_HINT: "weur" } });
   context.after(() => deployment.stop());
   const client = connect(deployment.url);

@@ -1,5 +1,5 @@
-// Tests push in the real runtime: what a webhook and a push service receive, and the public-only network.
-// tests/sim tests the rules and crashes.
+// Tests push notifications in the real runtime: what webhooks and push services receive, and that pushes are restricted
+// to public addresses. tests/sim covers the protocol rules and crashes.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -22,7 +22,7 @@ import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const EPOCH_MS = 30 * 24 * 60 * 60 * 1_000;
 
-describe("push", () => {
+describe("push notifications", () => {
   let receiver;
   let deployment;
   let client;
@@ -40,7 +40,7 @@ describe("push", () => {
     return { owner: await subscribeTo(client, target, [group], subscription), group };
   }
 
-  /** Publishes a message that asks for a push, and returns its id. */
+  /** Publishes a message that requests a push notification, and returns its sequence id. */
   async function say(group, senderKey) {
     const { envelopeMetas } = await client.publish.publish({ envelopes: [pushedMessage(group, senderKey)] });
     return String(envelopeMetas[0].cursor.sequenceId);
@@ -51,7 +51,7 @@ describe("push", () => {
     (await expectFailure(() => client.notification.updateSubscriptions(owner))).code === Code.NotFound;
 
   // PUSH-230, PUSH-235, PUSH-259
-  test("a webhook passes the check of Standard Webhooks, and its own messages do not wake it", async () => {
+  test("a webhook receives a valid Standard Webhooks request for messages that its owner did not send", async () => {
     const webhook = receiver.webhook();
     const key = randomBytes(42);
     const hmacEpochBase = BigInt(Math.floor(Date.now() / EPOCH_MS) - 1);
@@ -66,7 +66,7 @@ describe("push", () => {
     });
   });
 
-  test("a browser decrypts the declarative notification, and the push service accepts its VAPID token", async () => {
+  test("a Web Push request has a decryptable declarative notification and a valid VAPID token", async () => {
     const browser = receiver.subscription();
     await say((await subscribe(browser)).group);
     await requests(browser, 1);
@@ -86,7 +86,7 @@ describe("push", () => {
   });
 
   // PUSH-234
-  test("a webhook that is gone for three attempts is deleted", async () => {
+  test("a webhook is deleted after three attempts return 410 Gone", async () => {
     const webhook = Object.assign(receiver.webhook(), { answer: () => 410 });
     const { owner, group } = await subscribe(webhook);
     await say(group);
@@ -95,20 +95,20 @@ describe("push", () => {
   });
 
   // PUSH-256
-  test("a redirect is not followed", async () => {
+  test("webhook delivery does not follow redirects", async () => {
     const webhook = receiver.webhook();
     const elsewhere = receiver.webhook();
     Object.assign(webhook, { answer: () => 307, answerHeaders: { location: elsewhere.url } });
     const { group } = await subscribe(webhook);
     await say(group);
     await say(group);
-    // A recipient has one attempt at a time, so the first has ended.
+    // Deliveries to a recipient run one at a time, so a second request means that the first attempt has finished.
     await requests(webhook, 2);
     assert.deepEqual(elsewhere.received, []);
   });
 
   // PUSH-254, PUSH-256
-  test("no other local server can be registered, and the log names no URL", async () => {
+  test("registering an unlisted local webhook URL fails, and the URL is not logged", async () => {
     const target = { url: `${deployment.url}/secret-path`, signingKey: randomBytes(32) };
     const rejection = await expectFailure(() => client.notification.register({ ...newOwner(), ...toWebhook(target) }));
     assert.equal(rejection.code, Code.InvalidArgument);
@@ -129,13 +129,13 @@ describe("push", () => {
 });
 
 // PUSH-256
-test("under our configuration of workerd, a push reaches no local address unless its origin is listed", async (t) => {
+test("our workerd configuration blocks pushes to local addresses unless the origin is listed", async (t) => {
   const folder = temporaryFolder();
   const receiver = await PushReceiver.start();
   t.after(() => receiver.stop().finally(folder.remove));
   const listed = receiver.webhook();
   const other = receiver.webhook();
-  // Registration refuses these URLs. Here they stand for a public name that resolves to a private address.
+  // Registration would reject these URLs. Here they simulate a public hostname that resolves to a private address.
   const hosts = ["127.0.0.1", "localhost", "[::ffff:127.0.0.1]", "2130706433", "0.0.0.0"];
   const posts = [...hosts.map((host) => [other.url.replace("127.0.0.1", host), false]), [listed.url, true]];
   const file = (name) => path.join(folder.path, name);

@@ -1,4 +1,5 @@
-// Tests who is charged and what a refused caller sees. tests/sim tests what depends on time.
+// Tests which caller each rate limit is charged to, and the error that a rate-limited caller receives. tests/sim covers
+// time-dependent behaviour.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -20,7 +21,8 @@ const daily = (count) => `${count}/86400`;
 const bearer = (token) => ({ authorization: `Bearer ${token}` });
 
 /**
- * Repeats a call until the limit of `category` refuses it, at most 20 times. Returns how often it passed that limit.
+ * Repeats `call` until the rate limit for `category` rejects it. Returns the number of calls that the limit allowed, or
+ * `Infinity` if it allowed all 20 attempts.
  */
 async function passes(category, call) {
   for (let count = 0; count < 20; count += 1) {
@@ -59,26 +61,26 @@ describe("rate limits by address and agent", () => {
       CONCLAVE_OPERATOR_TOKEN: OPERATOR,
       CONCLAVE_ALLOW_ANONYMOUS: true,
     };
-    // Without the gateway, the test can name the client's address.
+    // Bypass the gateway so that the test can set the client's IP address.
     deployment = await Deployment.start({ shards: 1, direct: true, variables });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());
 
   // RATE-002, RATE-025
-  test("each address, IPv6 network and override has its own count", async () => {
+  test("each IPv4 address, IPv6 network and override has its own rate limit counter", async () => {
     const counts = [];
     for (const address of ["192.0.2.1", "::ffff:192.0.2.1", "2001:db8::1", "2001:db8::2", "192.0.2.99"])
       counts.push(await requests(address));
     assert.deepEqual(counts, [9, 0, 9, 0, Infinity]);
   });
 
-  test("a caller whose reads have used up its requests can still publish", async () => {
+  test("a caller that has exhausted its request limit with queries can still publish", async () => {
     await requests("192.0.2.5");
     await client.publish.publish({ envelopes: [groupMessage(groupId(), "served")] }, from("192.0.2.5"));
   });
 
-  test("an agent and its address must both have room, and the metrics say which had none", async () => {
+  test("a call counts against both its agent and its address, and metrics count agent rejections", async () => {
     const alice = await registerAgent(deployment.url, "alice");
     const bob = await registerAgent(deployment.url, "bob");
     assert.deepEqual(
@@ -90,7 +92,7 @@ describe("rate limits by address and agent", () => {
   });
 
   // RATE-014, RATE-040
-  test("the refusal comes before other errors and names no caller; health, configuration and unknown paths are free", async () => {
+  test("rate limits apply before parsing, but not to health, configuration or unknown paths", async () => {
     const caller = from("192.0.2.4");
     await requests("192.0.2.4");
     const broken = { headers: { ...caller.headers, "content-type": "application/grpc-web" }, body: Buffer.alloc(5) };
@@ -109,7 +111,7 @@ describe("rate limits by address and agent", () => {
   });
 
   // RATE-010, RATE-011
-  test("each category charges what was received, whether it is new, repeated or invalid", async () => {
+  test("each rate limit category charges for requests whether they are new, duplicate or invalid", async () => {
     const carol = await registerAgent(deployment.url, "carol");
     const message = groupMessage(groupId(), "again");
     const update = (actions) => ({ payload: { case: "identityUpdate", value: { inboxId: "ab".repeat(32), actions } } });
@@ -150,7 +152,7 @@ describe("rate limits by address and agent", () => {
 });
 
 // RATE-001
-test("an API key, a subject and a token without one are counted apart; the operator and refused credentials are not", async (t) => {
+test("API keys and JWTs have separate rate limits; the operator and bad credentials are exempt", async (t) => {
   const key = "k".repeat(32);
   const pair = await keyPair("one", "ES256");
   const variables = {
@@ -178,11 +180,11 @@ test("Cloudflare's rate limiting binding is used if the deployment has one", asy
   t.after(() => emulator.dispose());
   const { query } = connect(await emulatorUrl(emulator));
   const count = await passes("location", () => query.query({}));
-  // The binding's window may end during the test.
+  // The binding's rate limit window may reset during the test, so allow for two windows.
   assert.ok(count >= 2 && count <= 4, String(count));
 });
 
-test("a rate limiting binding that fails is logged with its error, and the call is served", async (t) => {
+test("if the rate limiting binding fails, the error is logged and the call is still served", async (t) => {
   const deployment = await Deployment.start({ shards: 1, variables: { ConclaveRateLimiter: "no limiter" } });
   t.after(() => deployment.stop());
   assert.equal(await passes("location", () => connect(deployment.url).query.query({})), Infinity);
@@ -190,7 +192,7 @@ test("a rate limiting binding that fails is logged with its error, and the call 
 });
 
 for (const [category, { title, attack }] of Object.entries({ publish: ignoreDelay, proof: forgedProofs })) {
-  test(`with default settings, a caller that tries to ${title} is refused and an agent beside it is served`, async (t) => {
+  test(`default rate limits block a caller that tries to ${title}, but serve an honest agent`, async (t) => {
     const deployment = await Deployment.start({ shards: 1 });
     t.after(() => deployment.stop());
     await whileRateLimited(attack, deployment.url, category, async () => {

@@ -1,5 +1,5 @@
-// Takes a deployment from 1 to 4 to 16 shards in the real runtime, under load, and kills it on the way. tests/sim tests
-// the rules.
+// Reshards a deployment from 1 to 4 to 16 shards in the real runtime, under load, and kills it along the way. tests/sim
+// covers the protocol rules.
 
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
@@ -18,10 +18,10 @@ import { PushReceiver, pushedMessage, subscribeTo } from "../support/push.mjs";
 import { chooseSeed } from "../support/random.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
-/** Does one part of a reshard, as a command that then dies. */
+/** Sends a single `reshard` request, like a command that is killed after one step. */
 const reshardOnce = (url, shards) => postCommand(url, "reshard", { shards, acceptPause: true });
 
-/** The same, until the deployment answers with `stage`. */
+/** Calls `reshardOnce` repeatedly until the deployment reports `stage`. */
 async function reshardUntil(url, shards, stage) {
   for (let answer; answer?.stage !== stage; ) {
     answer = await reshardOnce(url, shards);
@@ -29,7 +29,9 @@ async function reshardUntil(url, shards, stage) {
   }
 }
 
-/** Runs `grow` under load, and asserts that the load has seen no promise of the contract broken. */
+/**
+ * Runs `grow` under a concurrent workload, and asserts that the recorded history violates none of the API's guarantees.
+ */
 async function underLoad(url, grow) {
   const history = new History();
   await new Workload(url, history, chooseSeed(1)).run(grow(history));
@@ -37,8 +39,8 @@ async function underLoad(url, grow) {
 }
 
 /**
- * Publishes one message of `bytes` to each of twelve new groups. Returns a function that asserts that all are still
- * there.
+ * Publishes a message of length `bytes` to each of twelve new groups. Returns a function that asserts that all the
+ * messages are still stored.
  */
 async function fill(url, bytes) {
   const texts = new Map(Array.from({ length: 12 }, () => [groupId(), randomBytes(bytes / 2).toString("hex")]));
@@ -52,8 +54,8 @@ async function fill(url, bytes) {
 }
 
 /**
- * Claims six handles that begin with `prefix`. Returns a function that asserts that each is found, with its identity
- * log.
+ * Claims six handles that start with `prefix`. Returns a function that asserts that each handle still resolves to its
+ * inbox, and that the inbox's identity log is intact.
  */
 async function claimHandles(client, prefix = "") {
   const inboxes = new Map();
@@ -73,7 +75,10 @@ async function claimHandles(client, prefix = "") {
   };
 }
 
-/** Subscribes a webhook to six new groups. Returns a function that asserts that a message to each is pushed. */
+/**
+ * Subscribes a webhook to six new groups. Returns a function that publishes a message to each group and waits for the
+ * push notifications.
+ */
 async function watchGroups(client, webhook) {
   const groups = Array.from({ length: 6 }, groupId);
   await subscribeTo(client, webhook, groups);
@@ -83,7 +88,7 @@ async function watchGroups(client, webhook) {
   };
 }
 
-/** Uploads a file. Returns a function that asserts that it is served. */
+/** Uploads a file. Returns a function that asserts that the file can still be downloaded. */
 async function upload(client) {
   const body = randomBytes(1_000);
   const contentDigest = createHash("sha256").update(body).digest();
@@ -95,8 +100,8 @@ async function upload(client) {
 const postsOf = (endpoint, other) => Array.fromAsync(endpoint.history(other), ({ content }) => content[0].text);
 
 /**
- * Opens two agents. Returns a function with which they post in turn. It resolves when both have certified all posts, in
- * order.
+ * Opens two agents and returns a function that sends a post, alternating between them as the author. That function
+ * resolves once both agents have certified all the posts, in order.
  */
 async function converse(openAgent) {
   const sides = [
@@ -119,12 +124,12 @@ async function converse(openAgent) {
   };
 }
 
-describe("a reshard", () => {
+describe("resharding", () => {
   const suite = {};
   const openAgent = programOpener(suite);
 
   // API-201, API-202, API-203, API-220, API-222, API-254, API-289, API-296, PUSH-257
-  test("from 1 to 4 to 16 shards, killed while it copies, catches up and prunes, loses nothing, and conversations go on", async (context) => {
+  test("resharding from 1 to 4 to 16 shards loses no data or posts despite crashes in each stage", async (context) => {
     const receiver = await PushReceiver.start();
     const variables = { ...OPERATOR, ...receiver.variables, CONCLAVE_FILES_ENABLED: true };
     const deployment = await Deployment.start({ shards: 1, variables });
@@ -135,7 +140,7 @@ describe("a reshard", () => {
     const post = await converse(openAgent);
     await post("on one shard");
     const { routerInstance } = await postCommand(url, "status");
-    // More pages than one call copies.
+    // Store more pages than a single `reshard` call can copy.
     const assertions = [await fill(url, 900_000), await fill(url, 900_000), await claimHandles(client)];
     assertions.push(await watchGroups(client, receiver.webhook()), await upload(client));
 
@@ -153,7 +158,7 @@ describe("a reshard", () => {
         /^warning: a reshard is copying data, .* run `reshard 4` again, or the deployment will abort it after an hour$/m,
       );
       await reshardUntil(url, 4, "catching-up");
-      // These rows are not in the snapshot.
+      // These rows are written after the snapshot, so the catch-up stage has to copy them.
       assertions.push(await claimHandles(client, "late"), await watchGroups(client, receiver.webhook()));
       await killAndPost("while it catches up");
       assert.equal((await shardReport(url)).state, "copying");
@@ -164,7 +169,7 @@ describe("a reshard", () => {
       await reshardOnce(url, 16);
       await killAndPost("during the copy of four shards");
       assert.equal((await shardReport(url)).state, "copying");
-      // On a slow machine, the load may outrun the copy.
+      // On a slow machine, new writes may arrive faster than they can be copied, so pass `--accept-pause`.
       await operate(url, "reshard", "16", "--accept-pause");
       await history.after(40);
     });
@@ -175,7 +180,7 @@ describe("a reshard", () => {
     assert.deepEqual([after.shards, after.routerInstance, after.warnings], [16, routerInstance, []]);
   });
 
-  test("whose command or runtime dies inside a step ends its pause by itself, and conversations go on", async (context) => {
+  test("publishing resumes automatically if the reshard command or the runtime dies mid-step", async (context) => {
     const runtime = await new AgentObjects().listen();
     const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "growth", CONCLAVE_ALLOW_ANONYMOUS: "true" };
     await runtime.start(variables, "tests/support/agent_objects/stuck_reshard.js");
@@ -185,7 +190,7 @@ describe("a reshard", () => {
     const post = await converse(openAgent);
     const assertFilled = await fill(url, 100);
 
-    /** Runs the real command until the step that `hold` names has arrived. */
+    /** Starts the real `reshard` command and waits until it is blocked at the step given in `hold`. */
     const runUntil = async (shards, hold) => {
       await fetch(`${runtime.url}/hold?${new URLSearchParams(hold)}`);
       const killer = new AbortController();
@@ -197,25 +202,26 @@ describe("a reshard", () => {
     const isOver = async () => (await postCommand(url, "status")).objects.every(({ state }) => state === "serving");
     const untilOver = () => until("the end of the reshard", isOver, 2 * DEFAULT_DEADLINE_MS, 1_000);
 
-    // In the copy, the command dies. The next one outlives the runtime.
+    // Kill the command during the copy. Then start it again and restart the runtime while it is running.
     (await runUntil(2, { shard: "shard-1", step: "Receive" })).kill();
     await post("while a page is on its way");
     const survivor = await runUntil(2, { shard: "shard-0", step: "Send" });
     await runtime.restart();
     assert.match((await survivor.ended).stdout, /now has 2 shards. This command paused publishes for/);
 
-    // In the pause, only the command dies. The deployment may also give up there, so the command runs again.
+    // Kill only the command while publishes are paused. The deployment may abort the reshard at that point, so run the
+    // command again afterwards.
     (await runUntil(4, { shard: "shard-1", step: "Drain", times: 1 })).kill();
     await Promise.all([post("in a pause without its command"), untilOver()]);
     await operate(url, "reshard", "4");
 
-    // In the pause, both die.
+    // Kill both the command and the runtime while publishes are paused.
     (await runUntil(8, { shard: "shard-1", step: "Drain" })).kill();
     const metrics = await fetch(`${url}/metrics`, AS_OPERATOR);
     assert.match(await metrics.text(), /^conclave_shard_paused{shard="1"} 1$/m);
     await Promise.all([post("in a pause without its runtime"), runtime.restart().then(untilOver)]);
 
-    // Between two shards' switches, both die.
+    // Kill both the command and the runtime when only some of the shards have switched over.
     (await runUntil(16, { shard: "shard-2", step: "Switch" })).kill();
     await Promise.all([post("during the switch"), runtime.restart().then(untilOver)]);
     assert.equal((await postCommand(url, "status")).shards, 16);
@@ -223,7 +229,7 @@ describe("a reshard", () => {
     await (await fill(url, 100))();
   });
 
-  test("leaves old bodies in a bucket, where the new shards read them and then copy them", async (context) => {
+  test("after a reshard, new shards read archived bodies from the bucket and then copy them", async (context) => {
     const state = temporaryFolder();
     const variables = {
       ...OPERATOR,
@@ -249,7 +255,7 @@ describe("a reshard", () => {
     await assertFilled();
   });
 
-  test("that cannot be done, or is not confirmed, changes nothing; one that was interrupted can be given up", async (context) => {
+  test("an invalid or unconfirmed reshard is rejected, and an interrupted one can be aborted", async (context) => {
     const deployment = await Deployment.start({ shards: 2, variables: OPERATOR });
     context.after(() => deployment.stop());
     const errorOf = async (...words) => (await runOperator(deployment.url, words)).stderr;

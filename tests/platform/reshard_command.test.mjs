@@ -1,5 +1,5 @@
-// Runs the commands `reshard` and `status` against a scripted deployment, for the moments that a real one passes too
-// quickly.
+// Runs the `reshard` and `status` commands against a scripted deployment, to cover states that are too brief to catch
+// in a real one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,8 @@ import { reportStatus } from "../../apps/cli/operate/storage_commands.mjs";
 import { TemporaryFailure } from "../../apps/cli/shared/failure.mjs";
 
 /**
- * Runs `reshard 2` on one shard, which copies from the first step until `abort-reshard`. `onAbort` hears that command.
+ * Runs `reshard 2` against a fake deployment with one shard, which reports a reshard in progress from the first step
+ * until `abort-reshard`. Calls `step` for each `reshard` request, and `onAbort` for `abort-reshard`.
  */
 function run(step, onAbort = () => {}) {
   let reshardTo;
@@ -28,15 +29,15 @@ function run(step, onAbort = () => {}) {
   return reshard({ deployment: { call: async (command) => commands[command]() }, argument: "2", confirm() {} });
 }
 
-/** Calls only the command's listener, because the test runner has one too. */
+/** Simulates Ctrl-C by calling only the command's SIGINT listener, because the test runner has a listener too. */
 const pressCtrlC = () => process.rawListeners("SIGINT").at(-1)();
 
-/** The time of `runScript`. It never goes back, because `progress` remembers when it last printed. */
+/** The fake clock used by `runScript`. It never goes backwards, because `progress` remembers when it last printed. */
 let nowMs = Date.now();
 
 /**
- * Runs the command on `steps`, which are answers or errors and take `stepMs` each. Returns its result, and the lines
- * that it printed.
+ * Runs `reshard` against the scripted `steps`, each of which is a response or an error and takes `stepMs`. Returns the
+ * command's result and the lines that it printed.
  */
 async function runScript(context, steps, stepMs = 10_000) {
   const printed = context.mock.method(console, "error", () => {}).mock;
@@ -53,7 +54,7 @@ async function runScript(context, steps, stepMs = 10_000) {
 const copied = (bytes) => ({ stage: "copying", bytes, id: "a" });
 const outage = (length) => Array.from({ length }, () => new TemporaryFailure("cannot reach it"));
 
-test("Ctrl-C gives up, although npx sends the signal a second time", async (context) => {
+test("Ctrl-C aborts the reshard and keeps handling SIGINT, which npx sends twice", async (context) => {
   const onAbort = context.mock.fn();
   const others = process.listenerCount("SIGINT");
   const interrupted = run(() => {
@@ -65,7 +66,7 @@ test("Ctrl-C gives up, although npx sends the signal a second time", async (cont
   assert.equal(onAbort.mock.callCount(), 1);
 });
 
-test("Ctrl-C is answered at once and only once, while the running step still takes seconds", async (context) => {
+test("Ctrl-C is acknowledged immediately and only once while a step is still running", async (context) => {
   const printed = context.mock.method(console, "error", () => {}).mock;
   let answers;
   const interrupted = run(() => {
@@ -83,7 +84,7 @@ for (const [what, happen] of Object.entries({
   SIGHUP: () => assert.ok(process.emit("SIGHUP"), "the signal would end the process"),
   "a failed write to the terminal": () => process.stderr.emit("error", new Error("write EIO")),
 }))
-  test(`the copy goes on after ${what}`, async () => {
+  test(`the reshard continues after ${what}`, async () => {
     const steps = [copied(0), { stage: "done" }];
     await run(() => {
       happen();
@@ -92,7 +93,7 @@ for (const [what, happen] of Object.entries({
     assert.deepEqual(steps, []);
   });
 
-test("Ctrl-C ends the retries of an outage; if giving up fails too, the advice is to give up again", async () => {
+test("Ctrl-C stops retries during an outage, and suggests `abort-reshard` if the abort fails", async () => {
   const steps = [copied(0)];
   const step = () => {
     if (steps.length > 0) return steps.shift();
@@ -103,7 +104,7 @@ test("Ctrl-C ends the retries of an outage; if giving up fails too, the advice i
   await assert.rejects(failed, /does not answer\n.*Run `abort-reshard` to abort it.$/);
 });
 
-test("Ctrl-C after the switch says that it is too late", async () => {
+test("Ctrl-C after the switch to the new shards reports that it is too late to abort", async () => {
   const step = () => {
     pressCtrlC();
     return { stage: "pruning", deleted: 0 };
@@ -111,7 +112,7 @@ test("Ctrl-C after the switch says that it is too late", async () => {
   await assert.rejects(run(step, assert.fail), /interrupted. It is too late to abort/);
 });
 
-test("it shows each stage and the time left, and does not count the copy as a pause", async (context) => {
+test("`reshard` prints each stage and the time left, and does not count copying as paused time", async (context) => {
   const { lines, json } = await runScript(context, [
     copied(250),
     copied(500),
@@ -131,7 +132,7 @@ test("it shows each stage and the time left, and does not count the copy as a pa
   assert.equal(json.pausedMs, 700);
 });
 
-test("a long pause is shown, and includes the time between its calls", async (context) => {
+test("`reshard` reports a long pause and includes the time between calls in its duration", async (context) => {
   const { lines, json } = await runScript(context, [
     { stage: "paused", changes: 9_000, pausedMs: 4_000 },
     { stage: "pruning", deleted: 0, pausedMs: 9_000 },
@@ -141,24 +142,24 @@ test("a long pause is shown, and includes the time between its calls", async (co
   assert.equal(json.pausedMs, 14_000);
 });
 
-test("the copy outlasts outages of less than an hour each, which do not count for the time left", async (context) => {
+test("`reshard` retries outages shorter than an hour and excludes them from the time estimate", async (context) => {
   const steps = [copied(0), ...outage(59), copied(100), ...outage(59), copied(200), copied(300), { stage: "done" }];
   const { lines } = await runScript(context, steps, 60_000);
   assert.equal(lines[1], "Retrying for up to an hour: cannot reach it");
   assert.equal(lines.at(-2), "Copied 30 %; about 7 min left");
 });
 
-test("an outage of an hour ends the command", async (context) => {
+test("`reshard` fails after an outage of one hour", async (context) => {
   const failed = runScript(context, [copied(0), ...outage(60), { stage: "done" }], 60_000);
   await assert.rejects(failed, /cannot reach it\nRun this command again/);
 });
 
-test("a refusal keeps the copy, and says so", async (context) => {
+test("when a reshard step is rejected, the error explains that the copied data is kept", async (context) => {
   const rejected = runScript(context, [copied(0), new CommandRejection("changes come too fast")]);
   await assert.rejects(rejected, /too fast\nPublishes are being served. The deployment keeps the copy for an hour/);
 });
 
-test("each request says whether a long pause is accepted, and a repeat names its reshard", async () => {
+test("every reshard request includes `acceptPause`, and later ones include the reshard id", async () => {
   const found = { shards: 1, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 2 }] };
   const steps = [copied(0), { stage: "done" }];
   const requests = [];
@@ -174,7 +175,7 @@ test("each request says whether a long pause is accepted, and a repeat names its
   );
 });
 
-test("a run that only finishes the deletion says that it continues, and reports no pause", async (context) => {
+test("resuming a reshard that only has cleanup left says it is continuing and reports no pause", async (context) => {
   const printed = context.mock.method(console, "error", () => {}).mock;
   const found = { shards: 2, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 2 }] };
   const call = async (command) => (command === "status" ? found : { stage: "done" });
@@ -184,19 +185,19 @@ test("a run that only finishes the deletion says that it continues, and reports 
   assert.doesNotMatch(text, /paused/);
 });
 
-test("another count than that of the unfinished reshard gets one piece of advice", async () => {
+test("a different shard count after the switch is rejected with advice to finish the reshard", async () => {
   const found = { shards: 4, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 4 }] };
   const call = async (command) => (command === "status" ? found : assert.fail(command));
   await assert.rejects(reshard({ deployment: { call }, argument: "16" }), /run `reshard 4` first$/);
 });
 
-test("during the copy, another count also gets the advice to give up", async () => {
+test("a different shard count during the copy is rejected with advice to finish or abort", async () => {
   const found = { shards: 1, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 64 }] };
   const call = async (command) => (command === "status" ? found : assert.fail(command));
   await assert.rejects(reshard({ deployment: { call }, argument: "4" }), /run `reshard 64` or `abort-reshard` first$/);
 });
 
-test("the shortest estimate is that of the largest shard, and the longest that of all together", async (context) => {
+test("the time estimate ranges from the time for the largest shard to the time for all shards", async (context) => {
   const printed = context.mock.method(console, "error", () => {}).mock;
   const objects = [150e6, 300e6].map((bytes, index) => ({ name: `shard-${index}`, bytes }));
   const call = async (command) => (command === "status" ? { shards: 2, objects } : { stage: "done" });
@@ -204,7 +205,7 @@ test("the shortest estimate is that of the largest shard, and the longest that o
   assert.match(printed.calls[0].arguments[0], /about 60 s to 30 min\./);
 });
 
-test("the cost of all shards is shown before the confirmation", async (context) => {
+test("`reshard` shows the total cost for all shards before asking for confirmation", async (context) => {
   const printed = context.mock.method(console, "error", () => {}).mock;
   const objects = [1.2e9, 2.4e9].map((bytes, index) => ({ name: `shard-${index}`, bytes }));
   const call = async (command) => (command === "status" ? { shards: 2, objects } : assert.fail(command));
@@ -213,7 +214,7 @@ test("the cost of all shards is shown before the confirmation", async (context) 
   assert.match(printed.calls.map((call) => call.arguments[0]).join("\n"), /130 million rows.* \$130 /);
 });
 
-test("after an abort that broke off, status says so, and a new reshard asks first", async () => {
+test("after an interrupted abort, `status` warns about it and a new reshard needs confirmation", async () => {
   const objects = [{ name: "shard-0", state: "serving", bytes: 1_000, error: null, isAbortingReshard: true }];
   const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
   const deployment = { call: async (command) => (command === "status" ? found : assert.fail(command)) };
@@ -225,7 +226,7 @@ test("after an abort that broke off, status says so, and a new reshard asks firs
   await assert.rejects(reshard({ deployment, argument: "64", confirm }), /not confirmed/);
 });
 
-test("status tells the copy, the pause and the clean-up apart", async () => {
+test("`status` gives distinct warnings for the copy, pause and cleanup stages of a reshard", async () => {
   for (const [state, shards, warning] of [
     ["copying", 1, /^a reshard is copying/],
     ["paused", 1, /^a reshard has paused publishes/],
@@ -237,7 +238,7 @@ test("status tells the copy, the pause and the clean-up apart", async () => {
   }
 });
 
-test("status says that a full shard refuses envelopes", async () => {
+test("`status` warns that a full shard is rejecting new envelopes", async () => {
   const objects = [{ name: "shard-0", state: "serving", bytes: 1 << 20, error: null }];
   const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
   const { json } = await reportStatus({ deployment: { call: async () => found } });

@@ -1,5 +1,5 @@
-// The size budgets of the Worker and the client (docs/decisions/0043-client-structure-and-size.md). Only release builds
-// meet them.
+// Checks the size budgets of the Worker and the client (docs/decisions/0043-client-structure-and-size.md). Only release
+// builds meet them.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -17,7 +17,7 @@ test("the Worker's module and script fit in 1,320 KiB after gzip", () => {
   assert.ok(bytes <= BUDGET_BYTES, `${bytes} bytes`);
 });
 
-test("the client stays within its size budgets, and the sizes in its README are those of what was built", () => {
+test("the client stays within its size budgets, and the sizes in its README match the build", () => {
   const script = path.join(root, "web-client/tools/sizes.mjs");
   const { stderr, status } = spawnSync(process.execPath, [script, "--check"], { encoding: "utf8" });
   assert.equal(status, 0, stderr);

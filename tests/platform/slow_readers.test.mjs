@@ -13,8 +13,8 @@ import { until } from "../support/until.mjs";
 
 const RESOURCE_EXHAUSTED = 8;
 /**
- * Linux can grow the buffers of each of the two connections on a stream's way to 36 MB. Most runs need far less than
- * this.
+ * The maximum number of large envelopes that a test publishes to stall a stream. A stream passes through two
+ * connections, and Linux can grow the buffers of each to 36 MB. Most runs need far fewer envelopes.
  */
 const BIG_ENVELOPES_MAX = 120;
 const BIG_BYTES = 1_000_000;
@@ -24,7 +24,7 @@ const TOPICS = 1_000;
 const body = TRANSPORTS["an open request body"];
 const socket = TRANSPORTS["a WebSocket"];
 
-describe("readers", () => {
+describe("stream readers", () => {
   let deployment;
   let client;
   before(async () => {
@@ -41,7 +41,7 @@ describe("readers", () => {
   const sockets = async () => Number((await request(deployment.url, "/fail/shard/sockets", { method: "GET" })).body);
 
   // API-254, API-281
-  test("that stop lose their streams, and those that go on get everything", async () => {
+  test("streams that stop reading are closed, while active readers receive every envelope", async () => {
     const group = envelopes.groupId();
     const adds = [{ topic: envelopes.groupTopic(group) }];
     const fast = await Promise.all([body.open(deployment.url), socket.open(deployment.url)]);
@@ -83,7 +83,7 @@ describe("readers", () => {
   });
 
   // API-281
-  test("that stop give up their memory before a call from their address is refused", async (t) => {
+  test("stalled streams are evicted so that a call from the same address has enough memory", async (t) => {
     const { url } = deployment;
     const group = envelopes.groupId();
     const subscribe = encodeBody("SubscribeStaticRequest", { topics: [{ topic: envelopes.groupTopic(group) }] });
@@ -96,7 +96,8 @@ describe("readers", () => {
         PUBLISH,
         encodeBody("PublishRequest", { envelopes: Array.from({ length }, () => randomVariant(large, to)) }),
       );
-    // The streams grow in small steps. So, whatever the network buffers, they come to hold the room of a large call.
+    // Grow the streams' backlogs in small steps. Regardless of how much the network buffers, the backlogs eventually
+    // occupy memory that a large call needs.
     const elsewhere = envelopes.groupId();
     for (let number = 0; (await sockets()) > 0; number += 2) {
       assert.ok(number < BIG_ENVELOPES_MAX, "the streams keep their shard");
@@ -107,7 +108,8 @@ describe("readers", () => {
         (chunks) => grpcStatus({ headers: response.headers, body: Buffer.concat(chunks) }),
         () => "cut",
       );
-    // A stream that is still taking frames may evict the half-sent frame of another, but the last one gets its status.
+    // A stream that is still receiving frames may evict another stream's half-sent frame, which cuts that stream off.
+    // The last stream still receives its status.
     const endings = new Set(await Promise.all(responses.map(endingOf)));
     t.diagnostic([...endings].join());
     endings.delete("cut");
@@ -115,7 +117,7 @@ describe("readers", () => {
   });
 
   // API-252, API-254
-  test(`of ${TOPICS} topics on one stream get what is published on any`, async () => {
+  test(`a stream subscribed to ${TOPICS} topics receives messages published on any of them`, async () => {
     const groups = Array.from({ length: TOPICS }, envelopes.groupId);
     const stream = await socket.open(deployment.url);
     assert.equal((await stream.next()).case, "started");

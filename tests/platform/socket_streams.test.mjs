@@ -1,10 +1,10 @@
-// Tests the Worker's sending to a client that does not read, with a fake WebSocket.
+// Uses a fake WebSocket to test how the Worker sends to a client that has stopped reading.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { streamSocket } from "../../edge/js/http.js";
 
-/** A WebSocket whose other end reads nothing. */
+/** A fake WebSocket whose peer never reads. */
 class UnreadSocket extends EventTarget {
   bufferedAmount = 0;
   sent = [];
@@ -22,7 +22,7 @@ class UnreadSocket extends EventTarget {
   }
 }
 
-/** A stream that fails while its client has a long frame unread. */
+/** A stream source that fails while the client still has a large frame left to read. */
 class FailingSource {
   #lengths = [2 << 20, 10];
   #looks = 0;
@@ -45,7 +45,7 @@ class FailingSource {
 }
 
 // API-281
-test("a socket that nobody reads is told how its stream failed, and closed", async () => {
+test("a failed stream sends its status and closes the WebSocket even if the client is not reading", async () => {
   const ours = new UnreadSocket();
   const runtime = { Response: globalThis.Response, WebSocketPair: globalThis.WebSocketPair };
   globalThis.WebSocketPair = class {

@@ -1,4 +1,5 @@
-// How streams end: an idle one does not, a failed one delivers its status, and the gateway logs who ended the others.
+// Tests how streams end: an idle stream stays open, a failed stream delivers its status, and the gateway logs whether
+// the client or the backend ended a stream.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -12,24 +13,24 @@ import { decode, encode } from "../support/wire.mjs";
 
 const duplex = TRANSPORTS["an open request body"];
 
-describe("streams of the Worker alone", () => {
+describe("streams without the gateway", () => {
   let deployment;
   before(async () => {
     deployment = await Deployment.start({ shards: 1, direct: true, variables: { CONCLAVE_REQUEST_LOGGER: "true" } });
   });
   after(() => deployment?.stop());
 
-  test("the status reaches a client that is behind with reading and still sends", async () => {
+  test("the final status reaches a client that is behind on reading and is still sending", async () => {
     const stream = await duplex.open(deployment.url, { headers: { "conclave-ends-at-trailers": "1" } });
     const group = envelopes.groupId();
-    // More than the client's receive buffer takes, so the status waits in the server's send buffer.
+    // Publish more than fits in the client's receive buffer, so that the status is queued in the server's send buffer.
     await connect(deployment.url).publish.publish({ envelopes: [envelopes.groupMessageOfSize(600_000, group)] });
     stream.response.pause();
     stream.update(1, [{ topic: envelopes.groupTopic(group) }]);
     await until("the envelope to begin", () => stream.response.readableLength > 1_000);
     stream.update(0);
     await until("the stream to fail", () => deployment.log.includes(stream.headers["x-request-id"]));
-    // More than all buffers take: the server must either read this or reset the connection.
+    // Send more than all the buffers can hold, so that the server must either read it or reset the connection.
     await stream.sendFrame(Buffer.alloc(16 << 20));
     stream.response.resume();
     while (await stream.next()) continue;
@@ -37,7 +38,7 @@ describe("streams of the Worker alone", () => {
     stream.leave();
   });
 
-  test("a failed stream's response ends although its client never ends the request", async () => {
+  test("a failed stream's response ends even if the client never finishes the request", async () => {
     const stream = await duplex.open(deployment.url);
     stream.update(0);
     await until("the end of the response", () => stream.response.complete);
@@ -52,7 +53,7 @@ describe("streams through the gateway", () => {
   });
   after(() => deployment?.stop());
 
-  test("a watch of an unknown service stays open until its deadline", async () => {
+  test("a health Watch on an unknown service stays open until its deadline", async () => {
     const SERVICE_UNKNOWN = 3;
     const answer = await request(deployment.url, "/grpc.health.v1.Health/Watch", {
       headers: { "content-type": "application/grpc-web+proto", "grpc-timeout": "2S" },
@@ -65,7 +66,7 @@ describe("streams through the gateway", () => {
     assert.equal(grpcStatus(answer), Code.DeadlineExceeded);
   });
 
-  test("the log tells a client that left from a backend that failed, with time, path and reason", async () => {
+  test("the gateway log distinguishes a client disconnect from a backend failure", async () => {
     const lineOf = ({ headers }) =>
       until("a line of the gateway", () =>
         deployment.log.split("\n").find((line) => line.includes(`/Subscribe request ${headers["x-request-id"]}:`)),

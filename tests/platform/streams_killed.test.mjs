@@ -1,5 +1,5 @@
-// Tests that a client of Subscribe resumes from its cursors after a kill, over either transport.
-// `history.test.mjs` kills more often, with static streams.
+// Tests that a Subscribe client resumes from its cursors after the runtime is killed, over either transport.
+// `history.test.mjs` kills the runtime more often, but uses static streams.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -37,7 +37,7 @@ class Follower {
     return [...this.received.values()].reduce((sum, texts) => sum + texts.length, 0);
   }
 
-  /** Follows until `stop`. */
+  /** Subscribes, and reconnects whenever the stream ends, until `stop` is called. */
   async run() {
     while (!this.#isOver) {
       try {
@@ -73,9 +73,9 @@ class Follower {
   }
 }
 
-describe("streams under kill -9", () => {
+describe("streams when the runtime is killed with SIGKILL", () => {
   // API-254
-  test(`${KILLS} kills at any moment make no gap and no repeat`, async () => {
+  test(`resumed streams have no gaps or duplicates after the runtime is killed ${KILLS} times`, async () => {
     const draw = seededRandom(chooseSeed());
     const state = temporaryFolder();
     const deployment = await Deployment.start({ state: state.path, shards: SHARDS });

@@ -1,4 +1,4 @@
-// Subscribe in the real runtime, over an open request body and over a WebSocket.
+// Tests Subscribe in the real runtime, over a streaming request body and over a WebSocket.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -33,13 +33,13 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
       assert.equal((await stream.next()).case, "started");
       return stream;
     };
-    /** The next frame, which must be of this kind. */
+    /** Reads the next frame, asserts that it is of the given `kind`, and returns its value. */
     const expect = async (stream, kind) => {
       const frame = await stream.next();
       assert.equal(frame?.case, kind, JSON.stringify(stream.ended));
       return frame.value;
     };
-    /** The texts of the next `count` envelopes. */
+    /** Reads at least `count` envelopes and returns their texts. */
     const take = async (stream, count) => {
       const texts = [];
       while (texts.length < count) texts.push(...(await expect(stream, "messages")).envelopes.map(envelopes.textOf));
@@ -51,7 +51,7 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
     };
 
     // API-250, API-255
-    test("starts before the client has sent anything", async () => {
+    test("the server sends `started` before the client has sent anything", async () => {
       const stream = await transport.open(deployment.url);
       const started = await expect(stream, "started");
       assert.equal(started.keepaliveIntervalMs, 30_000);
@@ -60,7 +60,7 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
     });
 
     // API-252, API-253, API-254
-    test("topics are added and removed while it runs, each from its own cursor", async () => {
+    test("topics can be added and removed on an open stream, each with its own cursor", async () => {
       const busy = envelopes.groupId();
       const empty = envelopes.groupId();
       const first = await publish(busy, "one");
@@ -88,7 +88,7 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
     });
 
     // API-256
-    test("a Ping is answered with its nonce", async () => {
+    test("a Ping is answered by a Pong with the same nonce", async () => {
       const stream = await open();
       stream.ping(2n ** 64n - 1n);
       assert.equal((await expect(stream, "pong")).nonce, 2n ** 64n - 1n);
@@ -96,7 +96,7 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
     });
 
     // API-259
-    test("a client that ends its half is answered, and the stream ends without an error", async () => {
+    test("after the client half-closes, its pending update is applied and the stream ends cleanly", async () => {
       const stream = await open();
       stream.update(1, from(undefined, envelopes.groupId()));
       stream.end();
@@ -106,7 +106,7 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
     });
 
     // API-251, API-281
-    test("what may not be sent fails the stream with its code", async () => {
+    test("an invalid update or frame fails the stream with the appropriate status code", async () => {
       const group = envelopes.groupId();
       const cases = [
         [INVALID_ARGUMENT, (stream) => stream.update(0)],
@@ -129,7 +129,7 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
     });
 
     // API-258
-    test("more updates than the bucket holds fail the stream, and any number of Pongs does not", async () => {
+    test("exceeding the update rate limit fails the stream, but a flood of Pongs does not", async () => {
       const stream = await open();
       for (let nonce = 0n; nonce < 500n; nonce += 1n) stream.pong(nonce);
       stream.ping(1);
@@ -139,11 +139,11 @@ for (const [name, transport] of Object.entries(TRANSPORTS)) {
       stream.leave();
     });
 
-    test("a client that leaves closes every socket to a shard", async () => {
+    test("the Worker closes all its shard sockets when the client disconnects", async () => {
       const sockets = async () =>
         Number((await request(deployment.url, "/fail/shard/sockets", { method: "GET" })).body);
       const stream = await open();
-      // Enough topics that every shard has one.
+      // Subscribe to enough topics to cover every shard.
       stream.update(1, from(undefined, ...Array.from({ length: 64 }, () => envelopes.groupId())));
       await expect(stream, "applied");
       assert.ok((await sockets()) > 0);

@@ -1,4 +1,4 @@
-// The transport, byte by byte: framing, content types, compression, CORS, and requests that are not gRPC at all.
+// Tests the transport at the byte level: framing, content types, compression, CORS, and requests that are not gRPC.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -31,7 +31,7 @@ describe("the transport", () => {
   after(() => deployment?.stop());
 
   // API-285
-  test("a unary answer is a message frame and a trailer frame without a content-length", async () => {
+  test("a unary response has one message frame, a trailer frame and no content-length", async () => {
     const body = frame(publishRequest(envelopes.groupMessage(envelopes.groupId(), "hello")));
     const answer = await send(PUBLISH, { headers: BINARY, body });
     assert.equal(answer.status, 200);
@@ -46,7 +46,7 @@ describe("the transport", () => {
   });
 
   // API-285
-  test("every spelling of the content type is served, text mode included", async () => {
+  test("all variants of the gRPC-Web content type are accepted, including text mode", async () => {
     const group = envelopes.groupId();
     const body = frame(publishRequest(envelopes.groupMessage(group, "hello")));
     for (const type of ["application/grpc-web", "Application/GRPC-Web+Proto; charset=utf-8"]) {
@@ -63,7 +63,7 @@ describe("the transport", () => {
   });
 
   // API-281
-  test("compression is not implemented, declared or flagged", async () => {
+  test("a request that declares compression in a header or frame flag fails with UNIMPLEMENTED", async () => {
     const message = publishRequest(envelopes.groupMessage(envelopes.groupId(), "hello"));
     const declared = await send(PUBLISH, { headers: { ...BINARY, "grpc-encoding": "gzip" }, body: frame(message) });
     assert.equal(grpcStatus(declared), UNIMPLEMENTED);
@@ -76,7 +76,7 @@ describe("the transport", () => {
   });
 
   // API-281, API-282
-  test("a request longer than the budget on the wire is out of range, and the next one is served", async () => {
+  test("a request over the size limit fails with OUT_OF_RANGE, and the next request succeeds", async () => {
     const { body } = await send("/xmtp.backend.v1.ConfigurationService/GetConfiguration", {
       headers: BINARY,
       body: frame(Buffer.alloc(0)),
@@ -88,7 +88,7 @@ describe("the transport", () => {
   });
 
   // API-282, API-283
-  test("25 MiB are carried in both directions, to the byte", async () => {
+  test("requests and responses of exactly 25 MiB succeed, and a larger response fails", async () => {
     const CEILING_BYTES = 26_214_400;
     const group = envelopes.groupId();
     let count = 0;
@@ -128,7 +128,7 @@ describe("the transport", () => {
     const [one] = decode("xmtp.backend.v1.QueryResponse", almost).envelopes;
     const around = encode("xmtp.backend.v1.QueryResponse", { envelopes: [one] }).length - 1_040_000;
     const filler = CEILING_BYTES - almost.length - around;
-    // Two, because one would be longer than an envelope may be.
+    // Split the filler into two envelopes, because a single one would exceed the envelope size limit.
     const halves = [Math.floor((filler - around) / 2), Math.ceil((filler - around) / 2)].map(next);
     assert.equal(grpcStatus(await send(PUBLISH, { headers: BINARY, body: frame(publishRequest(...halves)) })), 0);
     for (const type of ["application/grpc-web", "application/grpc-web-text"]) {
@@ -141,7 +141,7 @@ describe("the transport", () => {
   });
 
   // API-223, API-285
-  test("a refused publish has the PublishError as a detail", async () => {
+  test("a rejected publish includes a PublishError in its status details", async () => {
     const answer = await send(PUBLISH, { headers: BINARY, body: frame(publishRequest({})) });
     assert.equal(answer.status, 200);
     assert.equal(grpcStatus(answer), INVALID_ARGUMENT);
@@ -151,7 +151,7 @@ describe("the transport", () => {
   });
 
   // API-285
-  test("a call of any kind that is refused has its status in the headers and no body", async () => {
+  test("a rejected unary or streaming call has its status in the headers and an empty body", async () => {
     const garbage = frame(Buffer.from([0xff]));
     for (const [path, headers, body, status] of [
       [PUBLISH, BINARY, garbage, INVALID_ARGUMENT],
@@ -176,13 +176,13 @@ describe("the transport", () => {
   });
 
   // API-285
-  test("a refusal that Cloudflare may have to translate to native gRPC is a trailer frame", async () => {
+  test("a rejection uses a trailer frame when Cloudflare may translate it to native gRPC", async () => {
     const answer = await send(PUBLISH, { headers: { ...BINARY, "cf-ray": "1" }, body: frame(publishRequest({})) });
     assert.equal(answer.headers["grpc-status"], undefined);
     assert.equal(grpcStatus(answer), INVALID_ARGUMENT);
   });
 
-  test("bytes that are no message, and frames cut short, fail as malformed and not as a crash", async () => {
+  test("an undecodable message or truncated frame returns a gRPC error instead of crashing", async () => {
     const garbage = frame(Buffer.from([0xff, 0xff, 0xff]));
     const cut = frame(publishRequest(envelopes.groupMessage(envelopes.groupId(), "x"))).subarray(0, -1);
     for (const body of [garbage, cut, Buffer.alloc(0), Buffer.from([0])]) {
@@ -192,12 +192,12 @@ describe("the transport", () => {
     }
   });
 
-  test("a path that no service implements is unimplemented", async () => {
+  test("an unknown RPC path returns UNIMPLEMENTED", async () => {
     const answer = await send("/xmtp.backend.v1.QueryService/Get", { headers: BINARY, body: frame(Buffer.alloc(0)) });
     assert.equal(grpcStatus(answer), UNIMPLEMENTED);
   });
 
-  test("what is not gRPC-Web never runs an RPC", async () => {
+  test("a request that is not gRPC-Web is rejected without running the RPC", async () => {
     const group = envelopes.groupId();
     const body = frame(publishRequest(envelopes.groupMessage(group, "hidden")));
     for (const type of ["application/json", "text/plain", ""]) {
@@ -213,7 +213,7 @@ describe("the transport", () => {
   });
 
   // API-285
-  test("a browser of any origin may call, and may read the status headers", async () => {
+  test("CORS allows any origin when configured with `*`, and exposes the status headers", async () => {
     const preflight = await send(PUBLISH, {
       method: "OPTIONS",
       headers: {
@@ -242,7 +242,7 @@ describe("the transport", () => {
     }
   });
 
-  test("a deadline is honoured, and a malformed one refused", async () => {
+  test("`grpc-timeout` is enforced, and a malformed value is rejected", async () => {
     const body = frame(Buffer.alloc(0));
     assert.equal(grpcStatus(await send(QUERY, { headers: { ...BINARY, "grpc-timeout": "10S" }, body })), 0);
     for (const over of ["0m", "0S", "1n"]) {

@@ -1,6 +1,6 @@
-// Tests the Worker's JavaScript when a call into WebAssembly traps before it returns, with a fake module and a fake
-// runtime. `failure.test.mjs` cannot reach that moment, because its failures run in a Rust task, after the call has
-// returned.
+// Tests how the Worker's JavaScript handles a call into WebAssembly that traps before returning, using a fake module
+// and a fake runtime. `failure.test.mjs` cannot cover this case, because its failures occur in a Rust task after the
+// call has returned.
 
 import assert from "node:assert/strict";
 import { registerHooks } from "node:module";
@@ -8,7 +8,10 @@ import { beforeEach, test } from "node:test";
 import { streamResponse, streamSocket } from "../../edge/js/http.js";
 import { guardExports } from "../../edge/js/wasm_instance.js";
 
-/** The modules that only a build or workerd provides. Each entry into the fake WebAssembly module calls `env.enter`. */
+/**
+ * Fakes of the modules that come from the build or from workerd. Each entry point of the fake WebAssembly module calls
+ * `env.enter`.
+ */
 const FAKE_MODULES = {
   "./index_bg.wasm": "export default {};",
   "./index.js": `
@@ -52,11 +55,11 @@ const { trap } = guardExports({
  * wasm-bindgen starts an async function inside `new Promise`, so a trap at that point rejects the promise instead of
  * throwing.
  */
-const TRAPS = { throws: trap, "rejects its promise": () => new Promise(trap) };
+const TRAPS = { "is thrown synchronously": trap, "surfaces as a rejected promise": () => new Promise(trap) };
 
 beforeEach((context) => context.mock.method(console, "error", () => {}));
 
-/** Sends a gRPC-Web call to the Worker, and waits for the work that it leaves to the runtime. */
+/** Sends a gRPC-Web call to the Worker, and waits for any background work that it passes to `waitUntil`. */
 async function call(enter) {
   const headers = { "content-type": "application/grpc-web+proto" };
   const request = new Request("https://backend.example/grpc.health.v1.Health/Check", { method: "POST", headers });
@@ -85,7 +88,7 @@ function closeCodeOf(source) {
 }
 
 for (const [how, enter] of Object.entries(TRAPS)) {
-  test(`a call gets UNAVAILABLE if a trap ${how}, and the next call is served`, async () => {
+  test(`a call fails with UNAVAILABLE if a trap ${how}, and the next call succeeds`, async () => {
     const response = await call(enter);
     assert.equal(response.status, 200);
     assert.equal(response.headers.get("grpc-status"), "14");
@@ -93,7 +96,7 @@ for (const [how, enter] of Object.entries(TRAPS)) {
     assert.equal(await (await call(serve)).text(), "served");
   });
 
-  test(`a suspension fails if a trap ${how}`, async () => {
+  test(`setSuspended() rejects if a trap ${how}`, async () => {
     await assert.rejects(setSuspended({ enter }, {}, "ann", true), WebAssembly.RuntimeError);
   });
 
@@ -105,7 +108,7 @@ for (const [how, enter] of Object.entries(TRAPS)) {
     assert.equal(await closeCodeOf({ next: enter, cancel() {} }), UNAVAILABLE_CLOSE_CODE);
   });
 
-  test(`an object restarts, which discards the turn's writes, if a trap ${how}`, async () => {
+  test(`a Durable Object aborts and restarts if a trap ${how}`, async () => {
     const events = {
       call: (shard) => shard.call("publish", new Uint8Array()),
       alarm: (shard) => shard.alarm(),

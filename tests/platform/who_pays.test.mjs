@@ -1,4 +1,5 @@
-// Runs attacks whose cost once fell on somebody else, each beside its victim. tests/sim and the crates test the rules.
+// Runs attacks that used to shift their cost onto other callers, each alongside a victim that must still be served.
+// tests/sim and the crates cover the underlying rules.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -16,7 +17,7 @@ const MIB = 1 << 20;
 const OUT_OF_RANGE = 11;
 const skip = process.platform !== "linux" && "needs /proc and several loopback addresses";
 
-/** Starts the deployment that an attack asks for, and its victim. */
+/** Starts a deployment with the settings that the attack requires, and then starts the attack's victim. */
 async function start(t, { variables, trustedProxies, victim: startVictim }, more) {
   const deployment = await Deployment.start({ shards: 1, trustedProxies, variables: { ...variables, ...more } });
   t.after(() => deployment.stop());
@@ -26,7 +27,7 @@ async function start(t, { variables, trustedProxies, victim: startVictim }, more
   return { deployment, url: deployment.url, victim };
 }
 
-test("unfinished WebSocket messages stay out of the runtime, and long ones close their sockets", {
+test("incomplete WebSocket messages do not exhaust memory, and oversized ones close the socket", {
   skip,
 }, async (t) => {
   const { deployment, url, victim } = await start(t, halfSentMessages);
@@ -53,18 +54,19 @@ test("unfinished WebSocket messages stay out of the runtime, and long ones close
   assert.deepEqual([await long.closed(), await longer.closed()], [4000 + OUT_OF_RANGE, 1009]);
 });
 
-test("an address pays for each delivery to its WebSockets", { skip }, async (t) => {
+test("every delivery to a WebSocket counts against the receiving address's transfer limit", { skip }, async (t) => {
   const { url, victim } = await start(t, multiplyDelivery, { CONCLAVE_RATE_TRANSFER: "2000/86400" });
   const { delivered } = await whileRateLimited(multiplyDelivery.attack, url, "ended", async (counts) => {
     await victim.act();
-    // The end of one stream may overtake the deliveries to the others.
+    // One stream may end before the others have received their deliveries, so wait for those.
     await until("the deliveries that were paid for", () => counts.delivered > MIB);
   });
-  // Each publish would make 10 MB. Live delivery has 2 MB, and so has reading, whose last pages may exceed that.
+  // Without the limit, each publish would cause 10 MB of deliveries. Live delivery and reading each have a 2 MB
+  // allowance, and the last pages of a read may exceed it.
   assert.ok(delivered < 12 * MIB, `${delivered} bytes`);
 });
 
-test("ten networks of one IPv6 site get the rates of two", { skip }, async (t) => {
+test("ten networks in one IPv6 site share a rate limit that is twice that of a single network", { skip }, async (t) => {
   const { url, victim } = await start(t, manyNetworks, { CONCLAVE_RATE_PUBLISH: "3000/86400" });
   const { admitted } = await whileRateLimited(manyNetworks.attack, url, "publish", victim.act);
   assert.equal(admitted, 6);

@@ -1,6 +1,7 @@
-// Smoke tests of `wrangler dev` and of a dry-run deployment, from the repository's root. Both run the build
-// command of wrangler.toml. A deployment would replace quick builds, so this file needs release builds.
-// `wrangler dev` asks for quick builds, but xtask keeps release builds of the same sources.
+// Smoke tests for `wrangler dev` and a dry-run deployment, run from the repository root. Both commands run the build
+// command in wrangler.toml. Run this file on release builds, because the dry run would otherwise replace the quick
+// builds with release builds. `wrangler dev` requests quick builds, but xtask keeps existing release builds of the same
+// sources.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -27,7 +28,7 @@ const environment = {
 const TOOL_MS = 6 * DEFAULT_DEADLINE_MS;
 
 describe("wrangler", () => {
-  test("`wrangler dev` serves a publish, the query after it, and the site", async () => {
+  test("`wrangler dev` serves a publish, a subsequent query and the site", async () => {
     const state = temporaryFolder();
     const flags = ["dev", "--port", "0", "--inspector-port", "0", "--persist-to", state.path];
     const dev = new Child([wrangler, ...flags], { cwd: root, env: environment, detached: true });

@@ -1,5 +1,5 @@
-// Follows docs/assistant.md in a browser, on the packed release and behind a slow link. A scripted server plays the
-// model. tests/agents/assistant_template.test.mjs has the rules of the template's Worker.
+// Follows docs/assistant.md in a browser, using the packed release over a slow link. A scripted server stands in for
+// the language model. tests/agents/assistant_template.test.mjs covers the logic of the template's Worker.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -36,7 +36,10 @@ describe("the assistant template", () => {
   const model = new ScriptedModel();
   let browser, server, link, app, dana;
 
-  /** Starts the app, and opens the conversation with the assistant. A new port means a new device. */
+  /**
+   * Starts the app and opens the conversation with the assistant. Each start uses a new port, so the browser signs in
+   * as a new device.
+   */
   async function start() {
     server = user.shell("node_modules/.bin/wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0");
     link = Object.assign(await Relay.start(await waitUntilServing(server)), { tripMs: 50 });
@@ -61,7 +64,7 @@ describe("the assistant template", () => {
 
   before(async () => {
     await user.initStarter("assistant");
-    // The guide's shop, on a free port that it prints.
+    // Run the guide's sample shop server, modified to listen on a free port and print its URL.
     const listening =
       '.listen(0, "127.0.0.1", function () { console.log(`Ready on http://127.0.0.1:${this.address().port}`); })';
     user.write("shop.mjs", findSample("docs/ask.md", "createServer").replace(/\.listen\(.*\)/, listening));
@@ -77,21 +80,21 @@ describe("the assistant template", () => {
     await user.stop();
   });
 
-  test("the app depends on the versions that these tests run", () => {
+  test("the template's dependency versions match the versions that these tests use", () => {
     const { conclave, "@conclave/client": client, ...wanted } = JSON.parse(user.read("package.json")).dependencies;
     assert.ok(wanted.ai && wanted.react);
     for (const [name, version] of Object.entries(wanted))
       assert.equal(JSON.parse(user.read(`node_modules/${name}/package.json`)).version, version, name);
   });
 
-  test("without a model, the page says how to set one up, and the assistant says why it cannot answer", async () => {
+  test("without a model, the page shows setup instructions and the assistant explains the problem", async () => {
     await dana.getByText("MODEL_URL=http://127.0.0.1:11434/v1").waitFor();
     await send(dana, "Hello");
     await waitForCertified(dana, "no language model is configured");
     await assertAccessibleInBothThemes(dana);
   });
 
-  test("an answer appears as an unsigned draft, and Stop turns its text into a signed post", async () => {
+  test("an answer streams as an unsigned draft, and Stop turns it into a signed post", async () => {
     await stop();
     const settings = await model.start();
     user.write(
@@ -113,7 +116,7 @@ describe("the assistant template", () => {
     assert.equal(await draft.count(), 0);
   });
 
-  test("only the assistant's Markdown is formatted, it loads and hides nothing, and its source is available", async () => {
+  test("only the assistant's Markdown is rendered, with no images, script links or hidden text", async () => {
     await send(dana, "Show **Markdown**");
     (await model.next("Markdown")).end(MARKDOWN);
     await waitForCertified(dana, "let x = 1;");
@@ -142,7 +145,7 @@ describe("the assistant template", () => {
     }
   });
 
-  test("a card's terms are plain text, a newer card takes its buttons, and a Yes places the order", async () => {
+  test("a newer proposal card replaces the old one, and clicking Yes places the order", async () => {
     const old = await propose("a *big* pizza");
     const latest = await propose("a salad");
     await old.getByText("Replaced by a newer question").waitFor();
@@ -151,7 +154,7 @@ describe("the assistant template", () => {
     await waitForCertified(dana, "Done: Order a salad");
   });
 
-  test("the guide's refund ends in a receipt that a new device saves and an outsider checks on a phone", async () => {
+  test("the guide's refund example yields a receipt that a new device can save and others can verify", async () => {
     await send(dana, "My money back, please");
     (await model.next("money back")).callTool("propose_refund", { purchase: "A-1001", euros: 20 }).end();
     await dana.locator(".proposal button:enabled", { hasText: "Yes" }).click();
@@ -177,7 +180,7 @@ describe("the assistant template", () => {
     await report.context().close();
   });
 
-  test("New chat empties the prompt, and the export of it all is green", async () => {
+  test("clicking New chat clears the model's context, and the full export still verifies", async () => {
     await press(dana, "New chat");
     await waitForCertified(dana, "This is a new chat");
     await send(dana, "Who am I?");
@@ -192,7 +195,7 @@ describe("the assistant template", () => {
     assert.deepEqual(app.errors, []);
   });
 
-  test("a card loses its buttons after a day", async () => {
+  test("a proposal card expires after a day and no longer shows buttons", async () => {
     await dana.clock.install();
     const card = await propose("a cake");
     await dana.clock.fastForward(DAY_MS + 60_000);
@@ -200,9 +203,10 @@ describe("the assistant template", () => {
     assert.equal(await card.getByRole("button").count(), 0);
   });
 
-  test("the app's own test passes, with its types", async () => {
+  test("`npm test` passes in the generated app, including the type check", async () => {
     await stop();
-    // The checkout lacks Cloudflare's plugin, which this file imports. quick_start.test.mjs checks the same file.
+    // Remove this file because it imports Cloudflare's Vite plugin, which the checkout does not have.
+    // quick_start.test.mjs checks the same file.
     fs.rmSync(user.file("vite.config.ts"));
     assert.match(await waitForExit(user.shell("npm test")), /pass 1$/m);
   });

@@ -1,4 +1,4 @@
-// Makes a bundle with the packed release, and starts its two programs as the systemd units do.
+// Creates a bundle from the packed release, and starts its gateway and workerd the same way as the systemd units do.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -20,7 +20,7 @@ describe("conclave bundle", () => {
   });
   afterEach(() => user.stop());
 
-  test("serves from another folder without the packages, with its variables, its secret and the app", async () => {
+  test("a relocated bundle serves the app with its variables and secret, without node_modules", async () => {
     const [prefix, state] = ["opt", "data"].map((name) => path.join(user.env.TMPDIR, name));
     const identifier = 'a"),\\n$&';
     const token = "t".repeat(32);
@@ -67,7 +67,7 @@ describe("conclave bundle", () => {
     assert.ok(fs.readdirSync(path.join(state, "objects")).includes("conclave-ConclaveSequencer"));
   });
 
-  test("replaces an earlier bundle, but no other files", async () => {
+  test("`bundle` overwrites a previous bundle but not a folder that contains other files", async () => {
     user.unpack(GATEWAY_PACKAGE).write("mine/config.capnp", "mine");
     assert.match(await user.run(1, "bundle", "mine", NAMED), /choose another folder/);
     assert.equal(user.read("mine/config.capnp"), "mine");
@@ -80,7 +80,7 @@ describe("conclave bundle", () => {
     assert.match(await user.run(1, "bundle", "out", NAMED), /choose another folder/);
   });
 
-  test("warns of a server that would refuse its callers", async () => {
+  test("`bundle` warns or fails if the configuration would reject callers", async () => {
     user.unpack(GATEWAY_PACKAGE);
     assert.match(await user.run(0, "bundle", NAMED), /warning: .*public address/);
     assert.match(
@@ -97,7 +97,7 @@ describe("conclave bundle", () => {
     );
   });
 
-  test("says what is wrong before it writes", async () => {
+  test("`bundle` reports invalid options and missing prerequisites before writing any files", async () => {
     assert.match(await user.run(1, "bundle", NAMED), /needs the package @conclave\/gateway-linux/);
     const onMac = [
       process.execPath,

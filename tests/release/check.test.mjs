@@ -1,5 +1,5 @@
-// Runs the packed `conclave check` against the starter app and the plain backend. A proxy plays Cloudflare's faults.
-// The link has no delay: the command only measures it.
+// Runs the packed `conclave check` against the starter app and the plain backend. A proxy simulates Cloudflare's
+// faults. No latency is added to the link, because the command only measures it.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -59,7 +59,10 @@ function start(variables, ...words) {
   return child;
 }
 
-/** Runs the check. `verdicts` has each step's fault, or else its outcome. */
+/**
+ * Runs `conclave check` and returns its report. `verdicts` maps each step to its fault, or to its outcome if there is
+ * no fault.
+ */
 async function check(code, variables, ...words) {
   const child = start(variables, "--json", ...words);
   const output = await waitForExit(child, code);
@@ -71,14 +74,14 @@ async function check(code, variables, ...words) {
 
 const STEPS = ["reach", "publish", "stream", "socket", "agent", "post", "file", "webhook"];
 
-/** Asserts the verdicts in the order of the steps. The remaining steps must be skipped. */
+/** Asserts that the steps have the `expected` verdicts, in order, and that any remaining steps were skipped. */
 function assertVerdicts({ verdicts, output }, ...expected) {
   assert.deepEqual(verdicts, Object.fromEntries(STEPS.map((step, at) => [step, expected[at] ?? "skipped"])), output);
 }
 
 /**
- * Starts a proxy. `answer(request, response)` returns true if it has taken a request. `onSocket(client)` sees each
- * WebSocket.
+ * Starts a proxy in front of `target`. A request is not forwarded if `answer(request, response)` returns true.
+ * `onSocket(client, upstream)` is called for each WebSocket.
  */
 async function proxy(t, target, { answer, onSocket }) {
   const server = http.createServer((request, response) => {
@@ -113,32 +116,32 @@ describe("conclave check, on the starter app", () => {
   });
   after(() => app?.stop());
 
-  test("passes every step with an agent that nobody has used yet, and retires its devices", async () => {
+  test("`check` passes every step with a previously unused agent, and retires its test devices", async () => {
     const report = await check(0, { ...COOKIE, ...OPERATOR }, app.url, ...AGENT);
     assertVerdicts(report, ...STEPS.map(() => "ok"));
     assert.equal(report.left.filter((item) => item.startsWith("the retired device")).length, 2);
   });
 
-  test("--verbose logs its calls and posts, without the cookie or the user's id", async () => {
+  test("`check --verbose` logs calls and posts but omits the cookie and the user id", async () => {
     const { output } = await check(0, COOKIE, app.url, "--verbose");
     assert.match(output, /HTTP response path=\S+ status=200[^]*own post certified/);
   });
 
-  test("names a missing login, and finds the prefix", async () => {
+  test("`check` reports a missing login, and suggests the right URL if the prefix is missing", async () => {
     assertVerdicts(await check(1, {}, app.url), "ok", "no-login");
     const report = await check(1, {}, app.origin);
     assertVerdicts(report, "wrong-prefix");
     assert.ok(report.results[0].advice.includes(app.url));
   });
 
-  test("Ctrl-C ends it, and it still retires its devices", async () => {
+  test("`check` still retires its test devices when interrupted with Ctrl-C", async () => {
     const child = start(COOKIE, app.url, ...AGENT);
     await child.line(/^file +ok/);
     assert.equal(await pressCtrlC(child), 130);
     assert.match(child.lines.join("\n"), /webhook +skipped +interrupted[^]*(the retired device[^]*){2}/);
   });
 
-  test("names a missing bucket, and an agent that no webhook wakes", async () => {
+  test("`check` reports a missing bucket and an agent that webhooks fail to wake", async () => {
     await app.fetch("/api/lose-bucket");
     await app.fetch("/api/lose-webhooks");
     const report = await check(1, COOKIE, app.url, ...AGENT, "--timeout", "15");
@@ -161,7 +164,7 @@ describe("conclave check, on the plain backend", () => {
   });
   after(() => backend?.stop());
 
-  test("uses the secrets that deploy has kept, and skips the steps that need an agent", async (t) => {
+  test("`check` uses the secrets saved by `deploy`, and skips the steps that need an agent", async (t) => {
     const secrets = { CONCLAVE_AUTH_API_KEY_app: API_KEY, CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN };
     user.write(".conclave/secrets/plain.json", JSON.stringify({ origins: [backend.origin], secrets }));
     t.after(() => fs.rmSync(user.file(".conclave/secrets"), { recursive: true }));
@@ -170,7 +173,7 @@ describe("conclave check, on the plain backend", () => {
     assert.match(output, /backend \d+\.\d+\.\d+[^]*the name check-\w+, which stays registered/);
   });
 
-  test("names a wrong credential, and an address at which nothing listens", async () => {
+  test("`check` reports a wrong credential and an unreachable address", async () => {
     assertVerdicts(await check(1, { CONCLAVE_CREDENTIAL: "w".repeat(32) }, backend.url), "ok", "wrong-login");
     const server = net.createServer();
     const url = await listen(server);
@@ -178,7 +181,7 @@ describe("conclave check, on the plain backend", () => {
     assertVerdicts(await check(1, {}, url), "unreachable");
   });
 
-  test("names Cloudflare's pages, also one that a retry gets past", async (t) => {
+  test("`check` recognises Cloudflare error pages, even if a retry succeeds", async (t) => {
     for (const [fault, status, body, headers, times] of [
       ["challenge", 403, "<title>Just a moment...</title>", { "cf-mitigated": "challenge" }, Infinity],
       ["daily-limit", 429, "error code: 1027", {}, Infinity],
@@ -193,20 +196,21 @@ describe("conclave check, on the plain backend", () => {
     }
   });
 
-  test("names a buffered stream, and a WebSocket that is refused", async (t) => {
+  test("`check` reports a buffered stream and a refused WebSocket", async (t) => {
     const answer = (request) => request.url.endsWith("/SubscribeStatic");
     const url = await proxy(t, backend.url, { answer, onSocket: (client) => client.destroy() });
     assertVerdicts(await check(1, KEY, url, "--timeout", "5"), "ok", "ok", "buffered-stream", "no-socket");
   });
 
-  test("names a WebSocket that breaks off, as at the free plan's CPU limit", async (t) => {
-    // The handshake and the stream's start take at most three chunks, and each delivery takes another.
+  test("`check` reports a WebSocket that is cut off, as happens at the free plan's CPU limit", async (t) => {
+    // Cut the socket at the sixth chunk, during the deliveries. The handshake and the stream's start take at most three
+    // chunks, and each delivery takes one more.
     let chunks = 0;
     const onSocket = (client, upstream) => upstream.on("data", () => ++chunks === 6 && client.destroy());
     assertVerdicts(await check(1, KEY, await proxy(t, backend.url, { onSocket })), "ok", "ok", "ok", "stream-cut");
   });
 
-  test("hides a credential that the server sends back", async (t) => {
+  test("`check` redacts a credential that the server echoes back", async (t) => {
     const answer = ({ url }, response) =>
       url.endsWith("/Publish") &&
       response.writeHead(200, { "grpc-status": 16, "grpc-message": `not ${API_KEY}` }).end();
@@ -214,7 +218,7 @@ describe("conclave check, on the plain backend", () => {
     assert.match(report.results[1].seen, /not \[hidden\]/);
   });
 
-  test("sends a login to no address without TLS", async () => {
+  test("`check` refuses to send a credential to a remote URL without TLS", async () => {
     assert.match(await waitForExit(start(KEY, "http://app.example"), 2), /must start with https/);
   });
 });

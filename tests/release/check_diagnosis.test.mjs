@@ -1,5 +1,5 @@
-// The rules by which `conclave check` names a fault. The answers have the forms in which Cloudflare and the backend
-// send them.
+// Tests the rules that `conclave check` uses to diagnose a fault. The sample responses have the same format as real
+// ones from Cloudflare and the backend.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ const failed = (step, code, responses = [], more = {}) =>
   diagnose({ step, responses, error: { code, text: "it failed" }, hasLogin: false, ...more });
 const passed = (responses) => diagnose({ step: "publish", responses, hasLogin: false });
 
-test("one answer proves a known fault, in any step, and even if a retry got past it", () => {
+test("diagnose() identifies a known fault from a single response, even if a retry succeeded", () => {
   for (const [fault, answer] of [
     ["challenge", http(403, "<title>Just a moment...</title>", { "cf-mitigated": "challenge" })],
     ["cpu-limit", http(503, "error code: 1102")],
@@ -35,19 +35,19 @@ test("one answer proves a known fault, in any step, and even if a retry got past
   }
 });
 
-test("a step that reached its end is fine after other answers", () => {
+test("diagnose() reports no fault for a successful step with only unrecognised error responses", () => {
   assert.equal(passed([]), undefined);
   assert.equal(passed([grpc(5, "no such name"), http(502), http(500, "error code: 11020")]), undefined);
 });
 
-test("a refused login is missing or wrong, by what was sent", () => {
+test("a rejected login is diagnosed as missing or wrong depending on whether one was sent", () => {
   for (const answer of [grpc(16, "no"), grpc(7, "no"), http(401)]) {
     assert.equal(failed("publish", "unauthenticated", [answer]).fault, "no-login");
     assert.equal(failed("publish", "unauthenticated", [answer], { hasLogin: true }).fault, "wrong-login");
   }
 });
 
-test("a page in place of the backend means a wrong prefix, and no answer means that nothing listens", () => {
+test("a non-backend page is diagnosed as `wrong-prefix`, and no response as `unreachable`", () => {
   for (const status of [200, 404, 405]) assert.equal(failed("reach", "refused", [http(status)]).fault, "wrong-prefix");
   const otherUrl = "https://app.example/conclave";
   assert.ok(failed("reach", "refused", [grpc(12, "no such method")], { otherUrl }).advice.includes(otherUrl));
@@ -55,7 +55,7 @@ test("a page in place of the backend means a wrong prefix, and no answer means t
   assert.equal(failed("reach", "refused", [http(502)]).fault, "unknown");
 });
 
-test("a failure without an answer is read by its step", () => {
+test("a failure without a response is diagnosed from its step and error code", () => {
   for (const [step, code, fault] of [
     ["stream", "late", "buffered-stream"],
     ["stream", "cut", "stream-cut"],
@@ -72,13 +72,13 @@ test("a failure without an answer is read by its step", () => {
   assert.equal(failed("stream", "late", [http(502)]).fault, "unknown");
 });
 
-test("at the CPU limit, the advice for the paid plan is to set the maximum", () => {
+test("the advice for a CPU limit error is to set `cpu_ms` to the maximum", () => {
   const { advice } = passed([http(503, "error code: 1102")]);
   assert.match(advice, /set `"limits": \{ "cpu_ms": 300000 \}`/);
   assert.doesNotMatch(advice, /remove/);
 });
 
-test("the evidence has the status, the number and the ray, and never a foreign page", () => {
+test("a diagnosis shows the status, Cloudflare error code and ray id, but not the page content", () => {
   const page = http(429, "<h1>Error 1015</h1> Your IP: 192.0.2.7", { "cf-ray": "8f2b-AMS" });
   assert.equal(passed([page]).seen, "HTTP 429, Cloudflare error 1015, ray 8f2b-AMS");
   assert.equal(failed("post", "late", [http(500, "Hello, Dana")]).seen, "it failed; HTTP 500");

@@ -8,19 +8,19 @@ import { GATEWAY_PROGRAM } from "../../apps/cli/shared/package_contents.mjs";
 import { root } from "../support/project.mjs";
 import { RELEASE, UserMachine, waitForExit, pressCtrlC, waitUntilReady } from "../support/release.mjs";
 
-describe("the command in a clone", () => {
+describe("the `conclave` command in a clone of the repository", () => {
   const user = new UserMachine();
   // Unlike a user of the release, somebody who builds a clone has the usual tools, such as `tar`.
   user.env.PATH = process.env.PATH;
   after(() => user.stop());
 
-  /** Adds a file or folder of this checkout to the clone, as a link. */
+  /** Symlinks a file or folder from this checkout into the clone. */
   function link(name, source = path.join(root, name)) {
     fs.mkdirSync(path.dirname(user.file(name)), { recursive: true });
     fs.symlinkSync(source, user.file(name));
   }
 
-  // The command is a copy, because Node would follow a link and find this checkout's build.
+  // Copy the CLI instead of linking it, because Node would resolve the symlink and find this checkout's build.
   fs.cpSync(path.join(root, "apps/cli"), user.file("apps/cli"), { recursive: true });
   for (const name of ["apps/gateway", "edge", "web-client", "LICENSE", "wrangler.toml"]) link(name);
 
@@ -32,14 +32,14 @@ describe("the command in a clone", () => {
       assert.match(await run(2, name), new RegExp(`^error: [^\n]* run \`${build}\`[^\n]*$`, "m"), name);
   }
 
-  test("says which command to run if the clone has not been built", async () => {
+  test("in an unbuilt clone, each subcommand reports which build command to run", async () => {
     assert.match(await run(0, "--help"), /^Usage: conclave COMMAND/m);
     await assertAsksFor("npm install", ["operate"]);
     await assertAsksFor("cargo xtask build", ["dev", "deploy", "check", "verify"]);
     await assertAsksFor("cargo xtask release", ["init", "bundle"]);
   });
 
-  test("serves, operates, checks and verifies with what `cargo xtask dev` has built", async () => {
+  test("`dev`, `operate`, `check` and `verify` work with the output of `cargo xtask dev`", async () => {
     for (const name of ["node_modules", "target/client-package", "target/worker"]) link(name);
     fs.cpSync(path.join(root, "target/site"), user.file("target/site"), { recursive: true });
 
@@ -55,14 +55,14 @@ describe("the command in a clone", () => {
     user.write("empty.jsonl", "");
     assert.match(await run(1, "verify", "empty.jsonl"), /^This file cannot be read as a conversation/m);
     assert.match(await run(7, "verify", "missing.jsonl"), /file not found/);
-    // Running wrangler would start a release build, so stop at the last check before it.
+    // Running wrangler would start a release build, so make `deploy` fail at its last check before it runs wrangler.
     user.write("other.toml", 'name = "other"\nvars.CONCLAVE_IDENTIFIER = "other"');
     assert.match(await run(1, "deploy", "--config", "other.toml"), /the binding .*ConclaveSequencer.* is missing/);
     assert.match(await run(0, "init", "--help"), /^Usage: conclave init/m);
     await assertAsksFor("cargo xtask release", ["init", "bundle"]);
   });
 
-  test("creates an app and a bundle from the release, and leaves no copy of itself behind", async () => {
+  test("`init` and `bundle` work from the release packages and leave no extra files in target/", async () => {
     link("target/packages", RELEASE);
     await run(0, "init", "app", "--no-install");
     assert.match(JSON.parse(user.read("app/package.json")).dependencies.conclave, /^file:vendor\//);

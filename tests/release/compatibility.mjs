@@ -18,7 +18,7 @@ import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 const PACKAGES = ["conclave", "@conclave/client"];
 const FILE_TEXT = "40 oak chairs for 4,800 euros";
 
-/** `send` waits indefinitely for a member that cannot read the post. */
+/** The test timeout, which is needed because `send` waits indefinitely if the recipient cannot read the post. */
 const DEADLINE = { timeout: 2 * DEFAULT_DEADLINE_MS };
 
 if (process.argv[2] === undefined) {
@@ -117,7 +117,8 @@ for (const backend of Object.keys(releases)) {
           assert.deepEqual(missing, []);
           const { verdict, headline, messages, result } = await verifier.run(check, file);
           assert.equal(verdict, "verified", headline);
-          // These notes show that the verifier has understood every context and every file part.
+          // The verifier flags each message's file as unchecked, and the third message as written before its author saw
+          // an earlier one. This shows that it parsed every context and every file part.
           assert.deepEqual(
             messages.map(({ marks }) => marks.map(({ kind }) => kind).join()),
             ["unchecked-file", "unchecked-file", "crossed,unchecked-file", "unchecked-file"],

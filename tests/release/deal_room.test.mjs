@@ -1,5 +1,5 @@
-// Runs examples/deal-room on the packed release, in Chromium. One deal goes through a dispute, and support reads what
-// has happened.
+// Runs examples/deal-room on the packed release, in Chromium. The tests take one deal through a dispute, and check the
+// record that the support team sees.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -19,8 +19,9 @@ const BEN = "ben@example.org";
 const SUPPORT = "support@example.org";
 
 /**
- * Gives a dishonest person the library, as the browser's console would. Also tells the test when the Registry has heard
- * of a visit.
+ * Code that exposes the client library on `window`, so that a test can act as a dishonest user with the browser's
+ * console. It also exposes `isLastUsed`, which reports whether the Registry lists this device as its user's most
+ * recently used.
  */
 const CONSOLE = `
   import { Endpoint, withContext } from "@conclave/client";
@@ -61,7 +62,7 @@ describe("a dispute in the deal room", () => {
     await machine.stop();
   });
 
-  /** Signs in with an empty browser. */
+  /** Signs `user` in from a fresh browser context, and returns the page. */
   async function signIn(user, url) {
     const page = await (await browser.newContext()).newPage();
     page.setDefaultTimeout(2 * DEFAULT_DEADLINE_MS);
@@ -78,7 +79,7 @@ describe("a dispute in the deal room", () => {
     app.fetch(`/api/deals/${dealId()}${target}`, { method, headers: { cookie: `user=${user}`, ...headers } });
   const mailsTo = (user) => app.logs().filter((line) => line.startsWith(`Mail to ${user}: Your deal`)).length;
 
-  /** Reloads support's page until it has this post, and returns all that it says of the post. */
+  /** Reloads the support page until it shows the post containing `text`, and returns the full text of that entry. */
   function recordOf(text) {
     return eventually(`"${text}" in the record`, async () => {
       await support.reload();
@@ -87,7 +88,7 @@ describe("a dispute in the deal room", () => {
     });
   }
 
-  test("the first post causes a mail, and support sees it with its time before it is certified", async () => {
+  test("a first post triggers an email, and support sees the timestamped post before it is certified", async () => {
     ann = await signIn(ANN, app.origin);
     await ann.getByLabel("What is it about?").fill("A logo for the bakery");
     await ann.getByLabel("The other person's email address").fill(BEN);
@@ -114,7 +115,7 @@ describe("a dispute in the deal room", () => {
     assert.equal(/Received .*/.exec(certified)[0], /Received .*/.exec(waiting)[0]);
   });
 
-  test("a silent party stops no post, and the record does not claim that he got it", async () => {
+  test("posts are certified while the recipient is offline, and the record does not claim delivery", async () => {
     await ben.goto("about:blank");
     const mails = mailsTo(BEN);
     await say(ann, "Any news?");
@@ -126,7 +127,7 @@ describe("a dispute in the deal room", () => {
     await eventually("Ben's next mail", () => mailsTo(BEN) > mails);
   });
 
-  test("a backdated delivery stands after the cancellation, with the backend's time", async () => {
+  test("a backdated post is flagged, and is listed after the cancellation that preceded it", async () => {
     await press(ann, "Block");
     await ann.getByText("You have blocked").waitFor();
     const { current, witnesses } = await (await call(SUPPORT, "GET", "/record")).json();
@@ -134,7 +135,7 @@ describe("a dispute in the deal room", () => {
     await ben.evaluate(
       async ([address, witness, at]) => {
         const endpoint = await window.Endpoint.open({ url: "/conclave" });
-        // The witness must not admit this one, so the record will have no conversation for it.
+        // The witness must refuse this direct conversation, so the message must not appear in the deal's record.
         await endpoint.send(witness, "Between us: I was on time.", { until: "stored" });
         await endpoint.send(address, window.withContext("Here is the logo.", { at, after: null }));
         await endpoint.close();
@@ -148,13 +149,13 @@ describe("a dispute in the deal room", () => {
     ]);
   });
 
-  test("a block hides nothing: the record shows that the blocker's browser got the post", async () => {
+  test("the record shows that a user's browser received a post even though its sender was blocked", async () => {
     await say(ann, "I have blocked you, and got nothing.");
     await recordOf("I have blocked you");
     assert.match(await recordOf("Here is the logo"), /shows that ann@example.org's browser had this by/);
   });
 
-  test("after a cleared browser the deal goes on, both pages show the old conversation as ended, and support has both", async () => {
+  test("clearing a browser continues the deal in a new conversation, and the record keeps both", async () => {
     await ben.goto(link);
     annsFirst = ann;
     await annsFirst.goto("about:blank");
@@ -179,7 +180,7 @@ describe("a dispute in the deal room", () => {
     assert.deepEqual([verdict, result.posts.length], ["key-unchecked", 6]);
   });
 
-  test("a person who returns to an earlier browser resumes its conversation", async () => {
+  test("a user who returns to an earlier browser resumes that browser's conversation", async () => {
     await annsFirst.goto(link);
     await press(annsFirst, "Write here again");
     await say(annsFirst, "I have found it.");
@@ -187,7 +188,7 @@ describe("a dispute in the deal room", () => {
     await support.getByRole("heading", { name: "Conversation 2 of 2, ended" }).waitFor();
   });
 
-  test("in a week with two devices each, only the person who moves changes device, and every wait is shown", async () => {
+  test("when both users have two devices, one user's switch does not change the other's device", async () => {
     const laptop = { ann, ben };
     const leave = (...pages) => Promise.all(pages.map((page) => page.goto("about:blank")));
     const noticeOf = (page, kind, hasText) =>
@@ -204,7 +205,7 @@ describe("a dispute in the deal room", () => {
         ).json();
         return deal.current === deal.conversations[number - 1].address;
       });
-    /** Opens the deal on a device that is not in it, until the Registry lists that device first. */
+    /** Briefly opens the deal on a device that is not a member, until the Registry lists that device as last used. */
     async function glance(page) {
       await page.goto(room);
       await page.getByText("Its messages go to one of your other browsers").waitFor();
@@ -216,7 +217,7 @@ describe("a dispute in the deal room", () => {
     await annsFirst.getByRole("button", { name: "Block", exact: true }).waitFor();
     await leave(annsFirst, laptop.ben);
 
-    // Monday: Ann writes twice to Ben's closed laptop.
+    // Posts stay pending while the other member's device is offline: Ann sends two while Ben's laptop is offline.
     await laptop.ann.goto(room);
     await say(laptop.ann, "Hello again.", "sent");
     await say(laptop.ann, "A sign for 90 EUR?", "sent");
@@ -224,7 +225,7 @@ describe("a dispute in the deal room", () => {
     await noticeOf(laptop.ann, "waitingForMembers", /need to be online again/);
     await hasMovedTo(1);
 
-    // Tuesday: Ben has only his phone, and Ann follows him there.
+    // Ben switches to his phone, so Ann starts a second conversation with that device, and the deal moves to it.
     const phone = { ann: annsFirst, ben: await signIn(BEN, room) };
     await phone.ben.getByRole("button", { name: "Continue here" }).waitFor();
     await glance(phone.ben);
@@ -237,8 +238,8 @@ describe("a dispute in the deal room", () => {
     await postOf(laptop.ann, "Are you on your phone?", "certified");
     await hasMovedTo(2);
 
-    // Wednesday: Ben opens his laptop, which signs Monday's posts. He continues there, after Ann has glanced at her
-    // phone.
+    // Ben's laptop comes back online and signs the two pending posts. When Ben continues there, the deal moves back to
+    // the first conversation, even though Ann last used her phone.
     await leave(phone.ben);
     await laptop.ben.goto(room);
     await postOf(laptop.ann, "A sign for 90 EUR?", "certified");
@@ -248,7 +249,8 @@ describe("a dispute in the deal room", () => {
     await say(laptop.ben, "90 is fine.");
     await hasMovedTo(1);
 
-    // Friday: Ann continues on her phone, after Ben has glanced at his. Her post waits for his laptop.
+    // Ann continues on her phone, which starts a third conversation. Her post stays pending until Ben's laptop is
+    // online, even though he last used his phone.
     await leave(laptop.ben);
     await glance(phone.ben);
     await phone.ann.goto(room);
@@ -269,7 +271,7 @@ describe("a dispute in the deal room", () => {
     await Promise.all([support.goto(link), ben.goto(link)]);
   });
 
-  test("the routes check who calls, and no witness has reported an error", async () => {
+  test("the API routes reject unauthorized callers, and no witness or page has reported an error", async () => {
     const rejected = await Promise.all([
       call("", "POST", "/visit"),
       call("eve@example.org", "POST", "/visit"),
@@ -291,7 +293,7 @@ describe("a dispute in the deal room", () => {
     assert.deepEqual(errors.flat(), []);
   });
 
-  test("a closed deal keeps its record, and a deleted one is gone", async () => {
+  test("closing a deal keeps its record, and deleting the deal removes it", async () => {
     await press(support, "Close the deal");
     await support.getByText("The deal was closed on").waitFor();
     assert.equal(await support.getByRole("listitem").count(), 9);

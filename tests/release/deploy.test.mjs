@@ -1,4 +1,4 @@
-// Runs `conclave deploy` and the real wrangler against an imitation of Cloudflare's API.
+// Runs `conclave deploy` and the real wrangler against a mock of Cloudflare's API.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -52,14 +52,14 @@ describe("conclave deploy", () => {
     await user.stop();
   });
 
-  test("asks before the first deploy, and uploads the user's Worker with new secrets", async () => {
+  test("asks for confirmation before the first deploy, then uploads the Worker with new secrets", async () => {
     delete user.env.CLOUDFLARE_ACCOUNT_ID;
     const vars = { CONCLAVE_IDENTIFIER: "x", CONCLAVE_AUTH_ENABLED: "true", GREETING: "mine" };
     configure(vars);
     user.write(".dev.vars", "LOCAL_ONLY=yes");
     const written = user.read("wrangler.jsonc");
     const deploy = user.start(["deploy"], [process.execPath, "--import=data:text/javascript,process.stdin.isTTY=true"]);
-    // Several runs of wrangler come first.
+    // Allow extra time, because the command runs wrangler several times before it prompts.
     await until(
       "the question",
       () => deploy.stderr.includes('Type "deploy"') || deploy.process.exitCode,
@@ -83,14 +83,14 @@ describe("conclave deploy", () => {
     assert.equal(fs.statSync(user.file(SECRETS)).mode & 0o077, 0);
     for (const secret of Object.values(secrets)) assert.ok(!output.includes(secret));
 
-    // The real Worker accepts what was uploaded.
+    // Check that the real Worker accepts the uploaded variables and secrets.
     const flags = Object.entries({ ...vars, ...secrets }).map(([name, value]) => `--var=${name}=${value}`);
     const { router } = connect(await waitUntilReady(user.start(["dev", ...flags])));
     assert.equal((await expectFailure(() => router.getInstance({}))).code, Code.Unauthenticated);
     await router.getInstance({}, { headers: { authorization: `Bearer ${secrets.CONCLAVE_AUTH_API_KEY_app}` } });
   });
 
-  test("a failed first deploy can be repeated, with the same secrets", async () => {
+  test("retrying a failed first deploy reuses the same secrets", async () => {
     configure({ CONCLAVE_IDENTIFIER: "x" });
     cloudflare.rejected = /^PUT/;
     assert.match(await user.run(1, "deploy", "--yes"), /your `authenticate` accepts[^]*did not finish/);
@@ -108,7 +108,7 @@ describe("conclave deploy", () => {
     assert.deepEqual(cloudflare.uploads, []);
   });
 
-  test("makes a key when an open deployment is closed, and never reuses that of another deployment", async () => {
+  test("generates an API key when authentication is enabled, instead of reusing another deployment's", async () => {
     cloudflare.worker = {
       migrationTag: "v1",
       bindings: [variable("CONCLAVE_IDENTIFIER", "x"), variable("CONCLAVE_ALLOW_ANONYMOUS", "true")],
@@ -125,7 +125,7 @@ describe("conclave deploy", () => {
     assert.equal(fs.readdirSync(user.file(".conclave/secrets")).length, 2);
   });
 
-  test("upgrades a running backend only if it can read the account, and leaves its secrets alone", async () => {
+  test("an upgrade uploads no secrets, and fails if the Cloudflare account cannot be read", async () => {
     const bindings = [variable("CONCLAVE_IDENTIFIER", "first"), ...CLASSES.map((name) => objects(name))];
     cloudflare.worker = { migrationTag: "v1", bindings };
     configure({ CONCLAVE_IDENTIFIER: "first" });
@@ -138,7 +138,7 @@ describe("conclave deploy", () => {
     assert.deepEqual(valuesOf(cloudflare.uploads[0], "secret_text"), {});
   });
 
-  test("replaces a Worker without Conclave only when told to, and never guesses the account", async () => {
+  test("refuses to replace an unrelated Worker without --yes, or to choose between several accounts", async () => {
     configure(WITH_CREDENTIALS);
     cloudflare.worker = { bindings: [] };
     assert.match(await user.run(1, "deploy"), /add --yes[^]*Worker named "chat" that does not use Conclave/);
@@ -148,7 +148,7 @@ describe("conclave deploy", () => {
     assert.deepEqual(cloudflare.uploads, []);
   });
 
-  test("a dry run needs no account, saves no secret, and accepts variables that need a secret or Cloudflare itself", async () => {
+  test("a dry run needs no account, saves no secrets, and accepts production-only settings", async () => {
     delete user.env.CLOUDFLARE_API_TOKEN;
     cloudflare.rejected = /./;
     for (const vars of [
@@ -177,7 +177,7 @@ describe("conclave deploy", () => {
     assert.ok(!fs.existsSync(user.file(".conclave")));
   });
 
-  test("uploads no variable that the Worker rejects", async () => {
+  test("fails without uploading if a variable is unknown or invalid", async () => {
     for (const [name, value] of Object.entries({
       CONCLAVE_SHARD: 2,
       CONCLAVE_SHARDS: 0,
@@ -190,7 +190,7 @@ describe("conclave deploy", () => {
     assert.deepEqual(cloudflare.uploads, []);
   });
 
-  test("says what is wrong before it uploads", async () => {
+  test("reports an old Node version, an invalid configuration or a missing wrangler", async () => {
     assert.match(await waitForExit(user.start(["deploy"], [OLDEST_NODE]), 1), /needs Node 22/);
     assert.match(await user.run(1, "deploy"), /no wrangler\.jsonc found in this folder; run `conclave init`/);
     user.write("wrangler.jsonc", '{ "name": ');
@@ -206,7 +206,7 @@ describe("conclave deploy", () => {
   });
 });
 
-test("a deploy may not change the identifier, leave a jurisdiction, or drop a class or the backend's bucket", () => {
+test("checkSameDeployment() rejects a changed identifier, jurisdiction, class or archive bucket", () => {
   const settings = { ...CONFIG, vars: { CONCLAVE_IDENTIFIER: "x" }, r2_buckets: [] };
   const withBucket = { ...settings, r2_buckets: [{ binding: "ConclaveArchive", bucket_name: "old" }] };
   const identifier = variable("CONCLAVE_IDENTIFIER", "x");
@@ -229,11 +229,11 @@ test("a deploy may not change the identifier, leave a jurisdiction, or drop a cl
     },
     [identifier, objects("ConclaveShard", "Mine")],
   );
-  // These are the app's own.
+  // Bindings that belong to the app rather than to Conclave may be removed.
   checkSameDeployment(settings, [identifier, shards, bucket("ARCHIVE"), objects("SHARD", "Mine")]);
 });
 
-test("the secrets that deploy knows are those of the configuration page", () => {
+test("SECRET_NAME matches exactly the variables that docs/configuration.md marks as secret", () => {
   for (const [row, name] of source("docs/configuration.md").matchAll(/^\| `(CONCLAVE_.+?)`.*/gm)) {
     assert.equal(SECRET_NAME.test(name), row.includes("| Secret."), name);
   }

@@ -27,7 +27,7 @@ describe("conclave dev", () => {
 
   const identifierAt = async (url) => (await connect(url).configuration.getConfiguration({})).identifier;
 
-  test("serves on the oldest Node without the gateway, and keeps its data when it is killed", async () => {
+  test("runs on the oldest supported Node without the gateway, and keeps its data after being killed", async () => {
     const group = envelopes.groupId();
     const textsAt = async (url) =>
       (await connect(url).query.query({ queries: [{ topic: envelopes.groupTopic(group) }] })).envelopes.map(
@@ -43,7 +43,7 @@ describe("conclave dev", () => {
     assert.notEqual(await identifierAt(fresh), await identifierAt(again));
   });
 
-  test("waits for a key set whose server is not up yet, and says so", async (t) => {
+  test("logs a message and waits while the JWKS server is unreachable", async (t) => {
     const issuer = await KeySetServer.start([await keyPair("late", "ES256")]);
     t.after(() => issuer.stop());
     issuer.misbehave = (_, response) => response.destroy();
@@ -59,7 +59,7 @@ describe("conclave dev", () => {
     ["Ctrl-C", pressCtrlC],
     ["SIGTERM", (dev) => dev.kill("SIGTERM")],
   ]) {
-    test(`serves native gRPC with the gateway's package, and ${how} leaves nothing behind`, async () => {
+    test(`serves native gRPC if the gateway package is installed, and cleans up on ${how}`, async () => {
       const dev = user.unpack(GATEWAY_PACKAGE).start(["dev", "--fresh"]);
       const baseUrl = await waitUntilReady(dev);
       const SERVING = 1;
@@ -71,13 +71,14 @@ describe("conclave dev", () => {
     });
   }
 
-  for (const [how, words] of Object.entries({ "with the gateway": [], "without it": ["--no-gateway"] })) {
-    test(`--host serves callers that are not local, as in a container, ${how}`, async () => {
+  for (const [how, words] of Object.entries({ "with the gateway": [], "without the gateway": ["--no-gateway"] })) {
+    test(`--host accepts non-local connections, as needed in a container, ${how}`, async () => {
       const dev = user.unpack(GATEWAY_PACKAGE).start(["dev", "--fresh", "--host", "0.0.0.0", ...words]);
       const { hostname, port } = new URL(await waitUntilReady(dev));
       assert.equal(hostname, "127.0.0.1");
       assert.match(dev.stderr, /warning: .*without a credential/);
-      // Only a socket on all addresses answers at this one. The backend sees the host name of another machine.
+      // Only a socket bound to all interfaces is reachable at 127.0.0.2. The `Host` header makes the request look as if
+      // it came from another machine.
       const call = async (origin) => {
         const headers = { host: "devbox", origin, "content-type": "application/grpc-web+proto" };
         const url = `http://127.0.0.2:${port}/conclave.router.v1.RouterService/GetInstance`;
@@ -88,7 +89,7 @@ describe("conclave dev", () => {
     });
   }
 
-  test("refuses a port or a state that is in use, and starts its runtime again when it dies", async () => {
+  test("fails if the port or state folder is in use, and restarts the runtime after a crash", async () => {
     const dev = user.start(["dev"]);
     const url = await waitUntilReady(dev);
     const { port } = new URL(url);
@@ -105,7 +106,7 @@ describe("conclave dev", () => {
     assert.match(await identifierAt(url), /^local-/);
   });
 
-  test("reads variables from .dev.vars and --var, and names an invalid one", async () => {
+  test("reads variables from .dev.vars and --var, and reports an invalid one by name", async () => {
     user.write(".dev.vars", "# mine\nCONCLAVE_IDENTIFIER='a\"$&\\b'\nCONCLAVE_MAX_QUERY_LIMIT=many\n");
     assert.match(await user.run(1, "dev"), /CONCLAVE_MAX_QUERY_LIMIT/);
     assert.equal(
@@ -114,7 +115,7 @@ describe("conclave dev", () => {
     );
   });
 
-  test("serves the app's files as they are edited, but no hidden ones, and leaves them when it ends", async () => {
+  test("serves edits to the app's files but not its dotfiles, and keeps the files on exit", async () => {
     user.write("app/.env", "private");
     const dev = user.start(["dev"]);
     const url = await waitUntilReady(dev);
@@ -125,7 +126,7 @@ describe("conclave dev", () => {
     assert.equal(user.read("app/index.html"), "edited");
   });
 
-  test("operate finds the token, and sends it to no other address", async () => {
+  test("`conclave operate` finds the dev server's token, and does not send it to any other URL", async () => {
     const url = await waitUntilReady(user.start(["dev"]));
     await waitForExit(user.start(["operate", "backup", "copy", "--url", url], [OLDEST_NODE]));
     const rejection = await user.run(1, "operate", "status", "--url", "http://127.0.0.1:1");
@@ -133,14 +134,14 @@ describe("conclave dev", () => {
     assert.ok(rejection.includes(`has the token for --url ${url}`), rejection);
   });
 
-  test("operate points to the log when a variable is invalid", async () => {
+  test("`conclave operate` refers to the server log when a variable is invalid", async () => {
     const url = await waitUntilReady(
       user.start(["dev", "--var=CONCLAVE_TYPO=1", `--var=CONCLAVE_OPERATOR_TOKEN=${"x".repeat(32)}`]),
     );
     assert.match(await user.run(1, "operate", "status", "--url", url), /"nothing is served"/);
   });
 
-  test("a backup is never written into the public folder", async () => {
+  test("`conclave operate backup` refuses to write into the public folder", async () => {
     const url = await waitUntilReady(user.start(["dev"]));
     assert.match(await user.run(1, "operate", "backup", "app/copy", "--url", url), /app\/ is public/);
   });

@@ -1,8 +1,8 @@
-// The drill of a lost server and a lost browser, on the packed starter. Its commands and edits come from docs/backup.md
-// and docs/operations.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends
-// on a race.
+// A disaster recovery drill on the packed starter app, in which the server's data and one browser are lost. Its
+// commands and edits come from docs/backup.md and docs/operations.md. Everything up to and including the restore runs
+// with the server's clock set back 400 days. No network latency is added, because no step depends on a race.
 //
-// Users keep coming: at each step a new browser opens the app and stays, and asks for the assistant.
+// Users keep arriving throughout: at each step, a new browser opens the app, stays on it, and requests the assistant.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -23,7 +23,7 @@ const OFFER = "Here is my offer";
 const QUOTE = { name: "quote.txt", mimeType: "text/plain", buffer: Buffer.from("3 chairs for 240 euros") };
 const STATE = ".wrangler/state";
 
-/** The guides' commands and diffs, by the name in their fence, as in `sh backup`. */
+/** The commands and diffs in the guides, keyed by the label on their code fence, as in `sh backup`. */
 const blocks = Object.fromEntries(
   [...(read("docs/backup.md") + read("docs/operations.md")).matchAll(/^```(?:sh|diff) (\S+)\n([^]*?)^```$/gm)].map(
     ([, name, text]) => [name, text],
@@ -40,7 +40,10 @@ function applyDiff(machine, file) {
   );
 }
 
-/** A text as it is in UTF-8, in UTF-16, in hexadecimal, and at each position inside base64url. */
+/**
+ * Returns the encodings of `text` to search for: UTF-8, UTF-16, hexadecimal, and base64url at each of its three
+ * alignments.
+ */
 function spellingsOf(text) {
   const inBase64 = (offset) =>
     Buffer.from(" ".repeat(offset) + text)
@@ -49,7 +52,7 @@ function spellingsOf(text) {
   return [text, Buffer.from(text, "utf16le"), Buffer.from(text).toString("hex"), ...[0, 1, 2].map(inBase64)];
 }
 
-/** Reads every row of every Durable Object. Returns the class and the table of each row that has `text`. */
+/** Scans every row of every Durable Object, and returns the class and table of each row that contains `text`. */
 function rowsWith(machine, text) {
   const spellings = spellingsOf(text);
   const has = (value) =>
@@ -95,12 +98,12 @@ async function talkToAgent(page, name) {
   await waitForCertified(page, "your 2 words");
 }
 
-test("a post and its file outlast the server, their author's browser and 400 days, and then she is erased", async (t) => {
+test("a post and its file survive 400 days and server and browser loss, and the author can be erased", async (t) => {
   const machine = new UserMachine();
   const browser = await launch();
   t.after(() => browser.close().finally(() => machine.stop()));
   await machine.initStarter();
-  // The page never changes, so it need not be built at each start.
+  // The frontend does not change during this test, so build it once instead of at every start.
   machine.write("wrangler.jsonc", machine.read("wrangler.jsonc").replace(/^ *"build":.*\n/m, ""));
   await waitForExit(machine.shell("npm run build"));
   const setVariable = (line) => machine.write(".dev.vars", `${machine.read(".dev.vars")}${line}\n`);
@@ -108,7 +111,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   const startMs = Date.now() - AGO_MS;
   const pastWorker = writePastWorker(machine, AGO_MS);
   let server, app;
-  /** The address stays, so that a browser finds its store again. */
+  /** The server's port. It is reused across restarts, because a browser's store is tied to the origin. */
   let port = 0;
 
   const stop = () => pressCtrlC(server);
@@ -118,7 +121,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
     ({ port } = new URL(machine.env.CONCLAVE_URL));
     app = new StarterApp(browser, machine.env.CONCLAVE_URL);
   }
-  /** Runs a block of the guides, and confirms where a person would. */
+  /** Runs the named command block from the guides, adding `--yes` to skip the confirmation prompts. */
   const follow = (name, code = 0) =>
     waitForExit(
       machine.shell(
@@ -129,7 +132,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
       code,
     );
 
-  /** A user arrives in a new browser, and learns that the assistant does not work. */
+  /** Signs `user` in from a new browser, waits for `status`, and checks that requesting the assistant fails. */
   async function arrive(user, status) {
     const page = await app.submitLogin(await app.newDevice(), user);
     await page.getByRole("status").filter({ hasText: status }).waitFor();
@@ -161,8 +164,8 @@ test("a post and its file outlast the server, their author's browser and 400 day
   const assertPast = (time) => assert.ok(startMs <= Date.parse(time) && Date.parse(time) <= backupMs, time);
   await post(ann, "After the backup");
 
-  // Pin the key as the backup says. Lose the server and a browser. The first user comes before the operator has
-  // noticed.
+  // Pin the Registry's key as the backup command advises, then destroy the server's data and Dana's browser. The first
+  // new visitor arrives before the operator has noticed the outage.
   await dana.context().close();
   await stop();
   setVariable(pin);
@@ -176,7 +179,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   await send(ben, "During the outage");
   assert.match(await follow("status", 3), /waiting for a restore/);
 
-  // Restore. The backend serves again, and the agent has lost its key.
+  // Restore the backup. The backend serves requests again, but the assistant has lost its key.
   assert.match(await follow("restore", 3), /previousNames: \["assistant"\]/);
   const second = await arrive(USER, "online");
   await press(second, "Chat with the assistant");
@@ -193,7 +196,8 @@ test("a post and its file outlast the server, their author's browser and 400 day
       await waitForCertified(page, text);
   await ann.close();
 
-  // Deploy the successor. It answers every browser, whenever that first came.
+  // Deploy a replacement assistant under a new name. It answers every browser, regardless of when that browser first
+  // visited.
   await follow("suspend");
   await stop();
   applyDiff(machine, "worker/assistant.ts");
@@ -206,7 +210,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
     await visitor.close();
   }
 
-  // 400 days later, Ben sees Dana's post with its true date, and gets her file from the restored backend.
+  // 400 days later, Ben sees Dana's post with its original date, and downloads her file from the restored backend.
   await stop();
   assert.notDeepEqual(rowsWith(machine, USER), []);
   await start();
@@ -238,8 +242,9 @@ test("a post and its file outlast the server, their author's browser and 400 day
   await stop();
   assert.deepEqual(rowsWith(machine, USER), []);
 
-  // Ben's exports prove Dana's post and file under the first key, and the old one keeps its date. Only their ends are
-  // in doubt: the browsers confirmed the old one by their real clocks, and the lost browser cannot confirm the new one.
+  // Ben's old and new exports both prove Dana's post and file against the original Registry key, and the old export
+  // keeps its date. Only their completeness is unproven: the browsers confirmed the old export using their real clocks
+  // while the server's clock was set back, and Dana's lost browser cannot confirm the new one.
   async function verifyOffer(file) {
     const report = JSON.parse(await machine.run(6, "verify", file, QUOTE.name, "--key", key, "--json"));
     const doubts = report.findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
@@ -250,7 +255,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   assertPast((await verifyOffer("then.jsonl")).existedBefore);
   await verifyOffer("now.jsonl");
 
-  // The conversation that went through the restore has no warning.
+  // The conversation that spans the restore verifies without warnings.
   const report = await machine.run(0, "verify", "restored.jsonl", "--key", key);
   assert.match(report, /^These 4 messages, in this order, are signed/);
 });

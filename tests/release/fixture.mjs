@@ -1,4 +1,4 @@
-// What `make_fixture.mjs` and the upgrade test share.
+// Helpers shared by `make_fixture.mjs` and the upgrade test.
 
 import path from "node:path";
 import { connect } from "../support/clients.mjs";
@@ -10,7 +10,9 @@ export const FIXTURES = path.join(root, "tests/fixtures/releases");
 
 export const NAMES = ["alice", "bob", "carol"];
 
-/** Everything that a caller can see of a deployment and an upgrade must keep, as JSON. `topics` are hexadecimal. */
+/**
+ * Returns a JSON snapshot of the externally visible state that an upgrade must preserve. `topics` are in hexadecimal.
+ */
 export async function observe(url, topics) {
   const client = connect(url);
   const base64 = (message) => Buffer.from(encode(message.$typeName, message)).toString("base64");
@@ -30,14 +32,14 @@ export async function observe(url, topics) {
   };
 }
 
-/** For `Member.run`: the record hashes of a conversation. */
+/** Returns the record hashes of a conversation. Pass it to `Member.run`. */
 export const hashes = (endpoint, address) => Array.fromAsync(endpoint.history(address), ({ recordHash }) => recordHash);
 
-/** For `Member.run`: the export of a conversation, as text. */
+/** Returns the export of a conversation as text. Pass it to `Member.run`. */
 export const exported = async (endpoint, address) => (await endpoint.export(address)).text();
 
-/** For `Member.run`: stores a value of the app's own. Only the invented next release migrates it. */
+/** Stores a draft as an app-defined value, which only the simulated next release migrates. Pass it to `Member.run`. */
 export const writeDraft = ({ values }) => values.put("drafts/letter", "Dear Bob");
 
-/** For `Member.run`. */
+/** Returns the value that `writeDraft` stored. Pass it to `Member.run`. */
 export const readDraft = ({ values }) => values.get("drafts/letter");

@@ -1,5 +1,6 @@
-// Runs the starter with real logins, in Chromium, over a delayed link, and with lifetimes of seconds. The logins are
-// the files of examples/logins, set up as docs/login.md says. Each group has one app, and its tests continue one story.
+// Runs the starter app with real login providers in Chromium, with added network latency and credentials that expire
+// within seconds. The login code comes from examples/logins and is set up as docs/login.md describes. Each suite runs
+// one app, and each of its tests depends on the previous one.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -25,12 +26,12 @@ const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
 
 const PINNED = Object.keys(JSON.parse(source("tests/logins/package.json")).devDependencies);
 
-/** The guide's code blocks, by the name in their fence, as in `ts oidc/src/login.ts`. */
+/** The guide's code blocks, keyed by the label on their fence, as in `ts oidc/src/login.ts`. */
 const blocks = Object.fromEntries(
   [...source("docs/login.md").matchAll(/^```\w+ (\S+)\n([^]*?)^```$/gm)].map(([, name, text]) => [name, text]),
 );
 
-/** An origin on which nothing listens yet. An app and its issuer must know each other's before they start. */
+/** Returns an origin with an unused port. An app and its issuer each need the other's origin before they start. */
 async function freeOrigin() {
   const server = net.createServer();
   const origin = await listen(server);
@@ -40,7 +41,7 @@ async function freeOrigin() {
 
 const shows = (page, status) => page.getByRole("status").filter({ hasText: status }).first().waitFor();
 
-/** Writes several words to the assistant. Waits for its answer, which shows that the post has arrived. */
+/** Sends `text`, which must have several words, to the assistant, and waits for the reply that confirms delivery. */
 async function talk(page, text) {
   await press(page, "Chat with the assistant");
   await send(page, text);
@@ -51,7 +52,10 @@ let browser;
 before(async () => (browser = await launch()));
 after(() => browser?.close());
 
-/** The starter on a machine of its own. Its packages are links, because an install would take longer than the tests. */
+/**
+ * The starter app on its own `UserMachine`. Its packages are symlinked, because installing them would take longer than
+ * the tests.
+ */
 class Starter {
   user = new UserMachine();
 
@@ -77,7 +81,7 @@ class Starter {
     this.user.write(name, edited);
   }
 
-  /** Adds a block of the guide to `wrangler.jsonc`, with this machine's origins. */
+  /** Merges a code block from the guide into `wrangler.jsonc`, replacing its example origins with the test's. */
   configure(block, issuer = "") {
     const added = JSON.parse(
       block.replaceAll("http://127.0.0.1:8787", this.relay.url).replaceAll("http://127.0.0.1:8790", issuer),
@@ -106,15 +110,15 @@ class Starter {
   }
 }
 
-test("the guide names the packages that are tested", () => {
+test("docs/login.md has an install command for each login package under test", () => {
   for (const name of PINNED.filter((name) => !name.startsWith("@sentry/")))
     assert.match(source("docs/login.md"), new RegExp(`npm install [\\w -]*${name}`));
 });
 
-describe("the starter with a cookie that holds the user and its own expiry", () => {
+describe("the starter app with a cookie that contains the user and an expiry time", () => {
   const starter = new Starter();
   let page;
-  /** As a page's script would, this renews the cookie while the user is signed in. */
+  /** Renews the login cookie for `email`, as a page's script would while the user is signed in. */
   const renew = (email) => starter.device.request.post("/api/login", { form: { email }, maxRedirects: 0 });
 
   before(async () => {
@@ -139,7 +143,7 @@ describe("the starter with a cookie that holds the user and its own expiry", () 
     await renewal;
   }
 
-  test("a person posts after the cookie with which the page connected has expired", () =>
+  test("a user can still post after the cookie that the page connected with has expired", () =>
     signedInAs(DANA, async () => {
       page = await starter.app.open(starter.device);
       await starter.app.isReady(page);
@@ -150,13 +154,13 @@ describe("the starter with a cookie that holds the user and its own expiry", () 
       await talk(page, "Dana is still here");
     }));
 
-  test("a tab ends when another user has signed in, and posts nothing with the cookie that is still valid", async () => {
+  test("a tab reports an invalid login after another user signs in, although its cookie is unexpired", async () => {
     await signedInAs(DANA, async () => {
       await page.reload();
       await starter.app.isReady(page);
       await waitForCertified(page, "Dana is still here");
       await page.getByRole("textbox", { name: "Message" }).fill("Erin writes as Dana");
-      // Nothing is on its way that would notice the other user before the click.
+      // Wait for in-flight requests to finish, so that none of them detects the user switch before the click.
       await starter.relay.idle();
     });
     await signedInAs(ERIN, async () => {
@@ -188,9 +192,9 @@ describe("the starter with Better Auth", () => {
     await starter.app.isReady(tab);
   }
 
-  test("has the right types", () => starter.checkTypes());
+  test("the Better Auth example passes type checking", () => starter.checkTypes());
 
-  test("a person posts after the session's first lifetime", async () => {
+  test("a user can still post after the session's original expiry time", async () => {
     page = await starter.app.open(starter.device);
     await enter(page, DANA, "Create an account");
     const [{ expires }] = await starter.device.cookies();
@@ -198,7 +202,7 @@ describe("the starter with Better Auth", () => {
     await talk(page, "Dana is still here");
   });
 
-  test("a sign-out on a second tab empties the first, and the next user has a device without the old history", async () => {
+  test("signing out in one tab signs out the other, and the next user does not see the old history", async () => {
     const second = await starter.app.open(starter.device);
     await press(second, "Sign out");
     await page.getByLabel("Password").waitFor();
@@ -229,7 +233,7 @@ describe("the starter with oidc-provider", () => {
     starter.user.write(".env", `VITE_ISSUER=${issuer}`);
     await waitUntilReady(starter.user.spawn([process.execPath, "issuer.mjs", issuer, starter.app.origin]));
     await starter.serve();
-    // The issuer's form asks for a font from the internet.
+    // Block external requests, because the issuer's login form loads a font from the internet.
     await starter.device.route(/^https:/, (route) => route.abort());
   });
   after(() => starter.stop());
@@ -242,15 +246,15 @@ describe("the starter with oidc-provider", () => {
     await starter.app.isReady(tab);
   }
 
-  /** The header of the token that the page has stored. */
+  /** Returns an `Authorization` header with the access token that the page has stored. */
   async function authorization() {
     const stored = await page.evaluate(() => Object.entries(localStorage).find(([key]) => key.startsWith("oidc.user")));
     return { authorization: `Bearer ${JSON.parse(stored[1]).access_token}` };
   }
 
-  test("has the right types", () => starter.checkTypes());
+  test("the OIDC example passes type checking", () => starter.checkTypes());
 
-  test("a person reconnects and posts after the first token has expired, under a key set without alg", async () => {
+  test("a user can reconnect and post after the first token expires, with a JWKS that omits `alg`", async () => {
     const { keys } = await (await fetch(`${issuer}/jwks`)).json();
     assert.deepEqual([keys[0].kty, keys[0].alg], ["RSA", undefined]);
     page = await starter.app.open(starter.device);
@@ -266,11 +270,11 @@ describe("the starter with oidc-provider", () => {
     await talk(page, "Dana is still here");
   });
 
-  test("a tab ends when another user has signed in on a second one", async () => {
+  test("a tab reports an invalid login after another user signs in from a second tab", async () => {
     const second = await starter.app.open(starter.device);
     await press(second, "Sign out");
     await signIn(second, "erin");
-    // A headless tab is always visible, so it gets the event by hand.
+    // A headless tab is always visible, so dispatch the event manually.
     await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
     await shows(page, "failed");
     await page.getByText("Your login is no longer valid. Reload").first().waitFor();

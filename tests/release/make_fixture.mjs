@@ -1,6 +1,6 @@
-// Saves a deployment, three agents' stores and the starter app as this checkout's build writes them, for the upgrade
-// test of later releases. Run it on the commit of a release, after `cargo xtask release --for-tests`. See
-// docs/releases.md. An argument names another file to write.
+// Records a deployment, three agents' stores and the starter app, as written by this checkout's build, for the upgrade
+// tests of later releases. Run it on a release commit, after `cargo xtask release --for-tests`. See docs/releases.md.
+// An optional argument overrides the output path.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -17,7 +17,10 @@ import { until } from "../support/until.mjs";
 import { FIXTURES, NAMES, exported, hashes, observe, writeDraft } from "./fixture.mjs";
 import { recordStarter } from "./starter_fixture.mjs";
 
-/** An envelope's expiry is fixed when it is stored. With the default, the fixture would be empty after 90 days. */
+/**
+ * The retention period of the fixture's data. An envelope's expiry is fixed when it is stored, so with the default the
+ * fixture would be empty after 90 days.
+ */
 const CENTURY_SECONDS = 100 * 365 * 24 * 3600;
 const RETENTION = {
   CONCLAVE_RETENTION_GROUP_MESSAGE_SECONDS: CENTURY_SECONDS,
@@ -25,12 +28,17 @@ const RETENTION = {
   CONCLAVE_FILES_RETENTION_SECONDS: CENTURY_SECONDS,
 };
 
-/** The count after a reshard. The upgrade test sets no number, so the deployment must remember it. */
+/**
+ * The number of shards after the reshard. The upgrade test does not configure it, so the deployment must have persisted
+ * it.
+ */
 const SHARDS = 2;
-/** Enough that every shard is likely to get some. */
+/** The number of groups, chosen so that every shard is likely to store at least one. */
 const GROUPS = 8;
 
-/** The default quality takes seconds, and the upgrade test runs this script too. */
+/**
+ * Brotli options with a reduced quality, because the default takes seconds and the upgrade test also runs this script.
+ */
 const COMPRESSION = { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } };
 
 const folder = temporaryFolder();
@@ -63,7 +71,7 @@ try {
   folder.remove();
 }
 
-/** Moves the write-ahead logs of the objects into their databases, because the logs keep every old page. */
+/** Checkpoints and truncates the Durable Objects' write-ahead logs, which would otherwise retain every old page. */
 function checkpoint(top) {
   for (const log of fs.globSync("state/**/*.sqlite-wal", { cwd: top })) {
     using database = new DatabaseSync(path.join(top, log.replace(/-wal$/, "")));
@@ -71,7 +79,7 @@ function checkpoint(top) {
   }
 }
 
-/** Spreads several kinds of envelope over the shards, and returns their topics. */
+/** Publishes several kinds of envelope across the shards, and returns their topics. */
 async function publish() {
   const groups = Array.from({ length: GROUPS }, envelopes.groupId);
   const key = envelopes.installationKey();
@@ -90,7 +98,9 @@ async function publish() {
   return topics.map(({ topic }) => Buffer.from(topic).toString("hex"));
 }
 
-/** Leaves two conversations, a message that Bob has not acknowledged, and a post that waits for his signature. */
+/**
+ * Creates two conversations, leaving a message that Bob has not acknowledged and a post that still needs his signature.
+ */
 async function talk() {
   const [alice, bob, carol] = await Promise.all(
     NAMES.map((name) => machine.member(name, { store: path.join(folder.path, `${name}.sqlite`) })),

@@ -1,4 +1,4 @@
-// Runs the project of docs/own-worker.md on the packed `conclave/worker`, with `conclave/testing`.
+// Runs the example project from docs/own-worker.md against the packed `conclave/worker`, using `conclave/testing`.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -32,7 +32,7 @@ export async function userOf(request: Request) {
   return user && !loggedOut.has(user) ? user : undefined;
 }`;
 
-/** The guide's Worker, with routes that let a test look inside. */
+/** The source of the guide's Worker, extended with routes that expose its internal state to the tests. */
 const PROBED = `
 import app, { Shouter as Plain } from "./index";
 import { resumeUser, suspendUser } from "conclave/worker";
@@ -71,7 +71,7 @@ describe("the backend in an app's own Worker", () => {
     user.write("app.test.ts", blockOf("docs/testing.md", "ts"));
     user.write("member.mjs", source("tests/support/member.mjs"));
     user.write("worker/probed.js", PROBED);
-    // A test needs neither the build nor its files.
+    // `startApp` must need neither the build command nor its output, so configure a build that fails.
     const unbuilt = { build: { command: "exit 1" }, assets: { directory: "dist" } };
     user.write("probed.jsonc", JSON.stringify({ ...JSON.parse(config), main: "worker/probed.js", ...unbuilt }));
     user.write(".dev.vars", `CONCLAVE_OPERATOR_TOKEN=${OPERATOR_TOKEN}`);
@@ -99,7 +99,7 @@ describe("the backend in an app's own Worker", () => {
         ({ code }) => code,
       );
 
-  /** Opens a socket that asks to carry calls. */
+  /** Opens a WebSocket that requests the `conclave.calls` subprotocol, which carries RPCs over the socket. */
   async function openSocket(t, headers) {
     const socket = new WebSocket(app.url.replace("http", "ws") + SUBSCRIBE, {
       protocols: ["conclave.calls", "grpc-web"],
@@ -119,7 +119,7 @@ describe("the backend in an app's own Worker", () => {
     };
   }
 
-  test("leaves every other path to the app, and changes no global", async () => {
+  test("passes non-Conclave paths through to the app, and does not patch globals", async () => {
     const health = "/grpc.health.v1.Health/Check";
     for (const target of ["/", "/verify/", "/metrics", health, `/conclaves${health}`, "/conclave/", "/conclave/docs/"])
       assert.equal(await (await app.fetch(target)).text(), "Your app", target);
@@ -127,7 +127,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await probe("/stack-limit"), "10");
   });
 
-  test("serves the page that checks a file, with its policy, and without links into the app", async () => {
+  test("serves the verification page with its Content Security Policy and no links into the app", async () => {
     const response = await app.fetch("/conclave/verify/");
     assert.equal(response.headers.get("content-security-policy"), "frame-ancestors 'none'");
     const page = await response.text();
@@ -139,7 +139,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal((await app.fetch("/conclave/verify/", { method: "POST" })).status, 405);
   });
 
-  test("serves the app's cookie only from its own origin, and believes no header that names a caller", async () => {
+  test("rejects the app's cookie from other origins, and ignores a forged caller header", async () => {
     const cookie = "session=dana";
     assert.equal(await codeWith({ cookie, origin: app.origin }), "served");
     assert.equal(await codeWith({ cookie }), "served");
@@ -149,7 +149,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await codeWith({ "conclave-own-agent": "shouter", host: "conclave.invalid" }), Code.Unauthenticated);
   });
 
-  test("the Worker's own agent gets its name, sleeps, and is woken by a user's post", async () => {
+  test("the Worker's own agent registers its name, sleeps, and wakes up on a user's post", async () => {
     assert.equal(await probe("/api/shouter"), "agent:shouter");
     const erin = await open({ credential: "erin" });
     await until(
@@ -161,7 +161,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await erin.run(takeMessage), "WAKE UP");
   });
 
-  test("a user writes to another in the view of their conversation, and its export is valid", async () => {
+  test("a post sent through a conversation view reaches the other user and appears in a valid export", async () => {
     const [uma, vic] = await Promise.all([open({ credential: "uma" }), open({ credential: "vic" })]);
     const address = await uma.run(async (endpoint, _, { addressWith, conversation }) => {
       const address = await addressWith(endpoint, ["user:vic"]);
@@ -181,14 +181,14 @@ describe("the backend in an app's own Worker", () => {
     });
   });
 
-  test("a file that one user uploads under the prefix reaches another", async () => {
+  test("a file uploaded under the path prefix can be downloaded by another user", async () => {
     const [gina, hans] = await Promise.all([open({ credential: "gina" }), open({ credential: "hans" })]);
     const part = await gina.run((endpoint) => endpoint.attach(new File(["the quote"], "quote.txt")));
     const read = async (endpoint, file, { readFiles }) => (await endpoint.download(readFiles([file])[0])).text();
     assert.equal(await hans.run(read, part), "the quote");
   });
 
-  test("a foreign page cannot use the cookie by a request without a preflight, for a file, or on a WebSocket", async (t) => {
+  test("rejects cross-origin use of the cookie in simple requests, file requests and WebSockets", async (t) => {
     const headers = { cookie: "session=dana", origin: "https://evil.example" };
     const simple = { ...headers, "content-type": "text/plain; format=grpc-web" };
     const body = Buffer.concat([headFrame({}), publish()]);
@@ -201,7 +201,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await closed, 4_000 + Code.PermissionDenied);
   });
 
-  test("a WebSocket carries no calls, which would be judged by the cookie of its handshake", async (t) => {
+  test("a cookie-authenticated WebSocket refuses RPCs so that they cannot reuse the handshake's cookie", async (t) => {
     const socket = await openSocket(t, { cookie: "session=fred", origin: app.origin });
     assert.match(await socket.greeting(), /calls:stop\r/);
     socket.publish();
@@ -210,13 +210,13 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await codeWith({ cookie: "session=fred" }), Code.Unauthenticated);
   });
 
-  test("a call is refused and logged if authenticate throws, or names no valid user", async () => {
+  test("a call fails if `authenticate` throws or returns an invalid user, and the failure is logged", async () => {
     assert.equal(await codeWith({ cookie: "session=throws" }), Code.Unavailable);
     assert.equal(await codeWith({ cookie: `session=${"x".repeat(257)}` }), Code.Internal);
     await until("the log line", () => app.logs().some((line) => line.includes("`authenticate` failed")));
   });
 
-  test("the Worker suspends a user, and lifts that", async () => {
+  test("suspendUser() blocks a user's calls until resumeUser() is called", async () => {
     assert.match(await probe("/suspend?ida"), /TypeError: a user's address/);
     assert.match(await probe(`/suspend?user:${"x".repeat(257)}`), /256/);
     assert.equal(await probe("/suspend?user:ida"), "done");
@@ -225,7 +225,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await codeWith({ cookie: "session=ida" }), "served");
   });
 
-  test("the operator's commands find the backend with or without its path, and refuse a user", async () => {
+  test("`conclave operate` finds the backend with or without its path, and a user's cookie is rejected", async () => {
     user.env.CONCLAVE_OPERATOR_TOKEN = OPERATOR_TOKEN;
     assert.equal(JSON.parse(await user.run(0, "operate", "status", "--json", "--url", `${app.url}/`)).serving, true);
     const status = await user.run(0, "operate", "status", "--url", app.origin);
@@ -239,7 +239,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal((await app.fetch("/conclave/operator/status", asUser)).status, 401);
   });
 
-  test("where anybody may call, a stranger cannot take the name of the Worker's agent before its first use", async () => {
+  test("with anonymous access, a stranger cannot claim the Worker agent's name before its first use", async () => {
     const fresh = await testing.startApp({
       config: user.file("wrangler.jsonc"),
       vars: { CONCLAVE_ALLOW_ANONYMOUS: "true" },
@@ -253,7 +253,7 @@ describe("the backend in an app's own Worker", () => {
     assert.match(source("apps/cli/init/templates/chat/wrangler.jsonc"), /^ +"CONCLAVE_REGISTRY_POLICY": "token"/m);
   });
 
-  test("the guide's wrangler dev serves the local page of an app that has a domain", async () => {
+  test("the guide's `wrangler dev` command accepts the local origin for an app with a custom domain", async () => {
     const routes = [{ pattern: "app.example.org", custom_domain: true }];
     user.write("routed.jsonc", JSON.stringify({ ...JSON.parse(user.read("wrangler.jsonc")), routes }));
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
@@ -264,11 +264,11 @@ describe("the backend in an app's own Worker", () => {
     await user.stopChildren();
   });
 
-  test("the guide's test passes, and its process ends by itself", async () => {
+  test("the example test in docs/testing.md passes, and its process exits", async () => {
     assert.match(await waitForExit(user.spawn([process.execPath, "--test", "app.test.ts"])), /pass 1/);
   });
 
-  test("the code of both guides has the right types", async () => {
+  test("the code in docs/own-worker.md and docs/testing.md passes type checking", async () => {
     user.link("@types/node").link("@cloudflare/workers-types");
     user.write("env.d.ts", 'interface Env { Shouter: DurableObjectNamespace<import("./worker/index").Shouter> }');
     const common = { strict: true, noEmit: true, target: "esnext", module: "preserve" };
@@ -281,7 +281,7 @@ describe("the backend in an app's own Worker", () => {
     }
   });
 
-  test("the backend alone starts for a test, or says which variable is wrong", async () => {
+  test("startBackend() starts a standalone backend, or reports which variable is invalid", async () => {
     const backend = await testing.startBackend();
     try {
       await connect(backend.url).router.getInstance({});

@@ -18,7 +18,7 @@ describe("the release", () => {
   const manifestOf = (name) => JSON.parse(user.read(`node_modules/${name}/package.json`));
   after(() => user.stop());
 
-  test("has each package with its checksum, README, licence and changelog", () => {
+  test("includes a checksum, README, licence and changelog for each package", () => {
     const sum = (file) =>
       `${createHash("sha256")
         .update(fs.readFileSync(path.join(RELEASE, file)))
@@ -34,7 +34,7 @@ describe("the release", () => {
     }
   });
 
-  test("has the licence notices of the code that is compiled or bundled into each package", () => {
+  test("includes licence notices for the third-party code compiled or bundled into each package", () => {
     const client = [
       "The Rust standard library",
       "ed25519-dalek",
@@ -55,17 +55,17 @@ describe("the release", () => {
     })) {
       const notices = user.read(`node_modules/${folder}/THIRD_PARTY_NOTICES.txt`);
       for (const name of names) assert.match(notices, new RegExp(`^==> ${name}( |$)`, "m"), `${folder}: ${name}`);
-      // The crate `subtle` is in every program, and its licence asks for this line.
+      // The `subtle` crate is linked into every binary, and its licence requires this copyright line.
       assert.match(notices, /Copyright .* Isis Agora Lovecruft/, folder);
     }
   });
 
-  test("has the alert rules and the dashboard where docs/monitoring.md says", () => {
+  test("includes the alert rules and dashboard at the path that docs/monitoring.md documents", () => {
     assert.deepEqual(fs.readdirSync(user.file("node_modules/conclave/monitoring")), ["alerts.yml", "dashboard.json"]);
   });
 
-  // Bun asks the registry for a dependency of an archive even if the archive bundles it.
-  test("makes no package manager fetch one of its own names", () => {
+  // Bun fetches a tarball's dependencies from the npm registry even if the tarball bundles them.
+  test("no package has a dependency that would make a package manager fetch another Conclave package", () => {
     for (const manifest of PACKAGES.map(manifestOf)) {
       const { dependencies, optionalDependencies, peerDependencies = {}, peerDependenciesMeta } = manifest;
       const peers = Object.keys(peerDependencies).filter((name) => !peerDependenciesMeta?.[name]?.optional);
@@ -78,12 +78,12 @@ describe("the release", () => {
     }
   });
 
-  test("stands in for npm when a test runs a command that names its packages", async () => {
+  test("shell commands in tests use the local archives instead of the packages on npm", async () => {
     const command = await waitForExit(user.shell("echo npx conclave@latest init app"));
     assert.equal(command.trim(), `npx --yes ./packages/${archiveName("conclave")} init app`);
   });
 
-  test("a new app decides about every install script, because pnpm fails otherwise", async () => {
+  test("a new app explicitly allows or denies every install script, as pnpm requires", async () => {
     const { packages } = JSON.parse(fs.readFileSync(path.join(root, "package-lock.json"), "utf8"));
     const lockOf = (name) => packages[`node_modules/${name}`] ?? {};
     const { dependencies, peerDependencies } = manifestOf("conclave");
@@ -97,7 +97,7 @@ describe("the release", () => {
     }
   });
 
-  test("a new app gets only the packages that it needs", async () => {
+  test("`conclave init` adds only the Conclave packages that the template needs", async () => {
     const names = ["@conclave/client", "conclave"];
     for (const template of ["chat", "plain"]) {
       await user.run(0, "init", template, "--template", template, "--from", RELEASE, "--no-install");
@@ -111,7 +111,7 @@ describe("the release", () => {
     }
   });
 
-  test("its commands print their version and help", async () => {
+  test("the command-line tools print their version and help", async () => {
     const { version } = manifestOf("conclave");
     assert.equal(await user.run(0, "--version"), `${version}\n`);
     assert.ok(
@@ -126,7 +126,7 @@ describe("the release", () => {
     assert.match(await user.run(2, "serve"), /unknown command "serve"/);
   });
 
-  test("init writes nothing over a user's files, from a damaged release, or without a release", async () => {
+  test("`conclave init` fails if the folder is not empty, or if the release is corrupt or missing", async () => {
     user.write("mine/README.md", "mine");
     assert.match(await user.run(1, "init", "mine", "--from", RELEASE, "--no-install"), /not empty/);
     assert.match(await user.run(2, "init", "new", "--no-install"), /not on npm.*--from/);

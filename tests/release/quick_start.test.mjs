@@ -1,7 +1,7 @@
-// Follows docs/quick-start.md on a machine without Rust, and tests the chat that it makes. The commands, addresses and
-// buttons come from the page. Only the port and the source of our packages differ, and a slow link is in front of the
-// app. There is one install, so each test continues where the one before ended, and the plain template takes over the
-// chat's packages.
+// Follows docs/quick-start.md on a machine without Rust, and tests the resulting chat app. The commands, URLs and
+// button labels come from the guide. The only differences are the port, the source of our packages, and a relay that
+// adds network latency. The packages are installed once, so each test depends on the previous one, and the plain
+// template reuses the chat app's `node_modules`.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -36,7 +36,7 @@ import { ConfigurationService } from "../support/wire.mjs";
 
 const GUIDE = read("docs/quick-start.md");
 
-/** The guide's code blocks, by the name in their fence, as in `sh start`. */
+/** The guide's code blocks, keyed by the label on their fence, as in `sh start`. */
 const BLOCKS = Object.fromEntries(
   [...GUIDE.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)].map(([, name, code]) => [name, code]),
 );
@@ -56,7 +56,7 @@ describe("the quick start", () => {
   const links = [];
   let browser, server, origin, app, pushService, dana, ann;
 
-  /** The running app, behind a new link. */
+  /** Returns a `StarterApp` that reaches the running server through a new relay with added latency. */
   async function appBehindLink() {
     const link = Object.assign(await Relay.start(origin), { tripMs: 50 });
     links.push(link);
@@ -68,7 +68,7 @@ describe("the quick start", () => {
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
     await waitForExit(user.shell(INIT));
   });
-  // A hook of its own, so that the install does not use up its time limit.
+  // Start the app in a separate hook, so that the install time does not count against this hook's timeout.
   before(async () => {
     server = user.shell(`${START.join("\n")} -- --port 0`);
     origin = await waitUntilServing(server);
@@ -93,11 +93,15 @@ describe("the quick start", () => {
   }
 
   /**
-   * Vite loads the Worker at its first request. On a busy machine, that takes longer than a page waits for an answer.
+   * Warms up the Worker. Vite loads it on the first request, which on a busy machine takes longer than the page's
+   * request timeout.
    */
   const loadWorker = () => fetch(`${app.backend}/verify/`);
 
-  /** Stops the server, and continues in a new app. It takes over the packages, so it must need no others. */
+  /**
+   * Stops the server and switches to a new app created from `template`. The new app reuses the installed packages, so
+   * it must not depend on any others.
+   */
   async function moveToApp(template) {
     await user.run(0, "init", template, "--template", template, "--from", RELEASE, "--no-install");
     const [next, installed] = [`${template}/`, ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
@@ -116,19 +120,19 @@ describe("the quick start", () => {
 
   test("Vite serves none of the app's secrets", () => assertServesNoSecret(user, origin, ...PRIVATE_FILES));
 
-  test("Cloudflare's limits are counted under Vite", async () => {
+  test("usage is counted against Cloudflare's limits under Vite", async () => {
     await loadWorker();
     assert.ok((await limits.take()).events > 0);
   });
 
-  test("the page has no commands or buttons but those that these tests use", () => {
+  test("the guide mentions only commands and buttons that these tests cover", () => {
     const commands = Object.keys(BLOCKS).filter((name) => !name.includes("/"));
     assert.deepEqual(commands, ["start", "test", "backend"]);
     const used = ["Sign in", "Chat with the assistant", "Send", "Start chat", "Accept", "Export", "Save the file"];
     assert.deepEqual(GUIDE.match(/(?<=(?:[Pp]ress|and then) \*\*)[^*]+/g), used);
   });
 
-  test("one person alone sees a certified post and its answer, without Rust", async () => {
+  test("a single user gets a certified post and a reply from the assistant, without Rust installed", async () => {
     await waitForExit(user.shell("! command -v cargo && ! command -v rustc"));
     dana = await app.open(await app.newDevice(), HOME_PATH);
     await assertAccessibleInBothThemes(dana);
@@ -140,7 +144,7 @@ describe("the quick start", () => {
     assert.doesNotMatch(await dana.locator("body").innerText(), /agent:|user:/);
   });
 
-  test("the assistant asks with a card, and a double click on it sends one yes", async () => {
+  test("double-clicking Yes on the assistant's confirmation card sends only one answer", async () => {
     await send(dana, "order a pizza");
     await lineOf(dana, "Order a pizza Shall I go ahead?").waitFor();
     await dana.locator(".proposal button:enabled").first().waitFor();
@@ -152,7 +156,7 @@ describe("the quick start", () => {
     assert.equal(await dana.locator(".conclave-post[data-mine]").last().locator("[data-mark]").count(), 0);
   });
 
-  test("two people talk, one of them on a phone, and a wrong address gets an explanation", async () => {
+  test("a desktop user and a phone user can chat, and an unknown email address shows an explanation", async () => {
     ann = await app.signIn(await app.newDevice(PHONE), ANN);
     const writeTo = (email) =>
       ann
@@ -178,7 +182,7 @@ describe("the quick start", () => {
     await app.isReady(ann);
   });
 
-  test("an outsider gets a green report of the export, and the command notices a changed word", async () => {
+  test("an export verifies in a third party's browser, and `conclave verify` rejects an edited copy", async () => {
     const file = user.file("history.jsonl");
     await exportTo(dana, file);
     const [own] = await Promise.all([dana.context().waitForEvent("page"), press(dana, "Check it")]);
@@ -191,7 +195,7 @@ describe("the quick start", () => {
     await user.run(1, "verify", file);
   });
 
-  test("somebody else who gets the link of a conversation is offered no group with its members", async () => {
+  test("a non-member who opens a conversation's link sees a warning and cannot post", async () => {
     await using device = await app.newDevice();
     const cem = await app.signIn(device, "cem@example.org");
     await press(cem, "Chat with the assistant");
@@ -201,7 +205,7 @@ describe("the quick start", () => {
     await cem.getByRole("textbox", { name: "Message" }).waitFor({ state: "hidden" });
   });
 
-  test("a person blocks somebody whom she has accepted, and takes that back", async () => {
+  test("a user can block and then unblock someone they have accepted", async () => {
     await press(dana, "Block");
     await lineOf(dana, ANN).waitFor({ state: "hidden" });
     await press(dana, "Chat with the assistant");
@@ -213,7 +217,7 @@ describe("the quick start", () => {
     await lineOf(dana, ANN).waitFor();
   });
 
-  test("a second device says why the first one's chat is not there, shows the same safety number, and retires the first", async () => {
+  test("a second device explains its empty history, shares the safety number, and can retire the first", async () => {
     const why = "Its conversations are not here";
     assert.equal(await dana.getByText(why).count(), 0);
     const phone = await app.signIn(await app.newDevice(PHONE));
@@ -240,7 +244,7 @@ describe("the quick start", () => {
     await lineOf(ann, USER).getByText("Ended").waitFor();
   });
 
-  test("a person who has cleared the site's data signs in again, and writes from a new device", async () => {
+  test("a user who has cleared the site's data can sign in again and post as a new device", async () => {
     const device = ann.context();
     await ann.goto("about:blank");
     const session = await device.newCDPSession(ann);
@@ -252,7 +256,7 @@ describe("the quick start", () => {
     await waitForCertified(ann, "your 2 words");
   });
 
-  test("with plain wrangler dev, a person without an open tab is notified, and the notification leads to the post", async (t) => {
+  test("under `wrangler dev`, a user with no open tab gets a push notification that links to the post", async (t) => {
     await restart(`${WRANGLER_DEV} --var CONCLAVE_PUSH_LOCAL_ORIGINS:${pushService.origin}`);
     const device = await NotifiedDevice.launch(user.file("../profile"), app.origin, pushService);
     t.after(() => device.context.close());
@@ -279,7 +283,7 @@ describe("the quick start", () => {
     await back.getByRole("button", { name: "Notify me on this device" }).waitFor();
   });
 
-  test("the operator's command finds the assistant with the token that init has made, and keeps that on this machine", async () => {
+  test("`conclave operate` uses the token that init generated, and does not send it to other hosts", async () => {
     assert.match(await user.run(0, "operate", "status", "--url", `${origin}/conclave`), /^Agent +works$/m);
     const devices = await user.run(0, "operate", "devices", "user:nobody", "--url", `${origin}/conclave`);
     assert.match(devices, /^user:nobody has no devices/);
@@ -288,19 +292,19 @@ describe("the quick start", () => {
 
   const startAssistant = async (headers) => (await request(app.origin, "/api/assistant", { headers })).status;
 
-  test("Cloudflare's limits are counted under wrangler", async () => {
+  test("usage is counted against Cloudflare's limits under wrangler", async () => {
     await limits.take();
     await send(ann, "One more post");
     await until("a written row", async () => (await limits.take()).rowsWritten > 0);
   });
 
-  test("the built page runs no injected script, and neither another site nor a stranger can wake the assistant", async () => {
+  test("the built app blocks injected scripts, and cross-site or anonymous requests for the assistant", async () => {
     await assert.rejects(ann.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
     assert.equal(await startAssistant({ ...COOKIE, origin: "https://elsewhere.example" }), 403);
     assert.equal(await startAssistant({}), 401);
   });
 
-  test("the stand-in login believes nobody under a public name, even with its variable", async () => {
+  test("the stand-in login rejects requests for a public hostname, even when it is enabled", async () => {
     assert.equal(await startAssistant({ ...COOKIE, host: "my-app.example" }), 401);
     assert.equal(await startAssistant(COOKIE), 200);
     const login = { headers: { host: "my-app.example" }, body: `email=${USER}` };
@@ -313,8 +317,8 @@ describe("the quick start", () => {
     assert.match(await waitForExit(user.shell(BLOCKS.test)), /pass 1$/m);
   });
 
-  // Cloudflare starts a Worker before it accepts the upload. A deploy sends no `.dev.vars`.
-  test("a dry run of wrangler deploy works, but the Worker that it would upload does not start", async () => {
+  // Cloudflare starts a Worker before accepting its upload, and a deploy does not include `.dev.vars`.
+  test("`wrangler deploy --dry-run` succeeds, but its Worker refuses to start with the stand-in login", async () => {
     const output = await waitForExit(user.shell("npx wrangler deploy --dry-run --outdir upload"));
     assert.match(output, /env\.Assistant/);
     assert.doesNotMatch(output, /STAND_IN_LOGIN/);
@@ -324,13 +328,13 @@ describe("the quick start", () => {
     assert.match(await waitForExit(user.spawn(["node", "-e", start]), 1), /To deploy, replace worker\/login\.ts/);
   });
 
-  test("the backend also runs alone", async () => {
+  test("the guide's command for a standalone backend serves the demo and enables native gRPC", async () => {
     server = user.shell(BLOCKS.backend);
     assert.ok((await fetch(`${await waitUntilReady(server)}/demo/`)).ok);
     assert.match(server.stderr, /Native gRPC +on the same port/);
   });
 
-  test("the plain template gives two windows that talk, and a link from elsewhere registers no name", async () => {
+  test("the plain template lets two windows chat, and opening a crafted link does not register a name", async () => {
     await moveToApp("plain");
     await waitForExit(user.shell("npx wrangler deploy --dry-run"));
     await restart("npm run dev -- --port 0");
@@ -350,7 +354,7 @@ describe("the quick start", () => {
     ]);
     for (const page of [alice, bob]) await page.getByLabel("Message").waitFor();
     await alice.getByLabel("Message").fill("hello, Bob");
-    // The button moves when the page learns that Bob has registered, so a click could miss it.
+    // Use the keyboard, because the button moves when the page detects Bob's registration and a click could miss it.
     await alice.getByRole("button", { name: "Send", disabled: false }).press("Enter");
     await bob.getByRole("listitem").filter({ hasText: "hello, Bob" }).filter({ hasText: "certified" }).waitFor();
     await assertAccessible(bob);
@@ -365,7 +369,7 @@ describe("the quick start", () => {
   });
 
   // API-285
-  test("under plain wrangler dev, the plain template serves RPCs and files at the root, and nothing else", async () => {
+  test("under `wrangler dev`, the plain template exposes only RPCs and files at the root path", async () => {
     const key = "k".repeat(32);
     const variables = {
       AUTH_ENABLED: "true",
@@ -391,7 +395,7 @@ describe("the quick start", () => {
       assert.equal((await expectFailure(() => router.getInstance({}))).code, Code.Unauthenticated, url);
       assert.equal((await expectFailure(() => operator.getStatus({}, withKey))).code, Code.PermissionDenied, url);
 
-      // The backend names a file by an address at the root, whichever path the call took.
+      // The backend returns a file URL under the root path, regardless of which path the RPC used.
       const body = Buffer.from(url);
       const file = { contentDigest: createHash("sha256").update(body).digest(), contentLength: BigInt(body.length) };
       const upload = await attachment.createUpload(file, withKey);

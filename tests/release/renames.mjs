@@ -8,7 +8,7 @@ import { root } from "../support/project.mjs";
 const CHANGELOGS = ["web-client/CHANGELOG.md", "apps/cli/CHANGELOG.md"];
 const APP_FILES = ["worker/**/*.ts", "wrangler.jsonc", ".dev.vars"];
 
-/** Returns the `[old, new]` names of the releases after `version`, oldest release first. */
+/** Returns the `[old, new]` name pairs for the renames in all releases after `version`, oldest release first. */
 function renamesSince(version) {
   return CHANGELOGS.flatMap((file) => {
     const releases = fs.readFileSync(path.join(root, file), "utf8").split(/^## /m);
@@ -24,8 +24,9 @@ function renamesSince(version) {
 }
 
 /**
- * Applies one rename to a file's text. It handles variables, imported names and, in a file that mentions `Type`, the
- * members written as `Type.member`. Other rows, such as commands, options and error codes, change nothing.
+ * Applies one rename to a file's text. Handles `CONCLAVE_` variables, imported names, and members listed as
+ * `Type.member` if the file mentions `Type`. Other renames, such as those of commands, options and error codes, are
+ * ignored.
  */
 function rename(text, [old, current]) {
   if (!/^\w+(\.\w+)?$/.test(old)) return text;

@@ -1,5 +1,5 @@
-// Runs the starter inside Sentry's wrappers, which replace `env`, `ctx`, namespaces, buckets and storage with objects
-// of their own. The link is not delayed, because this tests the Worker's bindings and not the client.
+// Runs the starter app inside Sentry's wrappers, which replace `env`, `ctx`, namespaces, buckets and storage with their
+// own objects. No network latency is added, because this tests the Worker's bindings rather than the client.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -15,7 +15,7 @@ import { root } from "../support/project.mjs";
 import { UserMachine } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 
-/** The option that the guide recommends. */
+/** The Sentry option that docs/own-worker.md recommends for hiding sensitive headers. */
 const [, HIDE_HEADERS] = /`(dataCollection: .*?)`/.exec(fs.readFileSync(path.join(root, "docs/own-worker.md"), "utf8"));
 
 const WORKER = `
@@ -57,7 +57,7 @@ export default Sentry.withSentry(options, {
 });`;
 
 const user = new UserMachine();
-/** All that Sentry's SDK has sent. */
+/** Everything that Sentry's SDK has sent so far, concatenated. */
 let reports = "";
 const collector = http.createServer((request, response) =>
   text(request).then(
@@ -85,7 +85,7 @@ after(async () => {
   await user.stop();
 });
 
-test("the assistant answers with a file from the bucket; Sentry gets traces, without content or proofs", async () => {
+test("the assistant sends a file under Sentry, and the traces contain no content or auth proofs", async () => {
   const headers = { cookie: "stand-in-user=dana@example.org" };
   await using dana = await Endpoint.open({ url: app.url, store: ":memory:", headers });
   const assistant = await (await app.fetch("/api/assistant", { method: "POST", headers })).json();
@@ -101,6 +101,6 @@ test("the assistant answers with a file from the bucket; Sentry gets traces, wit
   assert.doesNotMatch(reports, /conclave-(agent|upload)":\{"value":\["(?!\[Filtered)/);
 });
 
-test("a second instance of a wrapped object opens its agent only when the first has closed it", async () => {
+test("a second instance of a wrapped Durable Object opens its endpoint after the first has closed", async () => {
   assert.equal(await (await app.fetch("/api/reload")).json(), true);
 });

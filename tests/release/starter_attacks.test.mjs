@@ -1,5 +1,6 @@
-// Attacks the memory of the packed starter under `wrangler dev`, where no gateway protects it. The diagnostics are the
-// figures of decision 0047. There is no delayed link, because the times are those of the server.
+// Runs memory exhaustion attacks against the packed starter app under `wrangler dev`, where no gateway protects it. The
+// diagnostics report what each attack costs (decision 0047). No network latency is added, because the timings measure
+// the server.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -12,7 +13,7 @@ import { UserMachine, waitUntilServing } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
 
 const skip = process.platform !== "linux" && "needs several loopback addresses";
-/** The health streams that a process serves, without its reserve. */
+/** The number of health streams that one process serves, excluding its reserved slots. */
 const WATCH_SLOTS = 256;
 const machine = new UserMachine();
 let url, device, assistant;
@@ -38,8 +39,8 @@ after(async () => {
 });
 
 /**
- * Publishes 500 KB as an honest user, and posts to the assistant. A post is certified only after the assistant has
- * received it.
+ * Asserts that legitimate users are still served, by publishing 500 KB and posting to the assistant. A post is
+ * certified only after the assistant has received it.
  */
 async function assertServed(t) {
   const publish = encodeBody("PublishRequest", { envelopes: [groupMessageOfSize(500_000)] });
@@ -64,13 +65,13 @@ async function assertServed(t) {
   assert.deepEqual(outcomes, ["ok", "ok"]);
 }
 
-test("three logins that begin 81 uploads and send 16 KB stop nobody", async (t) => {
+test("other users are still served while three logins stall 81 uploads after sending 16 KB", async (t) => {
   const logins = ["eve", "mallory", "trudy"].map((name) => ({ headers: cookieOf(`${name}@example.org`) }));
   t.diagnostic(JSON.stringify(await promiseUploads.attack({ url, cut: t.signal }, logins)));
   await assertServed(t);
 });
 
-test("strangers that open all the health streams they can take nothing from a user", { skip }, async (t) => {
+test("users are still served while anonymous callers occupy every health stream slot", { skip }, async (t) => {
   const open = await watchHealth.attack({ url, cut: t.signal });
   t.diagnostic(`${open} streams are open`);
   await assertServed(t);

@@ -1,5 +1,6 @@
-// The starter's part of a release's fixture: the chat app under wrangler, with its assistant, a device and a backup.
-// The fixture keeps the app's source too, because an upgrade changes only the packages and what their changelogs name.
+// Records and runs the starter app's part of a release fixture: the chat app under wrangler, with its assistant, a
+// device and a backup. The fixture also includes the app's source, because an upgrade changes only the packages and
+// whatever their changelogs list.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -15,10 +16,10 @@ export const ASSISTANT = "agent:assistant";
 
 const LOGIN = { cookie: `stand-in-user=${USER}` };
 
-/** What the fixture keeps of the app's folder. */
+/** The paths in the app's folder that are saved in the fixture. */
 const KEPT = ["worker", "wrangler.jsonc", ".dev.vars", "state/v3/do", "device.sqlite", "backup", "expected.json"];
 
-/** The starter in a machine's folder. */
+/** Runs the starter app in a `UserMachine`'s folder. */
 export class Starter {
   #machine;
   #server;
@@ -28,7 +29,7 @@ export class Starter {
     this.#machine = machine;
   }
 
-  /** Starts the Worker, on the packages that the folder has. */
+  /** Starts the Worker with the packages that are currently installed in the folder. */
   async start(variables = {}) {
     // The fixture has no `package.json`, so link the Worker's only other dependency by name.
     const machine = this.#machine.link("zod");
@@ -47,7 +48,7 @@ export class Starter {
     return pressCtrlC(this.#server);
   }
 
-  /** Opens a device of the user in a process. */
+  /** Opens one of the user's devices in a child process. */
   async device(store = "device.sqlite") {
     const options = { url: this.url, store, headers: LOGIN, confirmAddress: true };
     const member = this.#machine.spawn([process.execPath, "member.mjs", JSON.stringify(options)], Member);
@@ -55,7 +56,7 @@ export class Starter {
     return member;
   }
 
-  /** Runs `conclave` against this app, and returns its result. */
+  /** Runs a `conclave` command against this app, and returns its parsed JSON output. */
   async command(...words) {
     const child = this.#machine.start([...words, "--json", "--url", this.url]);
     assert.equal(await child.ended, 0, [...child.lines, child.stderr, this.#server.stderr].join("\n"));
@@ -63,18 +64,21 @@ export class Starter {
   }
 }
 
-/** For `Member.run`: the rows that a page shows of a conversation. */
+/** Returns the rows that a page would show for a conversation. Pass it to `Member.run`. */
 export const shown = async (endpoint, address, { conversation }) =>
   (await conversation(endpoint, address).load()).rows.map(({ hash, text, status }) => ({ hash, text, status }));
 
-/** For `Member.run`. It has an idempotency key, so a repetition returns the first post. */
+/** Sends a greeting with an idempotency key, so a repeated call returns the original post. Pass it to `Member.run`. */
 export const greet = (endpoint, address) => endpoint.sendOnce(address, "greeting", "Hello there");
 
-/** Makes the app `starter` in the machine's folder, and uses it. Returns the paths to keep. */
+/**
+ * Creates the app `starter` in the machine's folder, and runs it to generate data. Returns the paths to save in the
+ * fixture.
+ */
 export async function recordStarter(machine, variables) {
   await machine.unpack("conclave").run(0, "init", "starter", "--template", "chat", "--from", RELEASE, "--no-install");
   machine.folder = machine.file("starter");
-  // The page is left out.
+  // Remove the frontend from the configuration, because the fixture does not include it.
   const { build, assets, ...config } = JSON.parse(machine.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   machine.write("wrangler.jsonc", JSON.stringify(config));
   const starter = new Starter(machine.unpack("conclave", "@conclave/client"));

@@ -1,6 +1,6 @@
-// Four people use the chat starter for a week, each with a laptop and a phone. Each day continues where the one before
-// ended, and pages really close. After each step, no post on an open page may wait in silence. The days are only names:
-// the backend's clock is the real one.
+// Simulates four users, each with a laptop and a phone, using the chat starter for a week. Each day's test depends on
+// the previous one, and pages are really closed. After each step, every pending post on an open page must show what it
+// is waiting for. The days are only labels: the backend uses the real clock.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -15,29 +15,29 @@ import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const BEGIN_AGAIN = "Start a new conversation";
-/** Each look at a user's devices is a call to the Registry. */
+/** The interval for polling a user's devices. Each poll is a call to the Registry. */
 const LOOKUP_POLL_MS = 250;
 
 const machine = new UserMachine();
 const devices = [];
-/** Every post of the week, with its device and the link to its conversation. */
+/** Every post sent during the week, with the device that sent it and the link to its conversation. */
 const posts = [];
-/** The `observer` only asks the Registry. */
+/** `observer` is an endpoint that is used only to query the Registry. */
 let browser, relay, app, observer, ann, ben, cem, dan;
 
-/** One browser profile of a person. It has at most one page. */
+/** One of a user's browser profiles, with at most one open page. */
 class Device {
   #profile;
   email;
-  /** Its agent's name. */
+  /** The name of this device's agent. */
   name;
-  /** `undefined` while it is closed. */
+  /** The open page, or `undefined` while the device is closed. */
   page;
   isRetired = false;
   /** The link to the conversation that was open when the page closed. */
   #lastLink = "/";
 
-  /** Leaves the page open. */
+  /** Creates a device and signs `email` in on it, leaving its page open. */
   static async signIn(email, options) {
     const device = Object.assign(new Device(), { email });
     device.#profile = await app.newDevice(options);
@@ -59,7 +59,9 @@ class Device {
     this.page = undefined;
   }
 
-  /** Waits until a new conversation with its user would come here. */
+  /**
+   * Waits until the Registry lists this device as its user's most recently used, so that new conversations go to it.
+   */
   becomesFirst() {
     const isFirst = async () => (await this.#firstInRegistry()) === this.name;
     return until(
@@ -70,7 +72,7 @@ class Device {
     );
   }
 
-  /** Sets the clocks of the page and its workers forward. */
+  /** Advances the clocks of the page and its workers by one minute. */
   async skipMinute() {
     for (const thread of [this.page, ...this.page.workers()])
       await thread.evaluate(() => {
@@ -79,7 +81,7 @@ class Device {
       });
   }
 
-  /** Presses a button that begins a conversation, and waits until that has taken the place of the last one. */
+  /** Presses a button that starts a conversation, and waits until the new, empty chat replaces the previous one. */
   async begin(button) {
     await press(this.page, button);
     await this.page.locator(".conclave-chat:not(:has(.conclave-post)) textarea").waitFor();
@@ -107,7 +109,7 @@ class Device {
     return this.#post(text).locator(".conclave-outcome", { hasText: outcome }).waitFor();
   }
 
-  /** Waits until a post's row, or the notice that speaks for it, gives this reason for its wait. */
+  /** Waits until `reason` is shown as the cause of a post's delay, either in the post's row or in the chat's notice. */
   explains(text, reason) {
     const outcome = this.#post(text).locator(".conclave-outcome");
     const notice = this.page.locator(".conclave-notice", { hasText: reason });
@@ -116,7 +118,10 @@ class Device {
     return outcome.filter({ hasText: reason }).or(deferring).first().waitFor();
   }
 
-  /** What the open chat shows at one moment, except for an invitation, which names its sender but explains no wait. */
+  /**
+   * Returns a snapshot of the open chat's notices and the status texts of its uncertified posts. Invitation notices are
+   * excluded, because they name their sender without explaining a delay.
+   */
   look() {
     return this.page.evaluate(() => ({
       notices: [...document.querySelectorAll(".conclave-notice:not([data-kind=invitation])")]
@@ -138,7 +143,7 @@ class Device {
   }
 }
 
-/** Her laptop is the device that she has used last, and it is open. */
+/** Signs a user in on a phone and then a laptop. The laptop is left open, and is the user's last used device. */
 async function person(email) {
   const phone = await Device.signIn(email, PHONE);
   await phone.close();
@@ -146,8 +151,9 @@ async function person(email) {
 }
 
 /**
- * Each uncertified post names members whose device is really away or a post above it, or asks its author to return, or
- * has failed and offers a way on.
+ * Asserts that the device's page explains every uncertified post. The explanation must name members whose devices
+ * really are offline, refer to an earlier post, ask the author to come back online, or report a failure and offer a new
+ * conversation.
  */
 async function assertExplained(device) {
   const { notices, outcomes } = await device.look();
@@ -164,7 +170,7 @@ async function assertExplained(device) {
       assert.notEqual(outcome, outcomes[0], shown);
       continue;
     }
-    // A row does not repeat a wait that a notice explains.
+    // A row does not repeat the reason for its delay if a notice already shows it.
     const reason = outcome === "Sent, not certified" ? notices : outcome;
     const named = reason.match(/\w+@example\.org/g) ?? [];
     assert.ok(away.length > 0 && named.every((email) => away.includes(email)), shown);
@@ -175,7 +181,7 @@ async function assertExplained(device) {
   }
 }
 
-/** Acts, and then waits until the invariant holds on every open page. */
+/** Runs `act`, then waits until `assertExplained` passes on every open page. */
 async function step(act) {
   await act();
   const open = devices.filter(({ page }) => page);
@@ -198,7 +204,7 @@ after(async () => {
   await machine.stop();
 });
 
-test("Monday: a new conversation goes to the laptop on which Ann writes, and not to the phone at which she has glanced", async () => {
+test("a new conversation goes to the device a user posts from, not one that was only briefly opened", async () => {
   [ben, cem, dan] = await Promise.all(["ben", "cem", "dan"].map((name) => person(`${name}@example.org`)));
   ann = await person("ann@example.org");
   await step(async () => {
@@ -213,7 +219,7 @@ test("Monday: a new conversation goes to the laptop on which Ann writes, and not
   await ann.laptop.receives("Will you bid this week?");
 });
 
-test("Tuesday: a first post waits for Cem's laptop, he takes his phone, and Ben is offered a conversation there", async () => {
+test("a pending first post prompts its author to start again if the recipient switches device", async () => {
   await cem.laptop.close();
   await step(() => ben.laptop.writeTo(cem, "Are you in?"));
   assert.ok(!(await ben.laptop.look()).notices.includes(BEGIN_AGAIN));
@@ -229,9 +235,9 @@ test("Tuesday: a first post waits for Cem's laptop, he takes his phone, and Ben 
   await cem.phone.receives("Trying your phone");
 });
 
-test("Wednesday: among four, Ann is told that her bid needs her again, and closes her laptop all the same", async () => {
+test("with two of four members offline, a queued post warns that its author must be online again", async () => {
   const group = [ann.laptop, ben.laptop, cem.phone, dan.laptop];
-  // The starter has no form for a group.
+  // The starter has no form for creating a group, so open the group by its URL.
   for (const device of group) {
     await device.open(`/#conversation=group:${group.map(({ name }) => name)}`);
     await device.page.locator(".conclave-post").first().waitFor({ state: "detached" });
@@ -252,7 +258,7 @@ test("Wednesday: among four, Ann is told that her bid needs her again, and close
   await step(() => ann.laptop.close());
 });
 
-test("Thursday: the others certify her greeting and a lower bid, and see that her bid waits for her", async () => {
+test("a queued post stays pending while its author is offline, but other posts are certified", async () => {
   const present = [ben.laptop, cem.phone, dan.laptop];
   await step(async () => {
     await Promise.all([ben.laptop.open(), cem.phone.open()]);
@@ -267,7 +273,7 @@ test("Thursday: the others certify her greeting and a lower bid, and see that he
   });
 });
 
-test("Friday: her phone sends her to the laptop, and there her bid is certified", async () => {
+test("a second device points to the original device, and opening that one certifies its queued post", async () => {
   await step(async () => {
     await ann.phone.open(dan.laptop.page.url());
     await ann.phone.page.getByText("on one of your other devices").waitFor();
@@ -279,7 +285,7 @@ test("Friday: her phone sends her to the laptop, and there her bid is certified"
   });
 });
 
-test("Saturday: Dan retires his lost laptop, and the post that waited for it fails and offers a way on", async () => {
+test("a pending post fails if the recipient's device is retired, and a new conversation is offered", async () => {
   await dan.laptop.close();
   await ben.laptop.close();
   await ben.phone.open();
@@ -299,7 +305,7 @@ test("Saturday: Dan retires his lost laptop, and the post that waited for it fai
   await dan.phone.receives("Did Ann win?");
 });
 
-test("Sunday: every post of the week is certified, or its author is offered a way on", async () => {
+test("every post from the earlier tests is certified, or its author is offered a new conversation", async () => {
   const uncertified = [];
   for (const { device, link, text } of posts) {
     await step(async () => {

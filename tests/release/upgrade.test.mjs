@@ -1,6 +1,6 @@
-// Runs the packed release, with its default settings, on the data of each published release. `make_fixture.mjs` records
-// that data. It also rehearses the next upgrade: it records this build, and opens the result with the client of an
-// invented next release.
+// Runs the packed release, with its default settings, on the data of each published release, as recorded by
+// `make_fixture.mjs`. This file also rehearses the next upgrade: it records a fixture from the current build, and opens
+// it with the client of a simulated next release.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -30,7 +30,7 @@ const published = fs.globSync("*.tar.br", { cwd: FIXTURES }).map((name) => ({
 }));
 
 const rehearsal = {
-  versions: "to an invented next release",
+  versions: "to a simulated next release",
   fixture: path.join(folder.path, "this-build.tar.br"),
   install: (user) => writeNextRelease(user.unpack("conclave").file("node_modules/@conclave/client")),
   draft: { words: ["Dear", "Bob"] },
@@ -66,7 +66,7 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       return user.run(code, "verify", "history.jsonl", "--key", "key.json");
     };
 
-    test("keeps the envelopes with their ids, the names, the Registry's key, the shards and the Router instance", async () => {
+    test("preserves envelopes and their ids, names, the Registry key, shards and the Router instance", async () => {
       assert.deepEqual(await observe(url, expected.topics), expected.observed);
       const { shards, routerInstance } = JSON.parse(await user.run(0, "operate", "status", "--json", "--url", url));
       assert.deepEqual([shards, routerInstance], [expected.shards, expected.routerInstance]);
@@ -74,7 +74,7 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
     });
 
     // API-222
-    test("an old envelope is still a duplicate, and a new one gets a higher id", async () => {
+    test("a republished old envelope is deduplicated, and a new envelope gets a higher sequence id", async () => {
       const group = Buffer.from(expected.topics[0], "hex").subarray(1);
       await connect(url).publish.publish({
         envelopes: ["message", "new"].map((text) => envelopes.groupMessage(group, text)),
@@ -84,7 +84,7 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       assert.ok(expected.observed.stored.every(({ id }) => BigInt(id) < BigInt(stored.at(-1).id)));
     });
 
-    test("the agents keep their history, values, unread message and unfinished post, and talk on", async () => {
+    test("agents keep their history, values, unread message and pending post, and can still talk", async () => {
       const [alice, bob, carol] = NAMES.map((name) => open(name, `${name}.sqlite`));
       await Promise.all([alice.opened, bob.opened, carol.opened]);
       assert.deepEqual(await alice.run(readDraft), draft);
@@ -97,13 +97,13 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       await verify(6, await alice.run(exported, "agent:bob"));
     });
 
-    test("an old export is still valid, but open-ended because no other member confirmed it", async () => {
+    test("an old export still verifies, but as possibly incomplete because no other member confirmed it", async () => {
       assert.match(await verify(6, expected.exported), /according to alice only/);
-      // A bare history also lacks a date, which is a warning.
+      // An export that has no signed confirmation of where it ends also has no date, which causes a warning.
       assert.match(await verify(5, expected.bare), /No one has signed to confirm where this file ends/);
     });
 
-    // The fixture of 0.7.0 predates excerpts.
+    // The 0.7.0 fixture was recorded before excerpts existed.
     if (versions !== "from 0.7.0") test("an old excerpt is still valid", () => verify(6, expected.excerpt));
   });
 
@@ -123,14 +123,14 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
     });
     after(() => user.stop());
 
-    test("the device keeps its name, its values, its conversation and its used keys", async () => {
+    test("the device keeps its address, values, conversation and idempotency keys", async () => {
       assert.equal(await device.run(({ address }) => address), expected.address);
       assert.deepEqual(await device.run(readDraft), draft);
       assert.deepEqual(await device.run(greet, ASSISTANT), expected.greeting);
       assert.deepEqual(await device.run(shown, ASSISTANT), expected.rows);
     });
 
-    // The fixture lacks the device's cache of files.
+    // The fixture omits the device's file cache, so the download has to come from the backend.
     test("the backend still serves the uploaded file", async () => {
       const download = async (endpoint, address, { conversation }) => {
         const { rows } = await conversation(endpoint, address).load();
@@ -140,7 +140,7 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       assert.equal(await device.run(download, ASSISTANT), "Three chairs");
     });
 
-    test("the unread reply is delivered, and the assistant answers a new post and no old one", async () => {
+    test("the unread reply is delivered, and the assistant answers a new post without repeating old ones", async () => {
       assert.equal(await device.run(takeMessage), expected.rows.at(-1).text);
       await device.run(send, [ASSISTANT, "Upgraded"]);
       const reply = await device.run(takeMessage);
@@ -149,7 +149,7 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       assert.deepEqual(added, ["Upgraded", reply]);
     });
 
-    test("the old backup is restored", async () => {
+    test("a backup made before the upgrade can be restored", async () => {
       const devices = async () =>
         JSON.stringify(await starter.command("operate", "devices", `user:${USER}`)).match(/u-\w+/g);
       const before = await devices();

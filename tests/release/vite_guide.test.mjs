@@ -1,6 +1,6 @@
-// Follows docs/vite.md in `support/existing_app`, a marketplace with its own Worker and login that knows nothing of
-// Conclave. Every change comes from the page. The link is not delayed, because this tests the page. Each test continues
-// the one before.
+// Applies docs/vite.md to `support/existing_app`, a marketplace with its own Worker and login that does not use
+// Conclave yet. Every change comes from the guide. No network latency is added, because the guide itself is under test.
+// Each test depends on the previous one.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -27,12 +27,15 @@ const PLUGIN = "@cloudflare/vite-plugin";
 const [install, ...blocks] = readSamples(GUIDE, "\\w+");
 const newFiles = read(GUIDE).match(/(?<=Save this as `)[^`]+/g);
 
-/** A diff's fence names its file. Any other block is a new file, which is a diff that only adds. */
+/**
+ * The guide's changes, as diffs. A diff's code fence names its file. Any other block is a new file, which is converted
+ * to a diff that only adds lines.
+ */
 const changes = blocks.map(({ label, code }) =>
   label ? { file: label, diff: code } : { file: newFiles.shift(), diff: code.replace(/^(?=.*\n)/gm, "+") },
 );
 
-/** The app takes the versions of its tools, and TypeScript's settings, from the starter. */
+/** The files copied from the starter app, which supply the tool versions and TypeScript settings. */
 const FROM_THE_STARTER = ["package.json", "tsconfig.json", "worker/tsconfig.json"];
 
 describe("the guide for an existing app", () => {
@@ -40,8 +43,8 @@ describe("the guide for an existing app", () => {
   let browser, pushService, server, origin, seller, buyer;
 
   /**
-   * A real install would double this test's time, and quick_start.test.mjs has one. Only Cloudflare's plugin is not in
-   * the checkout.
+   * Unpacks and links the packages instead of running a real install, which would double this test's duration and which
+   * quick_start.test.mjs already covers. Only Cloudflare's plugin is downloaded, because it is not in the checkout.
    */
   async function installQuickly() {
     assert.equal(withLocalArchives(install.code), withLocalArchives(`npm install ${PACKAGES.join(" ")}\n`));
@@ -91,12 +94,12 @@ describe("the guide for an existing app", () => {
     await user.stop();
   });
 
-  test("the reader writes as many lines as the page says, at most 40, and a formatter changes none", () => {
+  test("the guide's changes are formatted, and their line count matches the guide and is at most 40", () => {
     const lines = changes.flatMap(({ diff }) => diff.match(/^\+.*\S/gm));
     assert.ok(lines.length <= LINES_MAX, `${lines.length} lines`);
     assert.match(read(GUIDE), new RegExp(`You add or change ${lines.length} lines`));
     for (const { file } of changes) {
-      // The project's formatter takes only scripts. JSON is formatted as the argument of a call.
+      // The project's formatter handles only scripts, so wrap JSON in a function call to format it.
       const isJson = file.endsWith(".jsonc");
       const input = isJson ? `use(${user.read(file).trim()});\n` : user.read(file);
       const flags = [`--stdin-file-path=${isJson ? "settings.js" : file}`];
@@ -105,9 +108,10 @@ describe("the guide for an existing app", () => {
     }
   });
 
-  test("the dev server serves no secret", () => assertServesNoSecret(user, origin, ".wrangler/state/probe.sqlite"));
+  test("the dev server does not serve secret files", () =>
+    assertServesNoSecret(user, origin, ".wrangler/state/probe.sqlite"));
 
-  test("a seller who is away is notified of a buyer, and the notification of a later post leads to their chat", async () => {
+  test("an offline seller gets push notifications, and the one for a later post links to the chat", async () => {
     const first = await signIn(seller.context, "ben");
     await press(first, "Notify me");
     await first.getByRole("button", { name: "Notify me" }).waitFor({ state: "detached" });
@@ -137,13 +141,13 @@ describe("the guide for an existing app", () => {
     assert.doesNotMatch(server.lines.join("\n") + server.stderr, /WARNING|reloading/);
   });
 
-  test("the buyer exports the conversation, and the command checks it", async () => {
+  test("the buyer can export the conversation and check it with `conclave verify`", async () => {
     await exportTo(buyer, user.file("history.jsonl"));
     assert.match(await user.run(4, "verify", "history.jsonl"), /3 messages between user "ann" and user "ben"/);
     await pressCtrlC(server);
   });
 
-  test("the app has the right types, builds, and passes a dry run of the deploy", async () => {
+  test("the app passes type checking, builds, and passes `conclave deploy --dry-run`", async () => {
     await waitForExit(user.shell("npx tsc && npx tsc --project worker && npm run build"));
     assert.doesNotMatch(await user.run(0, "deploy", "--dry-run"), /warning:/);
   });

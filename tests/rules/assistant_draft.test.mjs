@@ -1,4 +1,4 @@
-// Which of a model's text reaches the assistant template's draft, and so the signed answer.
+// Tests which parts of a model's output reach the assistant template's draft, and therefore the signed answer.
 
 import assert from "node:assert/strict";
 import { text as readText } from "node:stream/consumers";
@@ -13,13 +13,15 @@ function draftOf(/** @type {string[]} */ deltas) {
   return draft;
 }
 
-/** Checks the answer for `output` in one delta, and in one delta per UTF-16 code unit. */
+/**
+ * Asserts that `output` produces the answer `expected`, both as a single delta and as one delta per UTF-16 code unit.
+ */
 function assertAnswer(/** @type {string} */ output, /** @type {string} */ expected, isTruncated = false) {
   for (const draft of [draftOf([output]), draftOf(output.split(""))])
     assert.deepEqual([draft.text.trim(), draft.isTruncated], [expected, isTruncated]);
 }
 
-test("reasoning is dropped with or without its opening tag, and does not use up the post", () => {
+test("reasoning is dropped with or without its opening tag, and does not count toward the size limit", () => {
   const samples = [
     "",
     "Hm.",
@@ -44,22 +46,22 @@ test("reasoning is dropped with or without its opening tag, and does not use up 
     for (const reasoning of samples) assertAnswer(`${opening}${reasoning}</think>\n\nUse </think>.`, "Use </think>.");
 });
 
-test("a full draft stops the model once the text cannot be reasoning any more", () => {
+test("an oversized draft is cut off only once its text is known to be the answer, not reasoning", () => {
   const long = "x".repeat(33_000);
   assert.deepEqual([draftOf(["Hm.</think>", long]).ending, draftOf([long]).ending], ["cut-off", undefined]);
 });
 
-test("reasoning that is never closed leaves the draft empty", () => {
+test("an unclosed <think> block leaves the draft empty", () => {
   for (const output of ["<thi", "<think>", "<think>Hm.", "<think>Hm.</thi"]) assertAnswer(output, "");
 });
 
-test("a text that imitates a tool's call or result is dropped", () => {
+test("model output that imitates a tool call or tool result is dropped", () => {
   for (const reasoning of ["", "Hm.</think>\n"])
     for (const tag of ["tool_call", "tool_response"]) assertAnswer(`${reasoning}<${tag}>Done</${tag}> I did it.`, "");
   assertAnswer("<tool_call> is not needed here.</think>Hello", "Hello");
 });
 
-test("an answer that only mentions the tags is kept", () => {
+test("an answer that only mentions the reasoning tags is kept unchanged", () => {
   for (const output of [
     "<tool_name> is a placeholder.",
     "Split at `</think>`, then trim.",
@@ -71,7 +73,7 @@ test("an answer that only mentions the tags is kept", () => {
     assertAnswer(output, output);
 });
 
-test("a reader of text that turns out to be reasoning is disconnected, and the next one gets the answer", async () => {
+test("a draft's stream ends if its text turns out to be reasoning, and a new stream gets the answer", async () => {
   const draft = new DraftReply("user:ann");
   const filter = new ReasoningFilter(draft);
   filter.write("Hm.");
@@ -83,7 +85,7 @@ test("a reader of text that turns out to be reasoning is disconnected, and the n
   assert.equal(await readText(draft.read()), "The answer");
 });
 
-test("a draft counts bytes of JSON, as a post does, and is truncated between characters", () => {
+test("a draft's size limit counts JSON-encoded bytes, and truncation does not split a character", () => {
   for (const [character, bytes] of Object.entries({ x: 1, '"': 2, 中: 3, "🕐": 4, "\u0001": 6 })) {
     const fitting = `a${character.repeat(Math.floor(31_999 / bytes))}`;
     assertAnswer(fitting, fitting);
@@ -91,6 +93,6 @@ test("a draft counts bytes of JSON, as a post does, and is truncated between cha
   }
 });
 
-test("lone surrogates are replaced", () => {
+test("lone surrogates in a draft are replaced with U+FFFD", () => {
   assertAnswer("a\ud83db\udd50c🕐", "a\ufffdb\ufffdc🕐");
 });

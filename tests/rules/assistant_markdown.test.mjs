@@ -1,12 +1,14 @@
-// What the assistant template's Markdown shows, and where its links end. web-client/ts/rules/content/links.test.mjs
-// tests links in plain text.
+// Tests which text the assistant template's Markdown renderer shows, and where its links end. Links in plain text are
+// tested in web-client/ts/rules/content/links.test.mjs.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isLossless, parseMarkdown } from "../../apps/cli/init/templates/assistant/src/markdown_tokens.ts";
 import { punctuatedUrls } from "../support/punctuated_urls.mjs";
 
-/** Also checks that the drawn tokens still form a tree. */
+/**
+ * Returns the targets of the links rendered for `text`, and asserts that their opening and closing tokens are balanced.
+ */
 function linksOf(/** @type {string} */ text) {
   const drawn = parseMarkdown(text).filter(({ hidden }) => !hidden);
   const links = drawn.filter(({ type }) => type === "link_open");
@@ -14,12 +16,12 @@ function linksOf(/** @type {string} */ text) {
   return links.map((token) => token.attrGet("href"));
 }
 
-test("sentence punctuation after a URL is not part of its link, but stays inside one", () => {
+test("a link excludes sentence punctuation after the URL, but keeps punctuation within it", () => {
   for (const { text, url } of punctuatedUrls("https://example.org/wiki/Help:Links(web)"))
     assert.deepEqual(linksOf(text), [url], text);
 });
 
-test("a link ends before the marks that close its emphasis", () => {
+test("a link excludes the closing emphasis markers that follow its URL", () => {
   const url = "https://example.org/offer";
   for (const mark of ["*", "**", "_", "__", "~~"])
     for (const after of ["", ": a gift", "。谢谢", "\nNext"])
@@ -27,7 +29,7 @@ test("a link ends before the marks that close its emphasis", () => {
   assert.deepEqual(linksOf(`**${url}**を`), [url]);
 });
 
-test("marks that belong to a URL stay in its link", () => {
+test("underscores and tildes that are part of a URL stay in its link", () => {
   for (const url of [
     "https://example.org/watch?v=abc_",
     "https://example.org/~ann/__init__.py",
@@ -46,7 +48,7 @@ test("marks that belong to a URL stay in its link", () => {
       assert.deepEqual(linksOf(text), [url], text);
 });
 
-test("a URL stays text if it seems to continue beyond the place where its link would end", () => {
+test("a URL is not linked if it visually appears to continue past the end of the link", () => {
   for (const text of [
     "https://bank.ex\u200aample/login",
     "https://bank.ex\u202f.ample/login",
@@ -78,7 +80,7 @@ function shownOf(/** @type {string} */ text) {
   return isLossless(text, tokens) ? tokens.map(({ hidden, content }) => (hidden ? "" : content)).join("") : undefined;
 }
 
-test("text that Markdown would hide is shown", () => {
+test("text that Markdown normally hides, such as comments and link titles, is displayed", () => {
   for (const text of [
     "[a]: # (Plus 500)",
     "[Plus 500]: https://example.org",
@@ -94,12 +96,12 @@ test("text that Markdown would hide is shown", () => {
   assert.equal(shownOf("[https://example.org](https://example.org)"), "https://example.org");
 });
 
-test("Markdown is not formatted if the parser drops some of its text", () => {
+test("Markdown falls back to plain text if the parser would drop some of its content", () => {
   for (const text of ["| a |\n|-|\n| b | Plus 500 |", "> | a |\n> |-|\n> | b | 💸 |", `${">".repeat(200)} Plus 500`])
     assert.equal(shownOf(text), undefined, text);
 });
 
-test("ordinary Markdown is formatted", () => {
+test("ordinary Markdown is rendered without falling back to plain text", () => {
   for (const text of [
     "# Title #\n\nText\n===\n\n---\n\n> **a** _b_ ~~c~~ \\* &copy; &amp; AT&T  \nnext",
     "1. a\n1. b\n   - c\n   + d\n\n10) e",
@@ -110,7 +112,7 @@ test("ordinary Markdown is formatted", () => {
     assert.notEqual(shownOf(text), undefined, text);
 });
 
-test("asterisks between operands are kept, and others still mark emphasis", () => {
+test("asterisks between operands are kept literally, while other asterisks still mark emphasis", () => {
   for (const text of ["2*3*4", "2**3**4", "a*b + c*d", "(1+2)*3*(4+5)", "长*宽*高", "٢*٣*٤"])
     assert.equal(shownOf(text), text);
   assert.equal(shownOf("*a* **2*3** 这是**重点**内容"), "a 2*3 这是重点内容");

@@ -1,4 +1,4 @@
-// How the assistant template limits the memory that pictures take.
+// Tests how the assistant template limits the memory used by pictures.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ const picture = (name, megabytes, type = "image/png") => ({ name, type, size: me
 const namesOf = async (pictures) => Array.from(pictures.keys(), ({ name }) => name);
 const { signal } = new AbortController();
 
-test("a prompt gets the newest four pictures that fit into 5 MB, and a lost one is reported and left out", async () => {
+test("PictureLoader loads the newest four pictures that fit in 5 MB, and reports a failed download", async () => {
   const errors = [];
   const load = (...files) =>
     new PictureLoader(({ message }) => errors.push(message)).load(endpoint, files, signal, namesOf);
@@ -20,7 +20,7 @@ test("a prompt gets the newest four pictures that fit into 5 MB, and a lost one 
   assert.deepEqual(errors, ["expired"]);
 });
 
-test("an answer waits for the memory that another one uses, unless it is stopped or needs none", async () => {
+test("PictureLoader waits for another load to free memory, unless aborted or given no pictures", async () => {
   const loader = new PictureLoader(assert.fail);
   const first = Promise.withResolvers();
   const stop = new AbortController();

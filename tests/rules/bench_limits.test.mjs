@@ -16,7 +16,7 @@ function rowsOf(t, work) {
 
 const turnsOf = (turn, length = COMPARED_TURNS) => Array.from({ length }, (_, index) => turn(index));
 
-test("a time, a rate or an unknown unit cannot have a budget", () => {
+test("a benchmark budget is rejected if its unit is a time, a rate or unknown", () => {
   for (const unit of ["ms", "ms of CPU", "ms, p99", "rows/s", "MB/s", "calls a second", "times", "dollars"]) {
     assert.throws(() => report({ what: "w", conclave: 1, unit, budget: 2 }), /is no count/, unit);
     assert.throws(() => checkCount("w", 1, unit, { goal: 2 }), /is no count/, unit);
@@ -24,12 +24,12 @@ test("a time, a rate or an unknown unit cannot have a budget", () => {
   }
 });
 
-test("a time that misses its goal says so, and breaks nothing", (t) => {
+test("a timing that misses its goal is reported as missed but does not fail the benchmark", (t) => {
   const [{ goal, budget, isSlower }] = rowsOf(t, () => reportValue("w", 3, "ms", 2));
   assert.deepEqual([goal.verdict, budget, isSlower], ["missed", null, false]);
 });
 
-test("a count's goal is its budget, unless it names another", (t) => {
+test("a count's budget defaults to its goal unless it is set explicitly", (t) => {
   for (const [count, limits, verdict, isExceeded] of [
     [2, { goal: 2 }, "met", false],
     [3, { goal: 2 }, "missed", true],
@@ -47,20 +47,20 @@ test("a count's goal is its budget, unless it names another", (t) => {
   }
 });
 
-test("a build that costs a fifth more is slower, also while the machine's speed changes", (t) => {
+test("a 20% slowdown is detected even while the machine's speed varies", (t) => {
   const turns = turnsOf((index) => [100 * (index + 1), 120 * (index + 1)]);
   assert.equal(rowsOf(t, () => reportSpread("w", turns, "ms"))[0].isSlower, true);
   assert.equal(isSlowdown(turnsOf(() => [0, 1])), true);
 });
 
-test("a small difference, one good turn or too few turns show no slowdown", () => {
+test("isSlowdown() is false if the difference is small, any round is a tie, or rounds are too few", () => {
   assert.equal(isSlowdown(turnsOf(() => [100, 109])), false);
   assert.equal(isSlowdown(turnsOf(() => [0, 0])), false);
   assert.equal(isSlowdown(turnsOf((index) => [100, index === 0 ? 100 : 300])), false);
   assert.equal(isSlowdown(turnsOf(() => [100, 300], COMPARED_TURNS - 1)), false);
 });
 
-test("with noise of a fifth either way, equal builds seldom differ, and half as much again mostly shows", () => {
+test("with 20% noise, isSlowdown() rarely flags equal builds and usually detects a 50% slowdown", () => {
   const draw = seededRandom(1);
   const noisy = (cost) => (cost * (80 + draw(41))) / 100;
   const shareOfSlowdowns = (cost) =>

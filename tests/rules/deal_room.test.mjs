@@ -1,5 +1,5 @@
-// Tests the rules of examples/deal-room against a dishonest party. The files of this name in tests/agents and
-// tests/release run its witnesses, and the whole app.
+// Tests the rules of examples/deal-room against a dishonest party. The files with the same name in tests/agents and
+// tests/release test its witnesses and the whole app, respectively.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +12,7 @@ const DEVICES = ["ann", "ben"];
 const OK = ["ok", "ok"];
 const WITNESSES = ["a", "b"];
 
-/** A deal in which Ann has begun the conversation `first`, and one post is certified. */
+/** Returns the record of a deal in which Ann has started the conversation `first` and one post is certified. */
 function begun() {
   const rows = new Map();
   const record = new DealRecord({
@@ -42,7 +42,7 @@ const certify = (record, one, now, checks = OK) =>
 const pageOf = (notes) => cardTexts(supportHtml({ notes, devices: DEVICES, users: ["Ann", "Ben"] }));
 const lastNotes = (record) => record.listNotes("first").slice(1);
 
-test("a new conversation ends the current one only with a certified post", () => {
+test("a new conversation replaces the current one only once one of its posts is certified", () => {
   const record = begun();
   invite(record, "second", "ben2", ["ann", "ben2"]);
   record.onAuthorChecked("second", record.onPost(post("second", "ben2", "new"), false, 1), OK);
@@ -55,11 +55,11 @@ test("a new conversation ends the current one only with a certified post", () =>
   assert.equal(record.deal.current, "second", "a repeated delivery or a slow lookup changes nothing");
 });
 
-test("a new conversation is compared with each person's device in the deal, and not with the last invitation", () => {
+test("device changes are detected against each user's current device, not the last invitation", () => {
   const record = begun();
   invite(record, "unanswered", "ben", ["ann0", "ben"]);
   invite(record, "his phone", "ben2", ["ann", "ben2"]);
-  // She must find his phone, although nothing is certified there.
+  // Ann must be able to find Ben's phone, even though no post has been certified in the conversation with it.
   assert.deepEqual(record.deal.devices, ["ann", "ben2"]);
   invite(record, "both phones", "ann2", ["ann2", "ben2"]);
   assert.deepEqual(
@@ -70,7 +70,7 @@ test("a new conversation is compared with each person's device in the deal, and 
   assert.deepEqual(record.deal.devices, ["ann2", "ben"]);
 });
 
-test("a return to an old conversation does not take the other person back to a device that she has left", () => {
+test("returning to an old conversation does not reset the other user's current device", () => {
   const record = begun();
   invite(record, "her phone", "ann2", ["ann2", "ben"]);
   certify(record, post("her phone", "ann2", "my laptop is broken"), 1);
@@ -79,7 +79,7 @@ test("a return to an old conversation does not take the other person back to a d
   assert.deepEqual(record.deal.conversations.at(-1).changed, ["Ann", "Ben"]);
 });
 
-test("a post that has waited since before a move does not undo it", () => {
+test("certifying a post that was pending before a device switch does not undo the switch", () => {
   const record = begun();
   record.onPost(post("first", "ann", "old"), false, 1);
   invite(record, "second", "ann", ["ann", "ben2"]);
@@ -89,7 +89,7 @@ test("a post that has waited since before a move does not undo it", () => {
   assert.deepEqual(record.deal.devices, ["ann", "ben2"]);
 });
 
-test("a conversation with a retired or suspended device never becomes the current one, whoever writes", () => {
+test("a conversation with a retired or suspended device never becomes current, whoever posts in it", () => {
   const record = begun();
   invite(record, "second", "ann2", ["ann2", "ben"]);
   certify(record, post("second", "ann2", "new"), 1);
@@ -102,7 +102,7 @@ test("a conversation with a retired or suspended device never becomes the curren
   );
 });
 
-test("after a retirement, a device's post is marked and its signature shows nothing, also if the witness learnt of it late", () => {
+test("a retired device's later posts are flagged and its later signatures ignored, even retroactively", () => {
   const record = begun();
   const posts = [
     post("first", "ben", "offer"),
@@ -116,7 +116,7 @@ test("after a retirement, a device's post is marked and its signature shows noth
   assert.deepEqual([offer.readerHasIt, no.device, again.readerHasIt, yes.device], [true, "ok", false, "retired"]);
 });
 
-test("only the post with which a person returns to an ended conversation is marked", () => {
+test("when a user returns to an ended conversation, only that user's post is marked as a return", () => {
   const record = begun();
   invite(record, "second", "ben2", ["ann", "ben2"]);
   const posts = [post("second", "ben2", "new"), post("first", "ben", "back"), post("first", "ann", "honest")];
@@ -127,7 +127,7 @@ test("only the post with which a person returns to an ended conversation is mark
   );
 });
 
-test("replaced texts use up only their author's room, and the page says so", () => {
+test("replaced posts count only against their author's size limit, and the page explains dropped text", () => {
   const record = begun();
   const long = (author, hash) => ({ ...post("first", author, "x".repeat(0.6 * ANNOUNCED_LENGTH_MAX), hash), hash });
   record.onPost(long("ben", "honest"), false, 1);
@@ -143,7 +143,7 @@ test("replaced texts use up only their author's room, and the page says so", () 
   assert.match(pageOf([dropped])[0], /not keep this text, because Ben/);
 });
 
-test("an announced text has the mark of a disguise, and none about the posts that it names", () => {
+test("an announced post is flagged for lookalike characters in its text, but not for its citations", () => {
   const record = begun();
   const context = { type: "data", value: { conclave: "context", at: 1, after: `pit_${"A".repeat(43)}` } };
   const marksOf = (text) => {
@@ -154,7 +154,7 @@ test("an announced text has the mark of a disguise, and none about the posts tha
   assert.deepEqual(["Pay to paypal", "Pay to p\u0430ypal"].map(marksOf), [null, ["spoofing"]]);
 });
 
-test("a post is dated by the backend, however late the witness has read it", () => {
+test("a post's claimed date is checked against the backend's time, not when the witness read it", () => {
   const record = begun();
   const cancel = post("first", "ann", "I cancel");
   cancel.content.push({ type: "data", value: { conclave: "context", at: DAY_MS, after: null } });
@@ -163,7 +163,7 @@ test("a post is dated by the backend, however late the witness has read it", () 
   assert.deepEqual([DAY_MS, undefined, note.seenAt].map(isBlamed), [false, false, true]);
 });
 
-test("a post that is announced on one day and proposed on the next is marked", () => {
+test("a post that is certified a day after it was announced is marked as certified late", () => {
   const posts = [post("first", "ann", "I cancel"), post("first", "ben", "the logo")];
   const notes = [DAY_MS, 1].map((receivedAt, index) => ({ hash: posts[index].hash, receivedAt, certifiedAt: DAY_MS }));
   const found = analyzePostTimes({ posts: posts.map(entry) }, notes, DEVICES, DAY_MS);
@@ -173,7 +173,7 @@ test("a post that is announced on one day and proposed on the next is marked", (
   );
 });
 
-test("a signature that is added later does not get the time of the post", () => {
+test("a signature added after certification proves receipt, but not the time of receipt", () => {
   const record = begun();
   const cancel = post("first", "ann", "I cancel");
   certify(record, { ...cancel, signedBy: ["ann", ...WITNESSES] }, 1);
@@ -182,7 +182,7 @@ test("a signature that is added later does not get the time of the post", () => 
   assert.deepEqual([found.readerHasIt, found.readerHadItAt], [true, undefined]);
 });
 
-test("a used-up quota is noted once, with its person and its times", () => {
+test("an exhausted quota is recorded once, with the responsible device and its start and end times", () => {
   const record = begun();
   for (const [now, usedUpBy] of ["ben", "ben", null, "ann"].entries())
     record.onQuota({ address: "first", usedUpBy }, now);
@@ -192,7 +192,7 @@ test("a used-up quota is noted once, with its person and its times", () => {
   ]);
 });
 
-test("closing a deleted deal does not bring it back", () => {
+test("closing a deleted deal does not recreate it", () => {
   const record = begun();
   record.delete();
   record.close(1);
@@ -200,8 +200,8 @@ test("closing a deleted deal does not bring it back", () => {
 });
 
 /**
- * The sentences of support's page about silences. Each post is its author and its time, and the browsers of `signers`
- * have signed it.
+ * Returns the phrases on the support page that report a user as silent. Each entry of `times` is a post's author and
+ * time, and `signers` lists the other devices that signed every post.
  */
 function silencesOf(times, now, signers = []) {
   const posts = times.map(([author, at]) => entry(post("first", author, String(at))));
@@ -217,19 +217,19 @@ function silencesOf(times, now, signers = []) {
 const ann = (at) => ["ann", at];
 const ben = (at) => ["ben", at];
 
-test("a day or less is no silence, however many posts the absent person has missed", () => {
+test("a user who is absent for a day or less is not reported as silent, even after several posts", () => {
   assert.deepEqual(silencesOf([ann(0), ann(1), ben(17_000)], DAY_MS), []);
   assert.deepEqual(silencesOf([ann(0), ann(1)], DAY_MS), []);
 });
 
-test("a silence stays in the record after its end, also if the browser has signed", () => {
+test("a user's silence stays in the record after it ends, even if their browser signed the posts", () => {
   const later = 2 * DAY_MS;
   assert.deepEqual(silencesOf([ann(0)], later, ["ben"]), ["Ben has been silent"]);
   assert.deepEqual(silencesOf([ann(0), ann(1), ben(later)], later, ["ben"]), ["Ben was silent"]);
   assert.deepEqual(silencesOf([ann(0), ann(later)], undefined), ["Ben has been silent"]);
 });
 
-test("the page does not wait for a retired device, and still names its user", () => {
+test("the support page names a retired device's user but does not say it is waiting for that device", () => {
   const states = [{ agent: "ben", state: "retired" }];
   const report = { messages: [], findings: [], result: { posts: [], states } };
   const awaiting = (step, ...members) =>

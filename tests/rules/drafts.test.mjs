@@ -1,6 +1,6 @@
 // @ts-nocheck
-// The chat's draft across reloads, tabs and crashes. It runs in the world of the simulated year, without React or a
-// browser.
+// Tests how the chat's draft behaves across reloads, tabs and crashes. It uses the `World` of the year-long simulation,
+// without React or a browser.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,10 +15,12 @@ import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 
-/** Long enough for a write to finish, and far shorter than the interval between two saves. */
+/** A delay that is long enough for a write to finish, but far shorter than the interval between two saves. */
 const MOMENT_MS = 100;
 
-/** Ann's conversation with Ben, who has made an offer. `openTab` opens her chat in a new tab, or after a reload. */
+/**
+ * Sets up Ann's conversation with Ben, who has made an offer. `openTab` opens her chat as a new or reloaded tab would.
+ */
 async function annsBrowser() {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
@@ -60,7 +62,7 @@ async function annsBrowser() {
 
 const textsIn = ({ view }) => view.get().rows.map(({ text }) => text);
 
-test("a text survives a reload, and does not claim to answer an offer that arrived after its first keystroke", async () => {
+test("a draft survives a reload, and does not claim to answer a post that arrived after typing began", async () => {
   const { done, ben, tab, reload } = await annsBrowser();
   await done(tab.type("Ye"));
   await done(ben.send("3 million"));
@@ -82,7 +84,7 @@ test("a text survives a reload, and does not claim to answer an offer that arriv
   assert.deepEqual(third.view.get().rows.at(-1).marks, []);
 });
 
-test("the progress of a post's upload only advances, even if its files have the same size", async (t) => {
+test("a post's upload progress increases monotonically, even if its files have the same size", async (t) => {
   const { done, tab } = await annsBrowser();
   const uploads = [];
   t.mock.method(tab.process.endpoint, "attach", (_, { onProgress }) => new Promise(() => uploads.push(onProgress)));
@@ -95,7 +97,7 @@ test("the progress of a post's upload only advances, even if its files have the 
   assert.deepEqual([barAfter(0, 80), barAfter(1, 20), barAfter(0, 100), barAfter(1, 100)], [0.4, 0.5, 0.6, 1]);
 });
 
-test("a sent text never comes back, after whichever write the page crashes", async () => {
+test("a sent text is never restored as a draft, regardless of when the page crashes", async () => {
   const outcomes = new Set();
   for (let writes = 1; writes <= 4; writes++) {
     const { done, tab, reload } = await annsBrowser();
@@ -113,7 +115,7 @@ test("a sent text never comes back, after whichever write the page crashes", asy
   assert.equal(outcomes.size, 2);
 });
 
-test("typing 40 characters in four seconds makes three writes, and loses nothing", async (t) => {
+test("typing 40 characters in four seconds causes three writes, and saves the whole draft", async (t) => {
   const { done, moment, tab, reload } = await annsBrowser();
   const { mock } = t.mock.method(tab.process.endpoint.values, "put");
   for (let length = 1; length <= 40; length++) await moment(tab.type("x".repeat(length)));
@@ -123,25 +125,25 @@ test("typing 40 characters in four seconds makes three writes, and loses nothing
 });
 
 for (const event of ["blur", "visibilitychange", "beforeunload"])
-  test(`\`${event}\` saves the text at once`, async () => {
+  test(`the \`${event}\` event saves the draft immediately`, async () => {
     const { moment, typeQuickly, tab, window, reload } = await annsBrowser();
     await typeQuickly(tab);
     await moment(window.dispatchEvent(new Event(event)));
     assert.equal((await reload(tab)).text(), "Yes");
   });
 
-test("switching to another conversation saves the text at once", async () => {
+test("switching to another conversation saves the draft immediately", async () => {
   const { moment, typeQuickly, tab, reload } = await annsBrowser();
   await typeQuickly(tab);
   await moment(tab.unmount());
   assert.equal((await reload(tab)).text(), "Yes");
 });
 
-test("a provider that unmounts saves the text before it closes the endpoint", async (t) => {
+test("unmounting the provider saves the draft before the endpoint closes", async (t) => {
   const { done, typeQuickly, tab, reload } = await annsBrowser();
   const { endpoint } = tab.process;
   await typeQuickly(tab);
-  // Delay the write, as the call to a web worker does.
+  // Delay the write to simulate the latency of a call to a web worker.
   const { put } = endpoint.values;
   t.mock.method(endpoint.values, "put", async (...entry) => {
     await new Promise((resolve) => endpoint.clock.startTimer(resolve, 5 * MOMENT_MS));
@@ -152,7 +154,7 @@ test("a provider that unmounts saves the text before it closes the endpoint", as
   assert.equal((await reload(tab)).text(), "Yes");
 });
 
-test("the browser asks before leaving while a save is scheduled", async () => {
+test("the browser prompts before leaving the page while a draft save is pending", async () => {
   const { moment, typeQuickly, tab, asksBeforeLeaving } = await annsBrowser();
   await typeQuickly(tab);
   assert.equal(asksBeforeLeaving(), true);
@@ -161,7 +163,7 @@ test("the browser asks before leaving while a save is scheduled", async () => {
 });
 
 for (const sender of ["the same tab", "another tab"])
-  test(`a scheduled save does not bring back a text that ${sender} has sent`, async () => {
+  test(`a pending save does not restore a draft that ${sender} has sent`, async () => {
     const { done, typeQuickly, tab, openTab, reload } = await annsBrowser();
     const other = await done(openTab());
     await typeQuickly(tab);
@@ -170,7 +172,7 @@ for (const sender of ["the same tab", "another tab"])
     assert.deepEqual([tab.text(), other.text(), (await reload(tab)).text()], ["", "", ""]);
   });
 
-test("a keystroke during the read of another tab's text is kept, although its save is delayed", async (t) => {
+test("unsaved text typed while another tab's draft is being read is not overwritten", async (t) => {
   const { done, moment, tab, openTab } = await annsBrowser();
   const other = await done(openTab());
   await moment(tab.type("Y"));
@@ -184,7 +186,7 @@ test("a keystroke during the read of another tab's text is kept, although its sa
   assert.deepEqual([tab.text(), other.text()], ["Yes", "Yes"]);
 });
 
-test("a text whose endpoint closes before its scheduled save is kept, and saved to the next endpoint", async () => {
+test("a draft whose endpoint closes before a pending save is saved to the next endpoint", async () => {
   const { done, typeQuickly, tab, openTab } = await annsBrowser();
   await typeQuickly(tab);
   await done(tab.process.endpoint.close());
@@ -193,7 +195,7 @@ test("a text whose endpoint closes before its scheduled save is kept, and saved 
   assert.deepEqual([tab.text(), reopened.text()], ["Yes", "Yes"]);
 });
 
-test("with two tabs the last write wins, and sending in one tab clears the other", async () => {
+test("the last write to a draft wins across tabs, and sending in one tab clears the other", async () => {
   const { done, tab, openTab, reload } = await annsBrowser();
   const other = await done(openTab());
   await done(tab.type("from the first"));
@@ -205,7 +207,7 @@ test("with two tabs the last write wins, and sending in one tab clears the other
   assert.deepEqual([other.text(), (await reload(other)).text()], ["", ""]);
 });
 
-test("a tab whose write has failed repeats it only if no other tab has written since", async (t) => {
+test("a tab retries a failed draft save only if no other tab has written since", async (t) => {
   const { done, tab, openTab, reload } = await annsBrowser();
   const other = await done(openTab());
   const { mock } = t.mock.method(other.process.endpoint.values, "put");
@@ -222,7 +224,7 @@ test("a tab whose write has failed repeats it only if no other tab has written s
   assert.deepEqual([tab.text(), other.text(), (await reload(tab)).text()], ["", "", ""]);
 });
 
-test("a tab that shows another conversation also drops a text that has been sent", async () => {
+test("sending a draft also clears it in a tab that is showing another conversation", async () => {
   const { done, tab, openTab } = await annsBrowser();
   await done(tab.type("Yes"));
   const other = await done(openTab());
@@ -231,7 +233,7 @@ test("a tab that shows another conversation also drops a text that has been sent
   assert.equal(other.text(), "");
 });
 
-test("a text that is typed before the saved one has been read is appended to it", async () => {
+test("text typed before the saved draft has loaded is appended to that draft", async () => {
   const { done, tab, openTab, reload } = await annsBrowser();
   await done(tab.type("old"));
   tab.process.crash();
@@ -241,7 +243,7 @@ test("a text that is typed before the saved one has been read is appended to it"
   assert.deepEqual([hasty.text(), (await reload(hasty)).text()], ["old\nnew", "old\nnew"]);
 });
 
-test("the browser asks before leaving only if files are attached or the text could not be saved", async () => {
+test("the browser prompts before leaving only if files are attached or the draft could not be saved", async () => {
   const { done, tab, asksBeforeLeaving } = await annsBrowser();
   await done(tab.type("saved"));
   assert.equal(asksBeforeLeaving(), false);
@@ -255,7 +257,7 @@ test("the browser asks before leaving only if files are attached or the text cou
   assert.equal(asksBeforeLeaving(), false);
 });
 
-test("a post is sent, and not restored, although the store refuses the text that follows it", async () => {
+test("a post is sent and its draft cleared even if the next draft is too large to save", async () => {
   const { done, tab, reload } = await annsBrowser();
   await done(tab.type("Yes"));
   tab.submit();
@@ -264,7 +266,7 @@ test("a post is sent, and not restored, although the store refuses the text that
   assert.deepEqual([textsIn(reloaded).at(-1), reloaded.text()], ["Yes", ""]);
 });
 
-test("a post is not sent while its saved text cannot be deleted", async (t) => {
+test("sending fails if the saved draft cannot be deleted, and a retry succeeds once it can", async (t) => {
   const { done, tab } = await annsBrowser();
   await done(tab.type("Yes"));
   const rejection = t.mock.method(tab.process.endpoint.values, "delete", () => Promise.reject(new Error("no disk")));
@@ -276,7 +278,7 @@ test("a post is not sent while its saved text cannot be deleted", async (t) => {
   assert.deepEqual(textsIn(tab), ["5 million", "Yes"]);
 });
 
-test("forgetting a conversation deletes its draft, and a value that is no draft is ignored", async () => {
+test("forgetting a conversation deletes its draft, and a malformed stored draft is ignored", async () => {
   const { done, tab, reload } = await annsBrowser();
   const { endpoint } = tab.process;
   await done(tab.type("private"));
@@ -286,7 +288,7 @@ test("forgetting a conversation deletes its draft, and a value that is no draft 
   assert.equal((await reload(tab)).text(), "");
 });
 
-test("after a reset, the provider no longer names the agent whose draft the chat would show", async () => {
+test("deleteStoreAndReopen() clears `lastAddress`, so the old agent's draft is not shown", async () => {
   const { tab } = await annsBrowser();
   const endpoints = [tab.process.endpoint];
   const open = async () => endpoints.pop() ?? Promise.reject(new Error("signed out"));

@@ -1,13 +1,13 @@
 // @ts-nocheck
-// A fault that the simulated year has found. A change of its events could make the seeds miss it, so it has this
-// script.
+// A regression test for a bug that the year-long simulation found. It is scripted here because the simulation's seeds
+// could miss the bug if its events change.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { USERS, World } from "../support/year/world.mjs";
 
-test("an erasure also deletes the quota of a device that was answered while the Registry was down", async () => {
+test("erasing a user also deletes the quota row created for their device during a Registry outage", async () => {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { isObject: true, checkers: {} });
   const { shop, registry, operator } = world;
   const device = world.addDevice(USERS[0]);

@@ -1,5 +1,5 @@
-// A recorded store or deployment stands for a release's data, which no later commit can change. A new layout needs a
-// new file.
+// Checks that the recorded stores and deployments are unchanged. Each represents the data of a release, which later
+// commits cannot alter, so a new layout needs a new file.
 
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
@@ -9,7 +9,7 @@ import { test } from "node:test";
 
 const FOLDER = path.join(import.meta.dirname, "../fixtures");
 
-test("every recorded file has the hash that SHA256SUMS pins", () => {
+test("every recorded fixture matches its hash in SHA256SUMS", () => {
   const files = fs.globSync(["store_v*.json", "releases/*"], { cwd: FOLDER });
   const lines = files.map((file) => `${hash("sha256", fs.readFileSync(path.join(FOLDER, file)))}  ${file}`);
   assert.deepEqual(lines.sort(), fs.readFileSync(path.join(FOLDER, "SHA256SUMS"), "utf8").trim().split("\n").sort());

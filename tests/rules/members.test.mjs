@@ -1,6 +1,6 @@
 // @ts-nocheck
-// What a view says of a member who has moved or does not exist, and of somebody else's link. It runs in the world of
-// the simulated year.
+// Tests how a view reports a member who has switched devices or is not registered, and how it handles a link meant for
+// another user. It uses the `World` of the year-long simulation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +29,7 @@ function bensPage() {
 
 const movesIn = (view) => view.get().members.flatMap(({ movedTo }) => movedTo?.agent ?? []);
 
-test("an open view learns that its first post waits for a device whose user has moved, until she returns", async (t) => {
+test("while a first post is pending, a view reports a device switch until the old device returns", async (t) => {
   const { world, open, done, ben, show } = bensPage();
   const phone = open("phone", "user:ann");
   await done(phone.close());
@@ -47,7 +47,7 @@ test("an open view learns that its first post waits for a device whose user has 
   assert.deepEqual([view.get().rows[0].status, movesIn(view)], ["certified", []]);
 });
 
-/** Ben's first post waits for Ann's closed phone. */
+/** Returns a view in which Ben's first post is pending because Ann's phone is offline. */
 async function waitingPage() {
   const page = bensPage();
   const phone = page.open("phone", "user:ann");
@@ -57,7 +57,7 @@ async function waitingPage() {
   return { ...page, view };
 }
 
-test("while a first post waits, a move is noticed within a quarter of that wait", async () => {
+test("a device switch is detected within a quarter of the time that the first post has been pending", async () => {
   for (const waitedMs of [12 * MINUTE, 16 * MINUTE, 20 * MINUTE]) {
     const { world, open, view } = await waitingPage();
     await world.pass(waitedMs - SOON_MS);
@@ -67,7 +67,7 @@ test("while a first post waits, a move is noticed within a quarter of that wait"
   }
 });
 
-test("a waiting view learns of a move as soon as it is online again, but does not ask at each reconnection", async (t) => {
+test("a view detects a device switch on reconnecting, without a lookup for every reconnection", async (t) => {
   const { world, open, ben, view } = await waitingPage();
   const engine = world.engines.get(ben.address);
   engine.setNetwork(false);
@@ -81,7 +81,7 @@ test("a waiting view learns of a move as soon as it is online again, but does no
   assert.deepEqual([movesIn(view), lookups.callCount()], [[laptop.address], 1]);
 });
 
-test("in a conversation that has begun, a glance at a phone is no move until a post has waited for an hour", async (t) => {
+test("an established conversation reports a device switch only after a post has waited an hour", async (t) => {
   const { world, open, done, ben, show } = bensPage();
   const laptop = open("laptop", "user:ann");
   const view = await show(laptop.address);
@@ -90,7 +90,7 @@ test("in a conversation that has begun, a glance at a phone is no move until a p
   const phone = open("phone", "user:ann");
   await world.pass(DAY);
   assert.deepEqual(movesIn(view), []);
-  // The simulated engine dates no wait.
+  // The simulated engine does not report when a wait began, so add `since` here.
   const { waitingFor: awaited } = ben;
   const since = world.time.now;
   t.mock.method(ben, "waitingFor", async (address) => ({ ...(await awaited(address)), since }));
@@ -106,7 +106,7 @@ test("in a conversation that has begun, a glance at a phone is no move until a p
   assert.deepEqual(marks, ["here? false", "still there? true"]);
 });
 
-test("a view names an unregistered agent before any post, but not offline, and notices its registration", async (t) => {
+test("a view lists an unregistered agent once online, and stops polling after the agent registers", async (t) => {
   const { world, open, ben, show } = bensPage();
   const engine = world.engines.get(ben.address);
   open("clerk");
@@ -130,7 +130,7 @@ test("a view names an unregistered agent before any post, but not offline, and n
   assert.equal(lookups.callCount(), 0);
 });
 
-test("somebody else's link is refused before any post, and begins no larger group", async () => {
+test("a link to someone else's group fails with `user-not-in-group` and creates no conversation", async () => {
   const { open, done, ben, show } = bensPage();
   const view = await show(`group:${open("laptop", "user:ann").name},${open("bank").name}`);
   assert.equal(view.get().error?.code, "user-not-in-group");
@@ -139,8 +139,8 @@ test("somebody else's link is refused before any post, and begins no larger grou
 });
 
 /**
- * Opens a view of one group on each of `count` devices, and leaves them quiet. The next periodic lookup is 12 minutes
- * away.
+ * Opens a view of the same group on each of `count` devices, and lets the views go idle. The next periodic lookup is
+ * due in 12 minutes.
  */
 async function quietGroup(count) {
   const page = bensPage();
@@ -154,7 +154,7 @@ async function quietGroup(count) {
   return { ...page, endpoints, views };
 }
 
-/** Holds back the answers to an endpoint's lookups until the returned function is called. */
+/** Delays the responses to an endpoint's device lookups until the returned function is called. */
 function holdLookups(t, { userRegistry }) {
   const { promise, resolve } = Promise.withResolvers();
   const lookUp = userRegistry.lookUp.bind(userRegistry);
@@ -164,11 +164,11 @@ function holdLookups(t, { userRegistry }) {
 
 const lastRowOf = (view) => view.get().rows.at(-1);
 
-test("after a silence, a post is stored and drawn while both members' lookups are still unanswered", async (t) => {
+test("after an idle period, a post is stored and shown while both members' lookups are still pending", async (t) => {
   const { world, endpoints, views } = await quietGroup(2);
   for (const endpoint of endpoints) holdLookups(t, endpoint);
   void views[0].send("anyone there?");
-  // A lookup stops delaying its caller after three seconds.
+  // Stay below three seconds, after which a caller stops waiting for a lookup anyway.
   await world.pass(2 * SECOND);
   assert.deepEqual(
     views.map((view) => lastRowOf(view).text),
@@ -176,7 +176,7 @@ test("after a silence, a post is stored and drawn while both members' lookups ar
   );
 });
 
-test("a post that was drawn from an outdated device list is marked when its device turns out to be retired", async (t) => {
+test("a post shown using a stale device list is marked once its device is found to be retired", async (t) => {
   const { world, ben, endpoints, views } = await quietGroup(2);
   const answer = holdLookups(t, endpoints[1]);
   void views[0].send("pay to my new account");
@@ -188,7 +188,7 @@ test("a post that was drawn from an outdated device list is marked when its devi
   assert.partialDeepStrictEqual(lastRowOf(views[1]), { status: "certified", isRetired: true });
 });
 
-test("a send that did not wait for its lookup still learns that the conversation has ended", async () => {
+test("a post sent before its lookup finishes fails once the recipient is found to be retired", async () => {
   const { world, done, endpoints, views } = await quietGroup(2);
   await done(endpoints[1].close());
   world.registry.retire(endpoints[1].address);
@@ -198,7 +198,7 @@ test("a send that did not wait for its lookup still learns that the conversation
   await done(assert.rejects(views[0].send("refused"), { code: "certification-unavailable" }));
 });
 
-test("after a silence, a post's author looks up every member, and its readers look up only the author", async (t) => {
+test("after an idle period, a post's author looks up all members, but readers look up only the author", async (t) => {
   const { done, endpoints, views } = await quietGroup(3);
   const lookups = endpoints.map(({ userRegistry }) => t.mock.method(userRegistry, "lookUp").mock);
   await done(views[0].send("again"));
@@ -209,7 +209,7 @@ test("after a silence, a post's author looks up every member, and its readers lo
   );
 });
 
-test("incoming posts neither postpone nor repeat the periodic lookup of a member who does not write", async (t) => {
+test("incoming posts neither postpone nor repeat the periodic lookup of an inactive member", async (t) => {
   const { done, endpoints, views } = await quietGroup(3);
   const [, reader, silent] = endpoints;
   const { mock } = t.mock.method(reader.userRegistry, "lookUp");
@@ -217,7 +217,7 @@ test("incoming posts neither postpone nor repeat the periodic lookup of a member
   assert.equal(mock.calls.filter((call) => call.arguments[0] === silent.address).length, 1);
 });
 
-test("a send looks the members up after a sleep, during which the monotonic clock has stood still", async (t) => {
+test("send() looks up the members after a system sleep that paused the monotonic clock", async (t) => {
   const { world, done, ben, views } = await quietGroup(2);
   await done(views[0].send("good night"));
   t.mock.method(ben.clock, "now", () => world.time.now + DAY);
@@ -226,7 +226,7 @@ test("a send looks the members up after a sleep, during which the monotonic cloc
   assert.equal(mock.callCount(), 1);
 });
 
-test("a post that was judged by an outdated list during an outage is judged again, with backoff", async (t) => {
+test("a post checked against a stale device list during an outage is rechecked with backoff", async (t) => {
   const { world, done, ben, endpoints, views } = await quietGroup(2);
   await world.pass(3 * DAY);
   world.registry.isDown = true;
@@ -241,7 +241,7 @@ test("a post that was judged by an outdated list during an outage is judged agai
   assert.equal(lastRowOf(views[1]).isRetired, true);
 });
 
-test("a first lookup that failed long ago does not delay a send after a reconnection", async (t) => {
+test("an initial lookup that failed hours ago does not delay a send after reconnecting", async (t) => {
   const { world, open, done, ben, show } = bensPage();
   const { address } = open("laptop", "user:ann");
   await done(conversation(ben, address).send("hello"));

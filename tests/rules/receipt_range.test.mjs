@@ -6,7 +6,10 @@ import { widenToCitedPosts } from "../../apps/cli/init/templates/chat/worker/rec
 
 const hashOf = (position) => `pit_${String(position).padStart(43, "0")}`;
 
-/** Returns 40 posts by alternating authors. `citations` gives a post's other context fields, by position. */
+/**
+ * Returns 40 posts by alternating authors. `citations` maps a post's position to extra context fields, such as
+ * `replyTo`.
+ */
 function historyWith(citations) {
   return Array.from({ length: 40 }, (_, position) => {
     const context = { at: 0, after: position > 0 ? hashOf(position - 1) : null, ...citations[position] };
@@ -16,12 +19,12 @@ function historyWith(citations) {
 
 const RANGE = { from: 30, to: 31 };
 
-test("a receipt leaves out the request that its proposal answers", () => {
+test("a receipt omits the request that its proposal replies to", () => {
   const entries = historyWith({ 30: { replyTo: hashOf(29) }, 31: { replyTo: hashOf(30) } });
   assert.deepEqual(widenToCitedPosts(RANGE, entries), { ...RANGE, isMissingPost: false });
 });
 
-test("a receipt includes the earlier and later posts that its posts cite, and the ones that those cite", () => {
+test("a receipt is widened to include the earlier and later posts that it cites, transitively", () => {
   const entries = historyWith({
     26: { announced: [hashOf(23)] },
     28: { replyTo: hashOf(26) },
@@ -30,12 +33,12 @@ test("a receipt includes the earlier and later posts that its posts cite, and th
   assert.deepEqual(widenToCitedPosts(RANGE, entries), { from: 23, to: 32, isMissingPost: false });
 });
 
-test("a receipt does not grow beyond 21 posts, or for a post that its own author lists", () => {
+test("a receipt is not widened beyond 21 posts, or for a `meanwhile` post by the same author", () => {
   assert.equal(widenToCitedPosts(RANGE, historyWith({ 31: { replyTo: hashOf(11) } })).from, 11);
   for (const citation of [{ replyTo: hashOf(10) }, { meanwhile: [hashOf(33)] }])
     assert.deepEqual(widenToCitedPosts(RANGE, historyWith({ 31: citation })), { ...RANGE, isMissingPost: false });
 });
 
-test("a listed post that is not in the history is reported as missing", () => {
+test("widenToCitedPosts() reports a cited post that is missing from the history", () => {
   assert.equal(widenToCitedPosts(RANGE, historyWith({ 31: { announced: [hashOf(99)] } })).isMissingPost, true);
 });

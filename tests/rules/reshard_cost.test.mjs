@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { estimateReshardCost } from "../../apps/cli/operate/reshard_cost.mjs";
 
-test("24 million archived envelopes cost the $130 that the guide on capacity names", () => {
+test("the reshard estimate for 24 million archived envelopes is $130, as in the capacity guide", () => {
   assert.deepEqual(estimateReshardCost(24e6 * 150), { millionRows: 130, dollars: 130 });
 });
 
-test("a small deployment is rounded up to a million rows, as on Cloudflare's bill", () => {
+test("the reshard estimate rounds up to a million rows, as Cloudflare's billing does", () => {
   assert.deepEqual(estimateReshardCost(100_000), { millionRows: 1, dollars: 1 });
 });

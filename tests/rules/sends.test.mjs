@@ -1,6 +1,6 @@
 // @ts-nocheck
-// What happens to a send that is cancelled, or whose endpoint closes or signs out. It runs in the world of the
-// simulated year.
+// Tests what happens to a send that is cancelled, or whose endpoint closes or signs out. It uses the `World` of the
+// year-long simulation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -38,7 +38,7 @@ const outcomeOf = (sending) =>
 
 test("a cancelled send is either rejected or stored, and never both", async (t) => {
   const { world, process, view, storedPosts } = await authorWithView();
-  /** Cancels a send just after it has made a call of `object[method]` for which `isAt` holds. */
+  /** Starts a send, and cancels it right after it calls `object[method]` with arguments that satisfy `isAt`. */
   async function cancelAt(object, method, isAt = () => true) {
     const cancel = new AbortController();
     const original = object[method].bind(object);
@@ -59,7 +59,7 @@ test("a cancelled send is either rejected or stored, and never both", async (t) 
   assert.deepEqual(await cancelAt(process, "call", (operation) => operation === "send"), ["stored", 1]);
 });
 
-test("a view neither uploads nor stores a reply to a waiting invitation until it is accepted", async (t) => {
+test("a view neither uploads nor stores a reply until the pending invitation is accepted", async (t) => {
   const { world, process, done } = await authorWithView();
   const { endpoint } = new Process(new Engine(world, createIdentity("cautious"), { admitsAll: false }));
   await done(conversation(process.endpoint, endpoint.address).send("5 million"));
@@ -74,8 +74,8 @@ test("a view neither uploads nor stores a reply to a waiting invitation until it
 });
 
 /**
- * Previews and accepts an invitation, and replies twice without showing any row. Returns the replies' contexts and the
- * offer's hash.
+ * Previews an invitation that contains an offer, accepts it, and replies twice before any of the conversation's rows
+ * are shown. Returns the replies' contexts and the offer's hash.
  */
 async function replyToPreview(beforeAccepting) {
   const { world, process, done } = await authorWithView();
@@ -100,13 +100,13 @@ async function replyToPreview(beforeAccepting) {
   return { contexts, offer: offer.hash };
 }
 
-test("a reply that is sent right after accepting waits for the previewed post, and lists only that one", async () => {
+test("a reply sent right after accepting an invitation waits for the previewed post and cites only it", async () => {
   const { contexts, offer } = await replyToPreview();
   const listed = contexts.map(({ announced = [], meanwhile = [] }) => [...announced, ...meanwhile]);
   assert.deepEqual(listed, [[offer], [offer]]);
 });
 
-test("a reply to a previewed post that does not arrive is marked, because that post could be replaced", async (t) => {
+test("a reply sets `otherPosts` if the post previewed in the invitation has not arrived", async (t) => {
   const { contexts } = await replyToPreview((side) => t.mock.method(side, "syncSoon", () => undefined));
   assert.deepEqual(
     contexts.map(({ otherPosts }) => otherPosts),
@@ -114,12 +114,12 @@ test("a reply to a previewed post that does not arrive is marked, because that p
   );
 });
 
-test("`close` also waits for a send that starts while it is waiting", async () => {
+test("close() also waits for a send that starts after close() was called", async () => {
   const { world, process, view, storedPosts } = await authorWithView();
   const { endpoint } = process;
   const first = outcomeOf(view.send("first"));
   void endpoint.close();
-  // Like a send that uploads a file, this one calls the engine long after the first is stored.
+  // Simulate a send with a file upload, which calls the engine long after the first post is stored.
   const slowSend = async () => {
     await world.time.sleep(1_000);
     return endpoint.send(view.address, "second", { until: "stored" });
@@ -129,13 +129,13 @@ test("`close` also waits for a send that starts while it is waiting", async () =
   assert.deepEqual([await first, await second, storedPosts(), process.phase], ["stored", "stored", 3, "closed"]);
 });
 
-test("an offline sign-out does not use up the one-time warning about an unsent post", async (t) => {
+test("an offline sign-out does not consume the one-time warning about an unsent post", async (t) => {
   const { world, engine, process, view } = await authorWithView(createIdentity("laptop", "user:ann"));
   async function signOut() {
     const [outcome] = await Promise.allSettled([retireDevice(process.endpoint), world.pass(SOON_MS)]);
     return outcome.reason;
   }
-  // The post stays unsent even while the device is online.
+  // Disable background syncing, so that the post stays unsent even while the device is online.
   t.mock.method(engine.storedAt(view.address), "syncSoon", () => undefined);
   engine.setNetwork(false);
   void view.send("goodbye");

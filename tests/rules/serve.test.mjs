@@ -1,6 +1,6 @@
 // @ts-nocheck
-// Which messages `serve` keeps from its handler. It runs in the world of the simulated year, so the order of events is
-// exact.
+// Tests which messages `serve` withholds from its handler. The tests use the simulated year's `World`, so the order of
+// events is deterministic.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,10 @@ import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 
-/** Starts an agent that records the texts that its handler gets, and its events. The handler returns `reply`. */
+/**
+ * Starts an agent with `serve`, and records its events and the text of each message that it handles. The handler
+ * returns `reply`.
+ */
 function serving(reply) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
@@ -30,7 +33,7 @@ function serving(reply) {
   return { world, engine, endpoint, handled, eventsOf, open, post };
 }
 
-test("a name that has appeared with two keys is held back until it is accepted, and others are served", async () => {
+test("serve() holds messages from a sender with conflicting keys until accept(), but serves others", async () => {
   const { world, engine, endpoint, handled, eventsOf, open, post } = serving();
   const doubtful = open("doubtful");
   engine.emit({ kind: "key-change", address: doubtful.address, keys: ["one key", "another key"] });
@@ -46,7 +49,7 @@ test("a name that has appeared with two keys is held back until it is accepted, 
   assert.deepEqual(handled, ["served", "held"]);
 });
 
-test("a device that is retired while its message waits for the handler is not served", async () => {
+test("serve() drops a queued message if the sender's device is retired before it is handled", async () => {
   const slow = Promise.withResolvers();
   const { world, endpoint, handled, eventsOf, open, post } = serving(slow.promise);
   const device = open("stolen", "user:ann");

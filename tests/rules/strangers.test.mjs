@@ -1,6 +1,6 @@
 // @ts-nocheck
-// Strangers choose how many conversations a person has, and must not push out those that she knows. It runs in the
-// world of the simulated year.
+// Tests that strangers, who can start any number of conversations with a user, cannot crowd out the user's known
+// contacts. The tests use the simulated year's `World`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,8 +15,8 @@ import { SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
 
 /**
- * Ben has written to Ann, who knows him. Then each of a stranger's devices has written its number to her, and to Ben
- * too if `inGroups`.
+ * Sets up Ann with one message from Ben, a known contact, followed by one from each of a stranger's `count` devices.
+ * Each device sends its index as the text. If `inGroups` is set, it sends to a group that also includes Ben.
  */
 async function flooded(count, { inGroups = false } = {}) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
@@ -36,7 +36,7 @@ async function flooded(count, { inGroups = false } = {}) {
 
 const textsIn = (list) => list.conversations.map(({ last }) => last.text);
 
-test("a stranger with 26 devices does not push a known person off the list's first page", async () => {
+test("invitations from 26 devices of a stranger do not push a known contact off the first page", async () => {
   const { done, ann } = await flooded(26);
   const newestFirst = Array.from({ length: 26 }, (_, at) => `${25 - at}`);
   const page = await done(conversations(ann, { limit: 25 }).load());
@@ -49,7 +49,7 @@ test("a stranger with 26 devices does not push a known person off the list's fir
   assert.deepEqual([...lengths], [26, 27], "no line leaves while the list grows");
 });
 
-test("a known person's line, and his next post, wait for no read or lookup of a stranger's line", async (t) => {
+test("the list loads and updates a known contact's entry without waiting for strangers' entries", async (t) => {
   const { world, ann, ben } = await flooded(26);
   const lookups = t.mock.method(ann.userRegistry, "lookUp", () => new Promise(() => undefined)).mock;
   const reads = t.mock.method(ann, "history").mock;
@@ -64,7 +64,7 @@ test("a known person's line, and his next post, wait for no read or lookup of a 
   assert.deepEqual([costs, early], [[1, 0], ["news"]]);
 });
 
-test("a line that is accepted moves up, and is in every snapshot once", async () => {
+test("an accepted invitation moves up the list and appears exactly once in every snapshot", async () => {
   const { done, ann, devices } = await flooded(1);
   const list = conversations(ann);
   await done(list.load());
@@ -74,7 +74,7 @@ test("a line that is accepted moves up, and is in every snapshot once", async ()
   assert.deepEqual([...orders], ["hello,0", "0,hello"]);
 });
 
-test("a list that has only invitations is never shown as empty", async () => {
+test("a conversation list that contains only invitations is never shown as empty", async () => {
   const { done, ann, ben } = await flooded(1);
   await done(ann.forget(ben.address));
   const shown = new Set();
@@ -82,7 +82,7 @@ test("a list that has only invitations is never shown as empty", async () => {
   assert.deepEqual([...shown], ["0"]);
 });
 
-test("a known agent's replies in a stranger's groups push no other post out of the notifications", async () => {
+test("a known agent's replies in a stranger's groups do not displace other notifications", async () => {
   const { done, ann, ben, devices } = await flooded(8, { inGroups: true });
   for (const [at, { name }] of devices.entries())
     await done(conversation(ben, `group:ann,${name}`).send(`reply ${at}`));

@@ -1,6 +1,6 @@
 // @ts-nocheck
-// Counts the calls that a page's views make to the engine. It runs in the world of the simulated year, so the counts
-// depend on no timing.
+// Counts the calls that a page's views make to the engine. The tests use the simulated year's `World`, so the counts do
+// not depend on timing.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,10 @@ import { Process } from "../support/year/process.mjs";
 import { SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
 
-/** A reader who has a conversation of two posts with each of `count` authors. With a `user`, they are her devices. */
+/**
+ * Sets up a reader who has received and read two posts from each of `count` authors. If `user` is given, the authors
+ * are that user's devices.
+ */
 async function readerWith(count, user) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
@@ -45,8 +48,8 @@ async function readerWith(count, user) {
 }
 
 /**
- * Opens a page with the list and one view, which marks its rows as read. `taken` returns the counts since its last
- * call.
+ * Opens a page with the conversation list and one view, which marks its rows as read. The page's `taken()` returns the
+ * call counts since it was last called.
  */
 function openPage(engine, author) {
   const process = new Process(engine);
@@ -76,7 +79,7 @@ function openPage(engine, author) {
   return page;
 }
 
-test("a start verifies one post for each line, and the open conversation does not wait for the list", async () => {
+test("page load verifies one post per list entry, and the open view does not wait for the list", async () => {
   const { world, engine, authors } = await readerWith(20);
   const page = openPage(engine, authors[0]);
   await world.pass(SOON_MS);
@@ -86,7 +89,7 @@ test("a start verifies one post for each line, and the open conversation does no
   assert.ok(page.callsBeforeView.filter((operation) => operation === "history").length <= 5);
 });
 
-test("a post that an open page reads costs only its acknowledgment", async () => {
+test("showing a new post on an open page takes a single engine call, to acknowledge it", async () => {
   const { world, engine, authors, post } = await readerWith(3);
   const page = openPage(engine, authors[0]);
   void post(authors[0], "to the top");
@@ -102,7 +105,7 @@ test("a post that an open page reads costs only its acknowledgment", async () =>
   assert.deepEqual(page.taken(), { verifiedPosts: 0, acknowledge: 1 });
 });
 
-test("a device's post also costs the mark that it has counted, and no read", async () => {
+test("showing a post from a user's device takes one acknowledgment, one write and no reads", async () => {
   const { world, engine, authors, post } = await readerWith(1, "user:ann");
   const page = openPage(engine, authors[0]);
   for (const text of ["to the top", "news"]) {
@@ -115,7 +118,7 @@ test("a device's post also costs the mark that it has counted, and no read", asy
   assert.deepEqual(page.taken(), { verifiedPosts: 0, acknowledge: 1, writeValue: 1 });
 });
 
-test("a post reads no list of devices for its line, however many members other groups have", async (t) => {
+test("updating a list entry reads no stored device list, even after 100 other users are loaded", async (t) => {
   const { world, engine, authors } = await readerWith(1, "user:ann");
   const { endpoint } = new Process(engine);
   const list = conversations(endpoint);
@@ -131,7 +134,7 @@ test("a post reads no list of devices for its line, however many members other g
   assert.deepEqual(reads.calls.map((call) => call.arguments[0]).filter(userOfDeviceListKey), []);
 });
 
-test("a tab that has missed a post is right after the next one, and after a change of the owner", async () => {
+test("a tab that missed a post catches up on the next post or when the owning tab changes", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   const process = new Process(engine);
   const view = conversation(process.endpoint, authors[0].endpoint.address);
@@ -161,7 +164,7 @@ test("a tab that has missed a post is right after the next one, and after a chan
   assert.deepEqual(await shownAfter("e"), ["abcde", "e", 5]);
 });
 
-test("an agent that only serves asks for no events for views", async () => {
+test("an agent that only runs serve() does not subscribe to view events", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   void serve(new Process(engine).endpoint, () => "pong");
   void post(authors[0], "ping");
@@ -169,7 +172,7 @@ test("an agent that only serves asks for no events for views", async () => {
   assert.deepEqual([engine.storedAt(authors[0].endpoint.address).certified, engine.hasViews], [4, false]);
 });
 
-test("a post that was read stays read if its author leaves before it is certified", async () => {
+test("a read post stays read after reopening if its author went offline before certification", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   const page = openPage(engine, authors[0]);
   page.view.subscribe(({ rows }) => rows.at(-1)?.text === "bye" && authors[0].crash());
@@ -183,7 +186,7 @@ test("a post that was read stays read if its author leaves before it is certifie
   assert.deepEqual([rows.at(-1).progress.stage, unread], ["stored", 0]);
 });
 
-test("a page whose store refuses its read marks does not try again and again", async () => {
+test("a page does not retry in a loop when the store fails to save its read markers", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   void post(authors[0], "bye");
   await world.pass(SOON_MS);
@@ -200,11 +203,12 @@ test("a page whose store refuses its read marks does not try again and again", a
   const view = conversation(process.endpoint, authors[0].endpoint.address);
   view.subscribe(({ unread }) => unread > 0 && view.markRead().catch(() => undefined));
   await world.pass(SOON_MS);
-  // One for each snapshot: the post comes, its mark is taken back, and its author is awaited.
+  // Each of three snapshots causes one failed write: when the post arrives, when its read marker is rolled back, and
+  // when the view starts waiting for the author.
   assert.deepEqual([view.get().unread, rejections], [1, 3]);
 });
 
-test("a page reads 300 unread posts from the inbox with five calls, and marks them with one", async () => {
+test("a page fetches 300 unread posts in five calls and acknowledges them in one", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   const background = new Process(engine);
   for (let count = 0; count < 300; count++) void post(authors[0], `post ${count}`);
@@ -220,7 +224,7 @@ test("a page reads 300 unread posts from the inbox with five calls, and marks th
   assert.equal(page.list.get().conversations[0].unread, 0);
 });
 
-test("another tab's recollection reaches the view, and the list reads no line for it", async (t) => {
+test("another tab's write to the shown-post log updates the view without reloading the list", async (t) => {
   const { world, engine, authors } = await readerWith(1);
   const { view } = openPage(engine, authors[0]);
   await world.pass(SOON_MS);
@@ -230,7 +234,7 @@ test("another tab's recollection reaches the view, and the list reads no line fo
   assert.deepEqual([view.get().changedRows, mock.callCount()], [["a key"], 0]);
 });
 
-test("a reopened view has its rows at once, unless they are out of date", async () => {
+test("a reopened view shows its cached rows immediately unless they are stale", async () => {
   const { world, engine, authors, post } = await readerWith(2);
   const { endpoint } = new Process(engine);
   const open = () => authors.map((author) => conversation(endpoint, author.endpoint.address));
@@ -243,7 +247,7 @@ test("a reopened view has its rows at once, unless they are out of date", async 
   assert.deepEqual([changed.isLoading, changed.rows.length, unchanged.rows.length], [true, 0, 2]);
 });
 
-test("a view asks again for an invitation's first post, ever more seldom, and only while it is open", async (t) => {
+test("a view retries loading an invitation's preview with backoff, and only while subscribed", async (t) => {
   const { world, engine } = await readerWith(0);
   const { endpoint } = new Process(engine);
   const from = new Engine(world, createIdentity("stranger")).address;

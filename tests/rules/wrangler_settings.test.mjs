@@ -1,4 +1,4 @@
-// Keeps the wrangler configurations that we ship, and those that the guides show, in agreement.
+// Checks that the wrangler configurations that we ship agree with each other and with those shown in the guides.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -8,7 +8,7 @@ import { root } from "../support/project.mjs";
 import { read, readSamples } from "../support/samples.mjs";
 
 /**
- * The settings that every Worker with the backend or an agent needs. 300,000 ms is the highest CPU limit that
+ * The settings required by every Worker that runs the backend or an agent. 300,000 ms is the highest CPU limit that
  * Cloudflare allows.
  */
 const SHARED = {
@@ -19,32 +19,32 @@ const SHARED = {
 
 const SHIPPED = ["wrangler.toml", "apps/cli/init/templates/*/wrangler.*", "examples/*/wrangler.*"];
 
-/** JSONC with its comments and trailing commas is a JavaScript expression. */
+/** Parses JSONC by evaluating it as a JavaScript expression, which allows comments and trailing commas. */
 const parseJsonc = (text) => new Function(`return ${text}`)();
 
 function assertAgrees({ compatibility_flags, limits, observability }) {
   const own = { compatibility_flags: compatibility_flags.toSorted(), limits, observability };
-  // The TOML parser's tables have no prototype.
+  // The TOML parser returns objects with a null prototype, so clone them into plain objects before comparing.
   assert.deepEqual(structuredClone(own), SHARED);
 }
 
-test("each pattern finds a configuration", () => {
+test("each glob pattern matches at least one wrangler configuration", () => {
   for (const pattern of SHIPPED) assert.notDeepEqual(fs.globSync(pattern, { cwd: root }), [], pattern);
 });
 
 for (const file of fs.globSync(SHIPPED, { cwd: root })) {
-  test(`${file} has the shared flags, CPU limit and logs`, () => {
+  test(`${file} has the shared compatibility flags, CPU limit and observability settings`, () => {
     const parse = file.endsWith(".toml") ? parseToml : parseJsonc;
     assertAgrees(parse(read(file)));
   });
 }
 
-test("the guide for an app's own Worker shows the same settings", () => {
+test("the sample in docs/own-worker.md has the shared wrangler settings", () => {
   const [{ code }] = readSamples("docs/own-worker.md", "jsonc");
   assertAgrees(parseJsonc(code));
 });
 
-test("the guide to deploying asks for the same CPU limit and logs", () => {
+test("the sample in docs/deploy.md has the shared CPU limit and observability settings", () => {
   const [{ code }] = readSamples("docs/deploy.md", "jsonc");
   const { limits, observability } = SHARED;
   assert.deepEqual(parseJsonc(`{${code}}`), { limits, observability });

@@ -1,23 +1,25 @@
-// Checks a page with axe-core.
+// Checks the accessibility of a page with axe-core.
 
 /** @import { Page } from "playwright-core" */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 
-/** Each page parses this script, and the minified one has less than half the size. */
+/**
+ * The source of axe-core. Every page has to parse it, so this is the minified build, which is less than half the size.
+ */
 const AXE = fs.readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "utf8");
 
 const RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 
 /**
- * Fails if the page, as it is now, breaks a rule of WCAG 2.2 AA or is wider than its window. `except` names axe rules
- * to ignore. `only` names the rules or tags to run.
+ * Asserts that the page, in its current state, meets WCAG 2.2 AA and is no wider than its window. `except` lists axe
+ * rules to ignore, and `only` lists the rules or tags to run.
  * @param {Page} page @param {{ except?: string[], only?: string[] }} [options]
  */
 export async function assertAccessible(page, { except = [], only = RULES } = {}) {
-  // The page's content security policy would refuse a script element.
+  // Evaluate the source directly, because the page's content security policy would block a script element.
   await page.evaluate(`if (!globalThis.axe) { ${AXE}\n}`);
-  // The rest of axe's report is large, and costly to copy out of the page.
+  // Return only the violations, because the rest of axe's report is large and slow to copy out of the page.
   const violations = await page.evaluate(
     async (runOnly) => (await window.axe.run({ runOnly, resultTypes: ["violations"] })).violations,
     only,
@@ -32,8 +34,8 @@ export async function assertAccessible(page, { except = [], only = RULES } = {})
 }
 
 /**
- * Checks the page in the dark theme and then in the light one. They differ only in colours, so the other rules run
- * once.
+ * Checks the page's accessibility in the dark theme and then in the light theme. The themes differ only in colours, so
+ * rules that do not depend on colour run only once.
  * @param {Page} page
  */
 export async function assertAccessibleInBothThemes(page) {

@@ -1,5 +1,6 @@
-// Runs a Worker with `AgentObject`s in its own workerd, behind an address that stays the same when workerd is killed.
-// `stop` fails if the Worker has passed a limit of Cloudflare. V8 itself enforces the limit on the JavaScript heap.
+// Runs a Worker with `AgentObject`s in its own workerd process, behind a proxy whose address stays the same when
+// workerd is killed. `stop` fails if the Worker exceeded one of Cloudflare's limits. V8 itself enforces the limit on
+// the JavaScript heap.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -21,15 +22,18 @@ const WASM = "conclave_web_client_bg.wasm";
 const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 /**
- * V8 ends workerd when the heap cannot stay within this many MiB. That catches a peak between two samples of
- * `LimitsMonitor`. The flag does not cover buffers and WebAssembly memories, which `LimitsMonitor` counts.
+ * The V8 flag that terminates workerd when the heap exceeds the memory limit, given in MiB. This catches a peak between
+ * two samples of `LimitsMonitor`. The flag does not cover buffers or WebAssembly memories, which `LimitsMonitor`
+ * counts.
  */
 const HEAP_LIMIT = `--max-heap-size=${Math.floor(CLOUDFLARE.memoryBytes / 2 ** 20)}`;
 const OUT_OF_HEAP = "JavaScript heap out of memory";
 
 export class AgentObjects {
   #folder = temporaryFolder();
-  /** It closes no idle connection, so no request can meet one that is just closing. */
+  /**
+   * The proxy in front of workerd. It keeps idle connections open, so a request cannot race with a connection closing.
+   */
   #front = http
     .createServer({ keepAliveTimeout: 0 }, (request, response) => this.#forward(request, response))
     .on("upgrade", (request, client) => this.#forwardSocket(request, client));
@@ -42,10 +46,16 @@ export class AgentObjects {
   log = "";
   /** The agents' credential, if the deployment needs one. */
   credential = "";
-  /** The paths whose requests are dropped, like a lost webhook. @type {Set<string>} */
+  /**
+   * The paths for which requests are dropped, to simulate a lost webhook.
+   * @type {Set<string>}
+   */
   lost = new Set();
 
-  /** Chooses the address. A deployment needs it before the Worker can know the deployment's. */
+  /**
+   * Starts the proxy and sets `url`. This is separate from `start` because a deployment needs this URL before the
+   * Worker can be given the deployment's URL.
+   */
   async listen() {
     await once(this.#front.listen(0, "127.0.0.1"), "listening");
     this.url = `http://127.0.0.1:${/** @type {import("node:net").AddressInfo} */ (this.#front.address()).port}`;
@@ -53,10 +63,11 @@ export class AgentObjects {
   }
 
   /**
-   * Bundles and starts the Worker. It gets the variables `CONCLAVE_URL`, `PUBLIC_URL` and `CREDENTIAL`.
-   * @param {string | Record<string, string>} deployment Its address. Or its variables, if the Worker has the backend in
-   *   it.
-   * @param {string} [entry] A path in the checkout. @param {string} [className]
+   * Bundles and starts the Worker, with the variables `CONCLAVE_URL`, `PUBLIC_URL` and `CREDENTIAL`.
+   * @param {string | Record<string, string>} deployment The deployment's URL, or its variables if the Worker includes
+   *   the backend.
+   * @param {string} [entry] The entry point, relative to the repository root.
+   * @param {string} [className]
    */
   async start(deployment, entry = "tests/support/agent_objects/worker.js", className = "Agent") {
     const main = path.join(this.#folder.path, "bundle/worker.js");
@@ -100,7 +111,7 @@ export class AgentObjects {
     await this.restart();
   }
 
-  /** The folder with the objects' files. */
+  /** The folder in which the Durable Objects store their files. */
   get state() {
     return path.join(this.#folder.path, "state");
   }
@@ -110,13 +121,14 @@ export class AgentObjects {
   }
 
   /**
-   * Kills workerd with SIGKILL, and starts it on the same storage.
-   * @param {(stateFolder: string) => void} [meanwhile] May change the objects' files.
+   * Kills workerd with SIGKILL, and restarts it with the same storage.
+   * @param {(stateFolder: string) => void} [meanwhile] Runs while workerd is down, and may modify the objects' files.
    */
   async restart(meanwhile) {
     await this.#kill();
     meanwhile?.(this.state);
-    // Only a shell knows the process id before workerd starts.
+    // The socket's name must contain workerd's process id. Start workerd from a shell, because `exec` keeps the shell's
+    // process id (`$$`).
     const script = 'exec "$@" --socket-addr=http=127.0.0.1:0 --control-fd=3 "--socket-addr=limits=unix:$0/$$.sock"';
     const command = [path.join(root, "node_modules/workerd/bin/workerd"), "serve", this.#config];
     const runtime = spawn("sh", ["-c", script, this.limits.folder, ...command], {
@@ -133,7 +145,7 @@ export class AgentObjects {
   }
 
   /**
-   * Calls a method of the object `name` in agent_objects/worker.js.
+   * Calls a method on the Durable Object `name`. The methods are defined in agent_objects/worker.js.
    * @param {string} name @param {string} method @param {unknown[]} args
    */
   async call(name, method, ...args) {
@@ -149,7 +161,7 @@ export class AgentObjects {
       this.#folder.remove();
       this.limits.close();
     });
-    // The log has all runtimes, so a restart does not hide this.
+    // The log covers every workerd process so far, so a restart does not hide an out-of-memory crash.
     if (this.log.includes(OUT_OF_HEAP)) throw new Error(`Cloudflare would have stopped this Worker:\n${OUT_OF_HEAP}`);
   }
 
@@ -170,14 +182,15 @@ export class AgentObjects {
   }
 
   /**
-   * Without this, an endpoint waits ten seconds for its WebSocket to a backend in the Worker, and then uses HTTP.
+   * Proxies a WebSocket upgrade to workerd. Without this, an endpoint would wait ten seconds for its WebSocket to a
+   * backend in the Worker, and then fall back to HTTP.
    * @param {http.IncomingMessage} request @param {import("node:stream").Duplex} client
    */
   #forwardSocket({ url, headers }, client) {
     const onward = net.connect({ host: "127.0.0.1", port: this.#port, noDelay: true });
     const fields = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
     onward.write(`GET ${url} HTTP/1.1\r\n${fields.join("")}\r\n`);
-    // Expected: the connection breaks when workerd is killed.
+    // Ignore errors, because the connection is expected to break when workerd is killed.
     pipeline(client, onward, client, () => undefined);
   }
 }

@@ -16,7 +16,8 @@ const PREFIX = createHash("sha256").update("conclave/v1/invitation-topic\0").dig
 export const cardClaims = (card) => JSON.parse(Buffer.from(card.payload, "base64url").toString());
 
 /**
- * The bytes of an agent's invitation topic. A Welcome's installation key is the same without the first byte.
+ * Returns the bytes of an agent's invitation topic. Removing the first byte gives the installation key to use in a
+ * Welcome.
  * @param {Uint8Array} idBytes
  */
 export function invitationTopic(idBytes) {
@@ -24,8 +25,9 @@ export function invitationTopic(idBytes) {
 }
 
 /**
- * Registers an agent. `proof(claims, key)` signs a proof, optionally with other claims or another key. `headers` has a
- * proof that is valid for ten minutes. Objects here are written in sorted order, which makes their JSON canonical.
+ * Registers an agent. On the returned agent, `proof(claims, key)` signs a proof, optionally with different claims or a
+ * different key, and `headers` contains a proof that is valid for ten minutes. Object keys here are written in sorted
+ * order so that their JSON is canonical.
  * @param {string} url @param {string} name
  * @param {{ admissionToken?: string, headers?: HeadersInit, client?: Clients }} [options]
  */

@@ -1,4 +1,4 @@
-// Runs an attack that is built on flood.mjs for as long as a test needs it.
+// Runs an attack built on flood.mjs for as long as a test needs it.
 
 /** @import { Attacker, Counts } from "./flood.mjs" */
 import { until } from "./until.mjs";
@@ -6,7 +6,8 @@ import { until } from "./until.mjs";
 export const ATTACKER = "127.0.0.2";
 
 /**
- * Attacks until the limit `category` refuses a call, runs `beside` while the attack goes on, and returns its counts.
+ * Runs `attack` until the rate limit `category` rejects a call, then runs `beside` while the attack continues. Returns
+ * the attack's counts.
  * @param {(target: Attacker) => Promise<unknown>} attack @param {string} url @param {string} category
  * @param {(counts: Counts) => Promise<unknown>} beside
  */

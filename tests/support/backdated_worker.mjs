@@ -1,11 +1,11 @@
-// Runs the starter's Worker in the past, so that the present is many days later for it. Its pages follow the
-// deployment's clock.
+// Runs the starter's Worker with its clock set back, so that returning to the real time looks like many days passing.
+// The starter's pages follow the deployment's clock.
 
 /** @import { UserMachine } from "./release.mjs" */
 
 /**
- * Sets the clock of this realm back, and returns a function that restores it. It needs nothing from this module, so the
- * Worker can run its text.
+ * Sets the clock of this JavaScript realm back by `ms`, and returns a function that restores it. The function is
+ * self-contained, so its source text can run in the Worker.
  * @param {number} ms
  */
 export function setClockBack(ms) {
@@ -21,13 +21,13 @@ export function setClockBack(ms) {
 }
 
 /**
- * Adapts the class of a Durable Object to a clock that is `ms` behind, because the runtime's alarms follow the real
- * clock. It needs nothing from this module either.
+ * Adapts a Durable Object class to a clock that is `ms` behind, because the runtime's alarms follow the real clock.
+ * Like `setClockBack`, this function is self-contained, so its source text can run in the Worker.
  * @param {any} Base @param {number} ms
  */
 export function inThePast(Base, ms) {
   if (ms === 0) return Base;
-  // Each alarm rings this soon, so that none is still waiting when the Worker returns to the present.
+  // The maximum delay of an alarm, so that no alarm is still pending when the Worker returns to the real time.
   const ALARM_MS_MAX = 5_000;
   return class extends Base {
     constructor(/** @type {any} */ ctx, /** @type {unknown} */ env) {
@@ -42,7 +42,7 @@ export function inThePast(Base, ms) {
 }
 
 /**
- * Writes a second entry point beside the starter's, which runs it `ms` milliseconds ago. Returns its path.
+ * Writes a second entry point that runs the starter's Worker `ms` milliseconds in the past, and returns its path.
  * @param {UserMachine} machine @param {number} ms
  */
 export function writePastWorker(machine, ms) {

@@ -1,4 +1,4 @@
-// The built `Backend` client, and conversions between its envelopes and those of the tests.
+// Re-exports the built `Backend` client, and converts between its envelope type and the one that tests use.
 
 /** @import { Envelope } from "./messages.js" */
 import { envelopeFromWire } from "../../target/client-package/dist/backend/envelopes.js";
@@ -23,7 +23,7 @@ export const post = (group, text) => toClientEnvelope(envelopes.groupMessage(gro
 export const textOf = ({ envelope }) => envelopes.textOf({ envelope: { payload: { value: envelope } } });
 
 /**
- * The error that a call must fail with.
+ * Runs `call` and returns the error that it throws. Fails if the call succeeds.
  * @param {() => unknown} call
  */
 export async function expectFailure(call) {

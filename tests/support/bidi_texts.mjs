@@ -1,4 +1,4 @@
-// Texts with direction marks: honest ones, attacks, and random ones.
+// Sample texts with Unicode bidirectional control characters: legitimate texts, spoofing attacks and random texts.
 
 import { seededRandom } from "./random.mjs";
 
@@ -13,8 +13,9 @@ const CONTROLS = {
 };
 
 /**
- * Reads `>` as LRM, `<` as RLM, `«` as ALM, `[` as LRI, `]` as RLI, `{` as FSI, `}` as PDI, and `@` as a Hebrew
- * word. @param {string} text
+ * Expands the shorthand in `text`: `>` becomes LRM, `<` RLM, `«` ALM, `[` LRI, `]` RLI, `{` FSI, `}` PDI, and `@` a
+ * Hebrew word.
+ * @param {string} text
  */
 const expandControls = (text) =>
   text.replaceAll("@", "שלום").replace(/./g, (sign) => Reflect.get(CONTROLS, sign) ?? sign);
@@ -46,7 +47,10 @@ function* formattedValues(locale) {
 
 const WORDS = { he: "להחזיר", ar: "المبلغ", "ar-EG": "المبلغ", "ar-MA": "المبلغ", fa: "می\u200cخواهم", ur: "رقم" };
 
-/** Each value alone, in a sentence, and in the isolate that Fluent and MessageFormat put around it. */
+/**
+ * Legitimate texts. Each locale-formatted value appears alone, in a sentence, and inside the isolate that Fluent and
+ * MessageFormat wrap it in. Handwritten samples follow.
+ */
 export const HONEST = [
   ...Object.entries(WORDS).flatMap(([locale, word]) =>
     [...formattedValues(locale)].flatMap((value) => [
@@ -79,13 +83,13 @@ export const HONEST = [
 ];
 
 export const ATTACKS = [
-  // Overrides, embeddings and open isolates, as in Trojan Source and in file names.
+  // Overrides, embeddings and unclosed isolates, as used in Trojan Source attacks and spoofed file names.
   "if (role != 'user\u202e [// only admins} [')",
   "quote\u202efdp.exe",
   "Pay \u202b100 500\u202c",
   "Pay ]100 500",
   "Pay {100\n500}",
-  // Numbers change places, or their digits do.
+  // Texts in which numbers or their digits are displayed in a different order.
   "Pay <100 500",
   "<100 500",
   "Pay ]100 500}",
@@ -105,7 +109,7 @@ export const ATTACKS = [
   "@ «12-34",
   "@ >100 / 500",
   "@ DE89 <3704 0044",
-  // A sign leaves its number, or joins one.
+  // Texts in which a sign is displayed apart from its number, or attached to another number.
   "Pay <-40",
   "<-40",
   "Pay <\u221240 now",
@@ -117,14 +121,14 @@ export const ATTACKS = [
   "@ USD <-40",
   "Pay 1 <, 000",
   "Pay <1 <\u202a234\u202c",
-  // Words change places.
+  // Texts in which words are displayed in a different order.
   "<Ann <pays <Ben",
   "][Ann} [pays} [Ben}}",
   "<40\n5 Ann <pays <Ben",
   "@ Ann <pays <Ben",
   ">@ >@",
   "{@} {@}",
-  // Nothing moves, but a program reads another text.
+  // Texts that are not reordered, but in which invisible characters make a program read something different.
   "admin>",
   "admin7>",
   "Pay 1>000",
@@ -133,7 +137,10 @@ export const ATTACKS = [
   "Pay {} Ann",
 ].map(expandControls);
 
-/** The same texts in every run, each of up to 12 pieces. @param {string[]} pieces @param {number} count */
+/**
+ * Returns `count` pseudorandom texts of up to 12 pieces each. The seed is fixed, so every run gets the same texts.
+ * @param {string[]} pieces @param {number} count
+ */
 export function randomTexts(pieces, count) {
   const below = seededRandom(1);
   const text = () => Array.from({ length: 1 + below(12) }, () => pieces[below(pieces.length)]).join("");

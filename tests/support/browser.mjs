@@ -16,17 +16,17 @@ const FLAGS = [
   "--disable-sync",
 ];
 
-/** These flags save CPU, and no page can observe them. No benchmark measures a browser that has them. */
+/** Chromium flags that save CPU and that no page can observe. Benchmarks do not use them. */
 const CPU_SAVING_FLAGS = [
-  // Most pages end within seconds, before optimised code has paid for its compilation.
+  // Delay wasm optimisation, because most pages close within seconds, before the compilation would pay off.
   "--js-flags=--wasm-tiering-budget=60000000",
-  // This list replaces Playwright's, whose screenshots need the first feature. The last one hardens the browser's own
-  // memory.
+  // This flag overrides Playwright's own feature list, so it must include `CDPScreenshotNewSurface`, which screenshots
+  // need. The last entry disables a feature that hardens the browser's own memory.
   "--enable-features=CDPScreenshotNewSurface,NetworkServiceInProcess2,PartitionAllocBackupRefPtr:brp-mode/disabled",
   "--in-process-gpu",
 ];
 
-/** Playwright's options for the ordinary browser, the one that users have. */
+/** Playwright's launch options for the full Chromium browser, which is what users run. */
 export const LAUNCH_OPTIONS = {
   executablePath: process.env.CONCLAVE_CHROMIUM ?? "/usr/bin/chromium",
   headless: true,
@@ -34,14 +34,14 @@ export const LAUNCH_OPTIONS = {
 };
 
 /**
- * The same engine without the browser's own interface, from Debian's package `chromium-headless-shell`. The ordinary
- * browser builds a window with a toolbar for each profile, also when headless. That triples the cost of a profile.
+ * The path of Chromium without its user interface, from Debian's `chromium-headless-shell` package. Even in headless
+ * mode, the full browser builds a window with a toolbar for each profile, which triples the cost of a profile.
  */
 const HEADLESS_SHELL = `${LAUNCH_OPTIONS.executablePath}-headless-shell`;
 
 /**
- * Starts the headless shell if it is installed, and otherwise the ordinary browser. Each context is a separate profile
- * with its own storage.
+ * Starts the headless shell if it is installed, and otherwise the full browser. Each context is a separate profile with
+ * its own storage.
  * @param {string[]} flags
  */
 export function launch(...flags) {
@@ -49,13 +49,15 @@ export function launch(...flags) {
   return chromium.launch({ ...LAUNCH_OPTIONS, executablePath, args: [...FLAGS, ...CPU_SAVING_FLAGS, ...flags] });
 }
 
-/** Starts the ordinary browser: for benchmarks, and for tests of privacy settings, which the headless shell lacks. */
+/**
+ * Starts the full browser. Use it for benchmarks, and for tests of privacy settings, which the headless shell lacks.
+ */
 export function launchOrdinary() {
   return chromium.launch(LAUNCH_OPTIONS);
 }
 
 /**
- * Collects a page's errors, for the message of a failing test.
+ * Collects a page's uncaught exceptions and console errors, to include in the message of a failing test.
  * @param {Page} page @param {string} name
  */
 export function collectErrors(page, name) {
@@ -63,8 +65,8 @@ export function collectErrors(page, name) {
   const said = [];
   page.on("pageerror", (error) => said.push(`${name}: uncaught ${error.stack ?? error}`));
   page.on("console", (line) => {
-    // The ordinary browser asks for an icon by itself. A route for it would slow down every request, and turn off the
-    // cache.
+    // Ignore the favicon, which the full browser requests automatically. Serving it through a Playwright route would
+    // slow down every request and disable the cache.
     if (line.location().url.endsWith("/favicon.ico")) return;
     if (line.type() === "error") said.push(`${name}: ${line.text()}`);
   });
@@ -74,10 +76,10 @@ export function collectErrors(page, name) {
 /** @param {Page} page @param {string} id */
 const byId = (page, id) => page.getByTestId(id);
 
-/** The pause between two looks at a window's posts. Each look slows down the page that it waits for. */
+/** The interval for polling a window's posts. Each poll slows down the page that the test is waiting for. */
 const POSTS_POLL_MS = 100;
 
-/** One agent of the demo, in one window. */
+/** A browser window that runs one agent of the demo. */
 export class AgentWindow {
   /** @param {Page} page @param {string} name */
   constructor(page, name) {
@@ -88,7 +90,7 @@ export class AgentWindow {
   }
 
   /**
-   * Opens the demo in a new window of `context` and names the agent there.
+   * Opens the demo in a new window of `context`, enters the agent's name, and waits until the agent is connected.
    * @param {BrowserContext} context @param {string} url @param {string} name
    */
   static async open(context, url, name) {
@@ -102,7 +104,7 @@ export class AgentWindow {
 
   /**
    * Reloads the page while the deployment is down, and waits until the agent is open and connected. If one of the
-   * page's files failed to load, reloads again after `back`, as a user would.
+   * page's files failed to load, reloads again once `back` resolves, as a user would.
    * @param {Promise<unknown>} back
    */
   async reloadWhile(back) {
@@ -151,7 +153,7 @@ export class AgentWindow {
   }
 
   /**
-   * Submits a text in the field "Talk to".
+   * Enters `text` in the "Talk to" field and submits it.
    * @param {string} text
    */
   async submitMembers(text) {
@@ -160,7 +162,7 @@ export class AgentWindow {
   }
 
   /**
-   * Shows a conversation that another agent began.
+   * Opens a conversation that another agent started.
    * @param {string} address
    */
   async join(address) {
@@ -186,9 +188,10 @@ export class AgentWindow {
     return send(this.page, text);
   }
 
-  /** The posts on the page, in their order, as text and stage. */
+  /** Returns the text and stage of each post on the page, in order. */
   posts() {
-    // A locator would load Playwright's large script into the page a second time, and needs more calls.
+    // Use `evaluate`, because a locator needs more calls and would load Playwright's large script into the page a
+    // second time.
     return this.page.evaluate(() =>
       Array.from(document.querySelectorAll(".conclave-post"), (post) => ({
         text: Array.from(post.querySelectorAll(".conclave-post-text"), (part) => part.textContent).join("\n"),
@@ -231,7 +234,7 @@ export class AgentWindow {
     return this.page.locator(".conclave-post-text").filter({ hasText: text }).first().waitFor();
   }
 
-  /** The text of the alert on the page. */
+  /** Waits for an alert on the page, and returns the text of the last one. */
   async alert() {
     const alert = this.page.getByRole("alert").last();
     await alert.waitFor();

@@ -1,4 +1,4 @@
-// What a person does in a page that has `<Chat>`.
+// Helpers that perform user actions on a page that renders `<Chat>`.
 
 /** @import { Page } from "playwright-core" */
 
@@ -12,7 +12,8 @@ export const press = (page, name) =>
 /** @param {Page} page @param {string} text */
 export async function send(page, text) {
   const field = page.getByRole("textbox", { name: "Message" });
-  // Unlike `waitForPaint`, this outlasts a navigation, and waits for the chat.
+  // Wait for the message field first. Unlike `waitForPaint`, this survives a navigation and waits for the chat to
+  // appear.
   await field.waitFor();
   await waitForPaint(page);
   await field.fill(text);
@@ -34,13 +35,14 @@ export async function exportTo(page, file) {
 }
 
 /**
- * Waits until the browser has drawn the page, and has told the chat what is on the screen. Unlike a person, a test can
- * answer before that.
+ * Waits until the browser has painted the page and notified the chat of which elements are visible. Without this wait,
+ * a test could reply before that happens, which a person could not.
  * @param {Page} page
  */
 export function waitForPaint(page) {
   return page.evaluate(async () => {
-    // A chat that has just appeared needs the second round.
+    // Wait for two rounds of intersection callbacks, because a chat that has just appeared is not notified until the
+    // second round.
     for (let round = 0; round < 2; round++)
       await new Promise((resolve) =>
         new IntersectionObserver((_, one) => resolve(one.disconnect())).observe(document.body),

@@ -8,7 +8,7 @@ import { createGrpcWebTransport } from "@connectrpc/connect-node";
 import * as wire from "./wire.mjs";
 
 /**
- * One client per service, all over one connection to `url`.
+ * Creates a client for each service. All clients share one transport to `url`.
  * @param {string} url @param {Partial<Extract<GrpcWebTransportOptions, { httpVersion: "1.1" }>>} [options]
  */
 export function connect(url, options = {}) {
@@ -61,7 +61,7 @@ export function createRequestQueue() {
 }
 
 /**
- * Runs `call` and returns the ConnectError it must fail with.
+ * Runs `call` and returns its error as a `ConnectError`. Fails if the call succeeds.
  * @param {() => unknown} call
  */
 export async function expectFailure(call) {
@@ -74,7 +74,7 @@ export async function expectFailure(call) {
 }
 
 /**
- * The PublishError detail of a failed publish, decoded.
+ * Returns the decoded `PublishError` detail of a failed publish.
  * @param {ConnectError} error
  */
 export function publishError(error) {

@@ -1,4 +1,4 @@
-// Imitates the part of Cloudflare's API that wrangler uses to deploy one Worker, on loopback.
+// A fake of the part of Cloudflare's API that wrangler uses to deploy one Worker, served on the loopback interface.
 
 import http from "node:http";
 import { buffer } from "node:stream/consumers";
@@ -13,24 +13,24 @@ const NO_CPU_LIMITS = { code: 100328, message: "CPU limits are not supported for
 export class Cloudflare {
   accounts = [{ id: "a".repeat(32), name: "Personal" }];
   /**
-   * The running Worker, if there is one.
+   * The deployed Worker, if there is one.
    * @type {{ bindings: Binding[], migrationTag?: string } | undefined}
    */
   worker;
   /** @type {object[]} The metadata of each upload, with the names of its `modules` and static `files`. */
   uploads = [];
-  /** @type {RegExp | undefined} Requests whose method and path match this are refused. */
+  /** @type {RegExp | undefined} Requests whose method and path match this pattern are rejected. */
   rejected;
-  /** On the free plan, Cloudflare refuses an upload that sets a CPU limit. */
+  /** Whether to simulate the free plan, on which Cloudflare rejects an upload that sets a CPU limit. */
   isFreePlan = false;
   /** @type {string[] | undefined} */
   #files;
   #server = http.createServer((request, response) => void this.#serve(request, response));
 
-  /** Returns the environment variables that lead wrangler here. */
+  /** Starts the server, and returns the environment variables that point wrangler at it. */
   async start() {
     const url = await listen(this.#server);
-    // Without its banner, wrangler does not look for updates.
+    // Hiding the banner also stops wrangler from checking for updates.
     return { CLOUDFLARE_API_BASE_URL: url, CLOUDFLARE_API_TOKEN: "not-a-real-token", WRANGLER_HIDE_BANNER: "true" };
   }
 

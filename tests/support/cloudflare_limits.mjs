@@ -1,28 +1,29 @@
-// Counts what Cloudflare limits and local workerd does not, and fails the tests that pass a limit. Start at
-// `LimitsMonitor`.
+// Measures the resources that Cloudflare limits but local workerd does not, and fails any test that exceeds a limit.
+// Start reading at `LimitsMonitor`.
 //
-// No test has to ask for it. `AgentObjects` watches its runtime, and `UserMachine` every Worker with our backend that
-// wrangler, Vite or `conclave/testing` runs. Their `stop()` throws. `cloudflare_limits/probe.js` does the counting,
-// inside the isolate.
+// Tests do not have to opt in. `AgentObjects` monitors its own runtime, and `UserMachine` monitors every Worker with
+// our backend that wrangler, Vite or `conclave/testing` runs. Their `stop()` methods throw if a limit was exceeded. The
+// measuring is done inside the isolate by `cloudflare_limits/probe.js`.
 //
-// This is a model of Cloudflare, from its documentation. An *event* is a request, an RPC call, a WebSocket message or
-// an alarm. All that an object does counts for its newest event, as on Cloudflare.
+// This is a model of Cloudflare, based on its documentation. An *event* is a request, an RPC call, a WebSocket message
+// or an alarm. As on Cloudflare, all the work of a Durable Object is attributed to its most recent event.
 //
-// - `cpuMs`: the CPU time of workerd's main thread, never the time on the clock. About ten times a second it is divided
-//   among the events, by how long each seemed to run. So it is good for seconds, not for milliseconds. It includes
-//   SQLite and a little of the probe's own work, and is always 0 outside Linux. After a wait, it misses up to 60 ms of
-//   computation that calls nothing of the runtime.
-// - `memoryBytes`: the JavaScript heap, buffers, blobs and WebAssembly memories, after a garbage collection. That is
-//   what V8 reports: the runtime's own buffers are missing, and quick builds take more. It is sampled, so a short peak,
-//   or the last 8 MiB of a peak, can be missed. Here the Worker and all its objects share one isolate, which is the
-//   worst case on Cloudflare.
-// - `depth`: the invocations in one chain of calls through bindings. An alarm begins a new chain. A chain is not
-//   followed over the network.
-// - `subrequests`: one event's calls of `fetch`, of objects and of entrypoints. Calls of R2 are missing.
-// - `rowBytes`: the values that one SQL statement binds, or the largest of them if it inserts several rows.
-//   `storage.kv` is missing, also from `rowsRead` and `rowsWritten`.
+// - `cpuMs`: the CPU time of workerd's main thread, never wall-clock time. About ten times a second, it is divided
+//   among the events in proportion to how long each appeared to run, so it is accurate to seconds rather than
+//   milliseconds. It includes SQLite and a little of the probe's own work, and is always 0 outside Linux. After a wait,
+//   it misses up to 60 ms of computation that makes no calls to the runtime.
+// - `memoryBytes`: the JavaScript heap, buffers, blobs and WebAssembly memories, as V8 reports them after a garbage
+//   collection. The runtime's own buffers are not included, and quick builds use more memory. The value is sampled, so
+//   a short peak, or the last 8 MiB of a peak, can be missed. Locally, the Worker and all its objects share one
+//   isolate, which is the worst case on Cloudflare.
+// - `depth`: the number of invocations in one chain of calls through bindings. An alarm starts a new chain. Chains are
+//   not tracked across the network.
+// - `subrequests`: the calls that one event makes to `fetch`, to objects and to entrypoints. Calls to R2 are not
+//   counted.
+// - `rowBytes`: the total size of the values that one SQL statement binds, or the size of the largest value if the
+//   statement inserts several rows. `storage.kv` is not counted here, nor in `rowsRead` and `rowsWritten`.
 //
-// The last 150 ms of a runtime that is killed are not counted.
+// If a runtime is killed, its last 150 ms are not counted.
 
 import fs from "node:fs";
 import http from "node:http";
@@ -32,7 +33,10 @@ import { temporaryFolder } from "./deployment.mjs";
 import { readProcStat } from "./stat.mjs";
 import { until } from "./until.mjs";
 
-/** The defaults of the paid plan. The starter asks for more CPU time, but an app's own Worker may not. */
+/**
+ * The default limits of Cloudflare's paid plan. The starter configures more CPU time, but an app's own Worker might
+ * not.
+ */
 export const CLOUDFLARE = { cpuMs: 30_000, memoryBytes: 128e6, depth: 16, subrequests: 10_000, rowBytes: 2e6 };
 
 const NO_PEAKS = { cpuMs: 0, memoryBytes: 0, depth: 0, subrequests: 0, rowBytes: 0 };
@@ -47,29 +51,43 @@ const POLL_MS = 100;
 export class LimitsMonitor {
   #folder = temporaryFolder();
   #finder = setInterval(() => this.#findRuntimes(), POLL_MS).unref();
-  /** How many reports each runtime has sent, by its process id. @type {Map<number, number>} */
+  /**
+   * The number of reports that each runtime has sent, by process id.
+   * @type {Map<number, number>}
+   */
   #reports = new Map();
   #counts = { ...NO_PEAKS, ...NO_SUMS };
-  /** The first time that each limit was passed. @type {Map<Limit, string>} */
+  /**
+   * A description of the first violation of each limit.
+   * @type {Map<Limit, string>}
+   */
   #exceeded = new Map();
   #limits = { ...CLOUDFLARE };
   #takers = 0;
   /** @type {Promise<void> | undefined} */
   #paused;
-  /** The report that each runtime is working on. @type {Map<number, Promise<unknown>>} */
+  /**
+   * The pending report request of each runtime, by process id.
+   * @type {Map<number, Promise<unknown>>}
+   */
   #pendingReports = new Map();
 
-  /** A probe listens on the Unix socket `PID.sock` in this folder, where `PID` is its workerd's. */
+  /** The folder in which each probe listens on the Unix socket `PID.sock`, where `PID` is its workerd's process id. */
   get folder() {
     return this.#folder.path;
   }
 
-  /** Makes a limit stricter. @param {Limit} limit @param {number} max */
+  /**
+   * Lowers `limit` to `max`, unless it is already lower.
+   * @param {Limit} limit @param {number} max
+   */
   lower(limit, max) {
     this.#limits[limit] = Math.min(this.#limits[limit], max);
   }
 
-  /** Returns the peaks and the sums since the last call, or since the start. It takes a third of a second. */
+  /**
+   * Returns the peaks and totals since the previous call, or since monitoring started. Takes about a third of a second.
+   */
   async take() {
     this.#takers += 1;
     await this.#waitForReports().finally(() => (this.#takers -= 1));
@@ -79,8 +97,8 @@ export class LimitsMonitor {
   }
 
   /**
-   * Stops the probes' timers and samples of memory, which cost more CPU time than a short event. Rows are still
-   * counted. Returns a function that resumes them.
+   * Pauses the probes' timers and memory sampling, which use more CPU time than a short event does. Rows are still
+   * counted. Returns a function that resumes the probes.
    */
   async pause() {
     let resume = () => {};
@@ -89,7 +107,7 @@ export class LimitsMonitor {
     return resume;
   }
 
-  /** Throws if a limit was passed since the last call. `stop` runs before that, after the last count. */
+  /** Waits for the final reports and calls `stop`, then throws if a limit was exceeded since the previous check. */
   async check(/** @type {() => Promise<void>} */ stop) {
     await this.#waitForReports().finally(stop);
     const passed = [...this.#exceeded.values()];
@@ -102,7 +120,10 @@ export class LimitsMonitor {
     this.#folder.remove();
   }
 
-  /** One report may be under way, and an event's CPU time comes one report after its other counts. */
+  /**
+   * Waits for three more reports from each runtime, because one report may already be in flight, and an event's CPU
+   * time arrives one report after its other counts.
+   */
   async #waitForReports() {
     this.#findRuntimes();
     const before = [...this.#reports];
@@ -127,7 +148,7 @@ export class LimitsMonitor {
       if (report === undefined) break;
       this.#add(report);
     }
-    // A runtime that is still starting is found again.
+    // If the runtime is still starting, `#findRuntimes` will discover it again.
     this.#reports.delete(pid);
   }
 
@@ -144,7 +165,8 @@ export class LimitsMonitor {
 }
 
 /**
- * Resolves with `undefined` if the runtime does not listen. An answer that is no report ends the test.
+ * Requests a report from a probe. Resolves with `undefined` if the runtime is not listening, and rejects, which fails
+ * the test, if the response status is not 200.
  * @param {string} socketPath @param {string} path @returns {Promise<Report | undefined>}
  */
 function requestReport(socketPath, path) {

@@ -1,9 +1,9 @@
-// Users of the demo, each in a browser profile of their own.
+// Helpers that open the demo as different users, each in a separate browser profile.
 
 import { AgentWindow } from "./browser.mjs";
 
 /**
- * Returns the helpers for tests of the demo in a suite from `inBrowser`.
+ * Returns the demo test helpers for a suite created with `inBrowser`.
  * @param {import("./suite.mjs").Suite} suite
  */
 export function demoHelpers(suite) {
@@ -12,7 +12,8 @@ export function demoHelpers(suite) {
   const named = (/** @type {string} */ name) => `${name}-${(sequence += 1)}`;
 
   /**
-   * Creates a separate profile, as for another user. It draws no transitions; the playground's first posts run those.
+   * Creates a separate browser profile, as another user would have. Transitions are disabled, because the playground
+   * test already exercises them with its first posts.
    */
   const profile = () => suite.browser.newContext({ reducedMotion: "reduce" });
 

@@ -1,4 +1,4 @@
-// Starts and stops a test deployment: the built Worker on the server of `conclave dev`.
+// Starts and stops a test deployment, which runs the built Worker on the same server as `conclave dev`.
 
 import { spawn, execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -11,15 +11,15 @@ import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 /**
  * @typedef {object} Options
- * @property {number} [shards] The number of topic shards. Tests default to several, which runs more of the code.
- * @property {string} [state] A folder that outlives the deployment. By default the state is fresh.
- * @property {number} [port] 0 picks a free port.
+ * @property {number} [shards] The number of topic shards. The default is several, which exercises more of the code.
+ * @property {string} [state] A state folder that outlives the deployment. By default, the state starts out empty.
+ * @property {number} [port] The port to listen on, or 0 to pick a free one.
  * @property {Record<string, string | number | boolean>} [variables] The Worker's variables.
  * @property {boolean} [testBuild] Enables the Worker's test-only features.
- * @property {string} [worker] The folder of another build of the Worker.
+ * @property {string} [worker] The folder of an alternative build of the Worker.
  * @property {boolean} [direct] Omits the gateway, to measure the Worker alone.
- * @property {string} [trustedProxies] The addresses whose `X-Forwarded-For` the gateway believes.
- * @property {number} [tripMs] Puts a link with this round trip in front: `url` is then the link's.
+ * @property {string} [trustedProxies] The addresses whose `X-Forwarded-For` header the gateway trusts.
+ * @property {number} [tripMs] Adds a relay that simulates this round-trip time. `url` then points to the relay.
  */
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -28,17 +28,23 @@ const GATEWAY = "target/debug/conclave-gateway";
 const OBJECTS = /^objects keep their storage in (.+)\n/m;
 
 /**
- * Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its
- * WebSocket.
+ * Worker variables that force endpoints to make their calls over HTTP instead of the WebSocket, so that a test can
+ * intercept or count publishes and lookups.
  */
 export const CALLS_OVER_HTTP = { CONCLAVE_MAX_SOCKET_CALLS: "0" };
 
-/** The option for tests of views and logins. Several of their faults did not show on loopback. */
+/**
+ * Deployment options that add network latency for view and login tests, because several bugs in those areas did not
+ * reproduce over loopback.
+ */
 export const DELAYED_LINK = { tripMs: 50 };
 
 /**
- * An install leaves thousands of files, and a disk may take milliseconds for each. Unlike `rmSync`, `rm` deletes
- * several at once. It runs in a child, so that this call blocks: a process that exits waits for no promise.
+ * Deletes a folder recursively and blocks until it is gone.
+ *
+ * An install leaves thousands of files, each of which can take milliseconds to delete, so this uses `rm`, which deletes
+ * files concurrently, unlike `rmSync`. It runs in a child process to keep the call synchronous, because an exiting
+ * process does not wait for promises.
  * @param {string} folder
  */
 function removeFolder(folder) {
@@ -46,14 +52,14 @@ function removeFolder(folder) {
   execFileSync(process.execPath, ["--eval", script, folder], { env: {}, timeout: 4 * DEFAULT_DEADLINE_MS });
 }
 
-/** A folder for one test's state, removed with `remove`. */
+/** Creates a temporary folder for one test's state. Call `remove` on the result to delete it. */
 export function temporaryFolder() {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-test-"));
   return { path: folder, remove: () => removeFolder(folder) };
 }
 
 /**
- * The processes that `pid` started, by id.
+ * Returns the id and command of each child process of `pid`.
  * @param {number | undefined} pid
  */
 export function childProcesses(pid) {
@@ -76,7 +82,7 @@ export class Deployment {
   #stateUsers = "";
 
   /**
-   * Starts a deployment and waits until it answers.
+   * Starts a deployment and waits until it is ready.
    * @param {Options} [options]
    */
   static async start({
@@ -91,7 +97,7 @@ export class Deployment {
     tripMs,
   } = {}) {
     const flags = ["--port", String(port), "--worker", worker];
-    // The local server turns files on, and a deployment does not.
+    // The local server enables file attachments by default. Disable them to match a real deployment.
     for (const [name, value] of Object.entries({
       CONCLAVE_FILES_ENABLED: false,
       ...variables,
@@ -112,7 +118,7 @@ export class Deployment {
   /** @param {string[]} flags @param {NodeJS.ProcessEnv} [env] */
   constructor(flags, env) {
     this.#process = spawn(process.execPath, [SERVER, ...flags], { cwd: root, env: { ...process.env, ...env } });
-    // The line says that the build is there. The input stays open: the server ends when this process closes it.
+    // A line on stdin signals that the build is ready. Keep stdin open, because the server exits when it is closed.
     this.#process.stdin.on("error", () => {}).write("\n");
     this.#process.stderr.on("data", (chunk) => this.#log.push(chunk));
   }
@@ -139,7 +145,7 @@ export class Deployment {
     return Buffer.concat(this.#log).toString();
   }
 
-  /** The process ids of the runtime behind the port. Starts no `ps`, so it suits polling. */
+  /** Returns the ids of the deployment's runtime processes. This does not spawn `ps`, so it is cheap enough to poll. */
   runtimes() {
     const users = fs.readdirSync(this.#stateUsers).map((name) => ({ pid: Number(name) }));
     return users.filter(({ pid }) => pid !== this.#process.pid);
@@ -155,7 +161,7 @@ export class Deployment {
     });
   }
 
-  /** Ends the deployment and everything it started. */
+  /** Stops the deployment and every process that it started. */
   async stop() {
     this.#link?.stop();
     const ended = new Promise((resolve) => this.#process.once("exit", resolve));

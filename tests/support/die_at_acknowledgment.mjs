@@ -1,4 +1,4 @@
-// For `node --import`: kills `conclave-agent` at the moment when it would acknowledge a message.
+// Preload this module with `node --import` to kill `conclave-agent` just before it acknowledges a message.
 
 const client = "../../target/agent-package/dist/node_modules/@conclave/client/dist/node.js";
 const { Endpoint } = await import(client);

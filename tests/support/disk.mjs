@@ -1,4 +1,4 @@
-// Reads and changes the objects' databases directly on disk, without waking the objects.
+// Reads and modifies the Durable Objects' databases directly on disk, without waking the objects.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -9,7 +9,7 @@ import { DatabaseSync } from "node:sqlite";
  * @param {string} state
  */
 function shardFiles(state) {
-  // The folder's name begins with the Worker's.
+  // The folder name is prefixed with the Worker's name.
   const [namespace] = fs.globSync("{.,objects}/*-ConclaveShard", { cwd: state });
   const folder = path.join(state, namespace);
   return fs
@@ -18,7 +18,10 @@ function shardFiles(state) {
     .map((name) => path.join(folder, name));
 }
 
-/** A runtime locks a database while it creates or recovers it, and a killed one keeps its locks until it has ended. */
+/**
+ * How long to wait for a locked database. A runtime locks a database while creating or recovering it, and a killed
+ * runtime keeps its locks until its process has exited.
+ */
 const BUSY_TIMEOUT_MS = 30_000;
 
 /** @template T @param {string} file @param {boolean} readOnly @param {(database: DatabaseSync) => T} use */
@@ -35,7 +38,7 @@ function withDatabase(file, readOnly, use) {
 const READONLY_ROLLBACK = 776;
 
 /**
- * Reads the committed state. First rolls back any transaction that a kill interrupted.
+ * Runs `use` on the committed state of a database, after rolling back any transaction that was interrupted by a kill.
  * @template T @param {string} file @param {(database: DatabaseSync) => T} use
  */
 function readDatabase(file, use) {
@@ -48,7 +51,8 @@ function readDatabase(file, use) {
 }
 
 /**
- * Whether a shard created its tables before it was killed. It creates them all at once.
+ * Returns whether a shard's tables exist, since it may have been killed before creating them. Checking one table is
+ * enough, because they are all created together.
  * @param {DatabaseSync} database
  */
 function hasTables(database) {
@@ -56,7 +60,7 @@ function hasTables(database) {
 }
 
 /**
- * Runs a query for a single number on every shard, and returns the sum.
+ * Runs a query that yields a single number on every shard, and returns the sum.
  * @param {string} state @param {string} statement
  */
 export function countOnDisk(state, statement) {

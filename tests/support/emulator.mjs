@@ -10,11 +10,12 @@ const require = createRequire(createRequire(import.meta.url).resolve("wrangler")
 /** @type {new (options: object) => Emulator} */
 const Miniflare = require("miniflare").Miniflare;
 
-/** The worker's name. */
+/** The Worker's name in the emulator. */
 export const SCRIPT = "conclave";
 
 /**
- * Starts an emulator. `variables` may be strings or other JSON values. `state` is an optional folder to persist in.
+ * Starts an emulator. `variables` may be strings or other JSON values. If `state` is given, storage is persisted in
+ * that folder.
  * @param {{ variables: object, state?: string, bindings?: object, testBuild?: boolean, inspectorPort?: number }}
  *   options
  * @returns {Emulator}
@@ -46,12 +47,12 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
       ...Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, toBinding(value)])),
     },
   };
-  // Without `cf: false`, each start asks Cloudflare for sample data and caches it in node_modules.
+  // Without `cf: false`, every start fetches sample data from Cloudflare and caches it in node_modules.
   return new Miniflare({ cf: false, resourcePersistencePath: state, inspectorPort, workers: [{ config }] });
 }
 
 /**
- * Returns an emulator's address when it is ready.
+ * Waits until an emulator is ready, and returns its URL.
  * @param {Emulator} emulator
  */
 export async function emulatorUrl(emulator) {
@@ -59,8 +60,8 @@ export async function emulatorUrl(emulator) {
 }
 
 /**
- * Connects to the inspector of an emulator that has an `inspectorPort`. `bytes()` collects the Worker's garbage, and
- * returns the size of its JavaScript heap and array buffers.
+ * Connects to the inspector of an emulator that was started with an `inspectorPort`. The returned `bytes()` forces a
+ * garbage collection and returns the combined size of the Worker's JavaScript heap and array buffers.
  * @param {Emulator} emulator
  */
 export async function inspectHeap(emulator) {
@@ -76,7 +77,7 @@ export async function inspectHeap(emulator) {
     }
   };
   const bytes = async () => {
-    // Taking a snapshot collects the garbage first.
+    // Taking a heap snapshot forces a garbage collection.
     await ask("HeapProfiler.takeHeapSnapshot");
     const { usedSize, backingStorageSize } = await ask("Runtime.getHeapUsage");
     return usedSize + backingStorageSize;

@@ -1,4 +1,4 @@
-// Runs several of the package's agents in one page, without the demo.
+// Runs several agents in one page, using the client package directly instead of the demo.
 
 /** @import { Browser, BrowserContext, Page } from "playwright-core" */
 /** @import { Address, EndpointEvent, EndpointOptions } from "/client/index.js" */
@@ -8,9 +8,11 @@ import { storesInPage } from "./stores.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 /**
- * Runs before a page's scripts. Keeps the endpoints and their deliveries in `window.agents`, and counts each store's
- * durable commits. When a store reaches its count in `stops`, that commit's completion is hidden from the page. This
- * simulates a page that is killed right after the commit.
+ * Sets up the test globals before a page's own scripts run. `window.agents` records the endpoints and their deliveries,
+ * and `window.commits` counts each store's durable commits.
+ *
+ * Once a store reaches its commit count in `window.stops`, that commit's `complete` event is hidden from the page,
+ * which simulates the page being killed right after the commit.
  */
 function prepare() {
   window.agents = {};
@@ -34,10 +36,10 @@ function prepare() {
   };
 }
 
-/** One page and its agents. Their stores are named after them. */
+/** A browser page that runs several agents. Each agent's store is named after the agent. */
 export class EndpointPage {
   /**
-   * Opens a page in a profile of its own.
+   * Opens a page in a new browser profile.
    * @param {Browser} browser @param {string} url @param {{ before?: (page: EndpointPage) => unknown }} [options]
    */
   static async open(browser, url, { before } = {}) {
@@ -83,7 +85,7 @@ export class EndpointPage {
         const { Endpoint } = await import("/client/index.js");
         await Promise.all(
           all.map(async (name) => {
-            // `prepare` and the test clock change only the page, not its workers.
+            // Run the endpoint in the page itself, because `prepare` and the test clock do not affect web workers.
             const endpoint = await Endpoint.open({
               url: location.origin,
               name,
@@ -117,7 +119,7 @@ export class EndpointPage {
   }
 
   /**
-   * Calls a method of an agent's endpoint. An error keeps its `code`.
+   * Calls a method on an agent's endpoint. If the call fails, the error is rethrown with its `code` preserved.
    * @param {string} name @param {string} method @param {...unknown} args
    */
   async call(name, method, ...args) {
@@ -148,7 +150,7 @@ export class EndpointPage {
   }
 
   /**
-   * Makes each store stop after a number of further commits. Entries are `[name, commits]`.
+   * Makes each store simulate a crash after the given number of further commits. Entries are `[name, commits]`.
    * @param {[string, number][]} stores
    */
   stop(stores) {
@@ -157,7 +159,10 @@ export class EndpointPage {
     }, stores);
   }
 
-  /** Calls off the stops that have not been reached. Returns the names of the stores that have stopped. */
+  /**
+   * Cancels the simulated crashes scheduled by `stop` that have not happened yet, and returns the names of the stores
+   * that have already crashed.
+   */
   cancelStops() {
     return this.page.evaluate(() => {
       const reached = Object.entries(window.stops).filter(([name]) => window.hasStopped(name));
@@ -171,7 +176,7 @@ export class EndpointPage {
     return this.page.evaluate(async () => {
       const pictures = await Promise.all(
         Object.entries(window.agents).map(async ([name, { endpoint, sent, taken, ended }]) => {
-          // An endpoint whose store stops now would never answer.
+          // If the store stops during the call, the endpoint never responds, so race the call against the stop.
           /** @type {Promise<[]>} */
           const stops = new Promise((resolve) => (window.waiting[name] = [resolve]));
           const asks = window.hasStopped(name) || ended !== undefined ? [] : endpoint.conversations();
@@ -223,7 +228,7 @@ export class EndpointPage {
           const { entries } = await window.agents[agent].endpoint.history(of, { limit: 1_000 });
           return entries.map(({ recordHash }) => recordHash);
         } catch {
-          // The agent does not know the conversation yet.
+          // The conversation does not exist in this agent's store yet.
           return [];
         }
       },
@@ -232,7 +237,7 @@ export class EndpointPage {
   }
 
   /**
-   * What an agent received and how its sends ended.
+   * Returns an agent's deliveries, the outcomes of its sends, and the reason why its endpoint closed, if it has.
    * @param {string} name
    */
   agent(name) {

@@ -7,18 +7,18 @@ import { encode } from "./wire.mjs";
 const APPLICATION = 1;
 const COMMIT = 3;
 
-/** A fresh 16-byte group id. */
+/** Returns a random 16-byte group id. */
 export function groupId() {
   return new Uint8Array(randomBytes(16));
 }
 
-/** A fresh 32-byte installation key. */
+/** Returns a random 32-byte installation key. */
 export function installationKey() {
   return new Uint8Array(randomBytes(32));
 }
 
 /**
- * The topic of a group's messages: kind 0 and the group id.
+ * Returns the topic for a group's messages, which is the kind byte 0 followed by the group id.
  * @param {Uint8Array} group
  */
 export function groupTopic(group) {
@@ -26,7 +26,7 @@ export function groupTopic(group) {
 }
 
 /**
- * The topic of an installation's Welcomes: kind 1 and the key.
+ * Returns the topic for an installation's Welcome messages, which is the kind byte 1 followed by the key.
  * @param {Uint8Array} key
  */
 export function welcomeTopic(key) {
@@ -34,7 +34,7 @@ export function welcomeTopic(key) {
 }
 
 /**
- * The topic of a group's commit log: kind 4 and the group id.
+ * Returns the topic for a group's commit log, which is the kind byte 4 followed by the group id.
  * @param {Uint8Array} group
  */
 export function commitLogTopic(group) {
@@ -42,7 +42,7 @@ export function commitLogTopic(group) {
 }
 
 /**
- * The bytes of a variable-length vector (RFC 9420, section 2.1.2).
+ * Encodes `bytes` as a variable-length vector (RFC 9420, section 2.1.2).
  * @param {Uint8Array | number[]} bytes
  */
 export function variableLength(bytes) {
@@ -57,7 +57,7 @@ function lengthPrefix(length) {
 }
 
 /**
- * A serialized MLSMessage holding a PrivateMessage of the group.
+ * Returns a serialized MLSMessage that contains a PrivateMessage for the group.
  * @param {Uint8Array} group @param {Uint8Array | number[]} ciphertext
  */
 export function privateMessage(group, ciphertext, contentType = APPLICATION) {
@@ -80,7 +80,7 @@ export function privateMessage(group, ciphertext, contentType = APPLICATION) {
     ...variableLength([]), // encrypted sender data
     ...lengthPrefix(ciphertext.length),
   ];
-  // A ciphertext can have megabytes. Spreading them into an array takes a hundred times as long as this copy.
+  // A ciphertext can be megabytes long, and spreading it into an array is a hundred times slower than this copy.
   const message = new Uint8Array(header.length + ciphertext.length);
   message.set(header);
   message.set(ciphertext, header.length);
@@ -88,7 +88,7 @@ export function privateMessage(group, ciphertext, contentType = APPLICATION) {
 }
 
 /**
- * A group message whose ciphertext is `text`.
+ * Builds a group message envelope whose ciphertext is `text`.
  * @param {Uint8Array} group @param {string} text
  */
 export function groupMessage(group, text, { contentType = APPLICATION } = {}) {
@@ -97,7 +97,7 @@ export function groupMessage(group, text, { contentType = APPLICATION } = {}) {
 }
 
 /**
- * A group message whose envelope is exactly `bytes` long. The minimum is 100.
+ * Builds a group message whose encoded envelope is exactly `bytes` long. `bytes` must be at least 100.
  * @param {number} bytes
  */
 export function groupMessageOfSize(bytes, group = groupId()) {
@@ -112,7 +112,7 @@ export function groupMessageOfSize(bytes, group = groupId()) {
 }
 
 /**
- * A commit of the group: the only group message that is never deleted.
+ * Builds an MLS commit for the group. Commits are the only group messages that are never deleted.
  * @param {Uint8Array} group @param {string} text
  */
 export function commit(group, text) {
@@ -120,7 +120,7 @@ export function commit(group, text) {
 }
 
 /**
- * A Welcome for the installation.
+ * Builds a Welcome message envelope for the installation with the given key.
  * @param {Uint8Array} key @param {string} text
  */
 export function welcome(key, text) {
@@ -129,7 +129,7 @@ export function welcome(key, text) {
 }
 
 /**
- * An entry of the group's commit log.
+ * Builds an envelope with an entry for the group's commit log.
  * @param {Uint8Array} group @param {bigint} commitSequenceId
  */
 export function commitLogEntry(group, commitSequenceId) {
@@ -141,7 +141,8 @@ export function commitLogEntry(group, commitSequenceId) {
 }
 
 /**
- * SHA-256 of the bytes this client encodes an envelope to: equals the backend's for a canonical encoder.
+ * Returns the SHA-256 hash of an envelope as this client encodes it. This matches the backend's hash as long as the
+ * encoding is canonical.
  * @param {Envelope} envelope
  */
 export function hashOf(envelope) {
@@ -149,7 +150,7 @@ export function hashOf(envelope) {
 }
 
 /**
- * The ciphertext of a stored group message, as text.
+ * Returns the ciphertext of a stored group message, decoded as text.
  * @param {{ envelope: { payload: { value: { data: Uint8Array } } } }} serverEnvelope
  */
 export function textOf(serverEnvelope) {

@@ -1,4 +1,4 @@
-// A real EVM node, wallets on it, and a proxy that makes it misbehave.
+// Runs a real EVM node, deploys wallet contracts on it, and provides a proxy that injects faults.
 
 /** @import { ChildProcess } from "node:child_process" */
 import { spawn } from "node:child_process";
@@ -13,23 +13,23 @@ import { listen } from "./listen.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 /** @typedef {{ id: number, method: string, params: unknown[] }} Call A JSON-RPC request. */
-/** @typedef {{ id: number, result: any }} Reply The type of its result depends on the method. */
+/** @typedef {{ id: number, result: any }} Reply A JSON-RPC response. The type of `result` depends on the method. */
 /** @typedef {{ status?: number, headers?: Record<string, string>, body: unknown } | typeof HANG} Answer */
 /**
- * Answers in place of a node. `honest` asks the real node, optionally with another call.
+ * A handler that responds in place of the node. `honest` forwards the call, or a modified one, to the real node.
  * @typedef {(call: Call, honest: (changed?: Call) => Promise<Reply>, nodeUrl: string) => Answer | Promise<Answer>}
  *   Manner
  */
 
 const require = createRequire(import.meta.url);
 
-/** The chain of the node. */
+/** The id of the test node's chain. */
 export const CHAIN_ID = 31337;
 
 /** A factory that calls CREATE2 with the given salt and creation code. It is preinstalled on the node. */
 export const FACTORY = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
 
-/** What an ERC-6492 signature ends with. */
+/** The magic suffix that marks an ERC-6492 signature. */
 const WRAPPER_MAGIC = "6492".repeat(16);
 
 /** @param {string} hex */
@@ -42,7 +42,7 @@ const rightPadded = (hex) => stripHexPrefix(hex).padEnd(Math.ceil(stripHexPrefix
 const abiLength = (hex) => abiWord((stripHexPrefix(hex).length / 2).toString(16));
 
 /**
- * Bytes of a hexadecimal string.
+ * Decodes a hexadecimal string, with or without a `0x` prefix.
  * @param {string} hex
  */
 export function bytes(hex) {
@@ -54,7 +54,7 @@ function toHex(array) {
   return `0x${Buffer.from(array).toString("hex")}`;
 }
 
-/** A fresh hash, to be signed. */
+/** Returns a random 32-byte hash to sign. */
 export function randomHash() {
   return toHex(randomBytes(32));
 }
@@ -70,7 +70,7 @@ export function erc6492Signature(factory, message, signature) {
   return `0x${head}${messageTail}${abiLength(signature)}${rightPadded(signature)}${WRAPPER_MAGIC}`;
 }
 
-/** Compiles the wallets of wallets.sol: creation code by name. */
+/** Compiles wallets.sol, and returns each contract's creation code, keyed by contract name. */
 export function compileWallets() {
   const file = new URL("wallets.sol", import.meta.url);
   const compiled = JSON.parse(
@@ -100,11 +100,11 @@ function anvilPath() {
   return path.join(root, `anvil-${process.platform}-${architecture}`, "bin/anvil");
 }
 
-/** A chain with one node on this machine. */
+/** A local single-node EVM chain. */
 export class Evm {
   #process;
   url = "";
-  /** @type {string[]} The addresses whose keys the node has. */
+  /** @type {string[]} The addresses of the accounts that the node can sign for. */
   accounts = [];
 
   /** @param {ChildProcess} node */
@@ -112,7 +112,10 @@ export class Evm {
     this.#process = node;
   }
 
-  /** Starts a node and waits until it answers. Its first block is `ageSeconds` old, and its second is new. */
+  /**
+   * Starts a node and waits until it is ready. The first block is `ageSeconds` old, and the second is mined at the
+   * current time.
+   */
   static async start({ ageSeconds = 7200 } = {}) {
     const now = Math.floor(Date.now() / 1000);
     const flags = [
@@ -165,7 +168,7 @@ export class Evm {
     return this.rpc("web3_sha3", hex);
   }
 
-  /** The number of the newest block. */
+  /** Returns the number of the latest block. */
   async head() {
     return BigInt(await this.rpc("eth_blockNumber"));
   }
@@ -186,7 +189,7 @@ export class Evm {
   }
 
   /**
-   * Creates a contract; `owner`, if there is one, is its constructor's argument. Resolves with its address.
+   * Deploys a contract and resolves with its address. If `owner` is given, it is passed to the constructor.
    * @param {string} code @param {string} [owner] @returns {Promise<string>}
    */
   async create(code, owner) {
@@ -195,7 +198,8 @@ export class Evm {
   }
 
   /**
-   * The message to FACTORY that creates a contract, and the address the contract then has.
+   * Returns the calldata (`message`) that makes `FACTORY` deploy a contract, and the `address` that the contract will
+   * have.
    * @param {string} code @param {string} [owner]
    */
   async counterfactual(code, owner, salt = randomHash()) {
@@ -206,7 +210,7 @@ export class Evm {
   }
 
   /**
-   * The message that calls a function without results.
+   * Encodes the calldata for a call to the function `signature`, with `words` as its arguments.
    * @param {string} signature @param {...string} words
    */
   async message(signature, ...words) {
@@ -215,7 +219,7 @@ export class Evm {
   }
 
   /**
-   * A personal message's hash, and its signature by the key of an account.
+   * Signs `text` as an Ethereum personal message with the key of `account`, and returns the hash and the signature.
    * @param {string} account
    */
   async sign(account, text = randomBytes(16).toString("hex")) {
@@ -227,7 +231,7 @@ export class Evm {
   }
 }
 
-/** A proxy for a node. It forwards everything unchanged until `manner` is set. */
+/** A proxy in front of an EVM node. It forwards every call unchanged unless `manner` is set. */
 export class Proxy {
   url = "";
   #server = http.createServer((request, response) => this.#respond(request, response));
@@ -236,12 +240,13 @@ export class Proxy {
   #waiting = new Set();
 
   /**
-   * An optional function that builds the response from the request, the real node's answer and its address.
+   * An optional handler that responds in place of the node. It receives the request, a function that forwards it to the
+   * real node, and the node's URL.
    * @type {Manner | undefined}
    */
   manner = undefined;
 
-  /** @type {Record<string, number>} How often each method was asked. */
+  /** @type {Record<string, number>} The number of calls received for each method. */
   asked = {};
 
   /** @param {string} target */
@@ -285,5 +290,5 @@ export class Proxy {
   }
 }
 
-/** Return this from `manner` to never answer. */
+/** A value that a `manner` handler can return to leave the request unanswered. */
 export const HANG = Symbol("hang");

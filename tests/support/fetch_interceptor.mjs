@@ -1,4 +1,4 @@
-// Intercepts the package's `fetch` calls, so that a test can inspect them or answer instead of the deployment.
+// Intercepts the client package's `fetch` calls, so that a test can inspect them or stub the deployment's responses.
 
 /** @import { Fields } from "./messages.js" */
 import { frame } from "./raw_http.mjs";
@@ -11,7 +11,7 @@ import { decode, encode } from "./wire.mjs";
  */
 
 /**
- * A gRPC-Web response of frames.
+ * Builds a gRPC-Web response from the given frames.
  * @param {...Buffer} frames
  */
 const framesResponse = (...frames) =>
@@ -27,7 +27,7 @@ export function errorResponse(status, message = "") {
 }
 
 /**
- * The response with one message.
+ * Builds a successful gRPC-Web response that contains a single message of type `name`.
  * @param {string} name @param {Fields} fields
  */
 export function messageResponse(name, fields) {
@@ -43,13 +43,14 @@ export async function decodeResponse(response, name) {
   return decode(name, body.subarray(5, 5 + body.readUInt32BE(1)));
 }
 
-/** Watches every `fetch` until it is closed. */
+/** Replaces the global `fetch` and records every call until `close` is called. */
 export class FetchInterceptor {
   #fetch = globalThis.fetch;
-  /** @type {Call[]} The calls, in their order: path and body. */
+  /** @type {Call[]} The recorded calls, in the order in which they were made. */
   calls = [];
   /**
-   * An optional handler that answers a call. `pass` forwards the call, and so does returning nothing.
+   * An optional handler that responds to a call in place of the deployment. To forward the call instead, call `pass` or
+   * return `undefined`.
    * @type {Handler | undefined}
    */
   inPlace = undefined;
@@ -65,7 +66,7 @@ export class FetchInterceptor {
     };
   }
 
-  /** Forgets the calls and lets everything through. */
+  /** Clears the recorded calls and removes the handler, so that all calls are forwarded. */
   reset() {
     this.calls = [];
     this.inPlace = undefined;

@@ -1,4 +1,4 @@
-// Sends calls from a chosen source address, as fast as the deployment answers them. The attacks use it.
+// Helpers for attack tests that flood a deployment with calls from a chosen source address, as fast as it responds.
 
 /** @import { Fields, GroupMessage } from "./messages.js" */
 /** @import { Answer } from "./raw_http.mjs" */
@@ -8,30 +8,32 @@ import { frame, grpcStatus, statusDetails } from "./raw_http.mjs";
 import { encode } from "./wire.mjs";
 
 /**
- * Where calls go, and how.
+ * The destination and connection settings for calls.
  * @typedef {object} Target
  * @property {string} url
- * @property {string} [address] The caller's own loopback address.
- * @property {AbortSignal} [cut] Breaks the connections.
- * @property {http.Agent} [agent] Without one, each call has a new connection.
+ * @property {string} [address] The loopback address to send from.
+ * @property {AbortSignal} [cut] Destroys the connections when it is aborted.
+ * @property {http.Agent} [agent] If omitted, each call opens a new connection.
  * @property {Record<string, string>} [headers]
  */
 /** @typedef {Record<string, number>} Counts */
 /**
- * @typedef {Target & { signal: AbortSignal, counts?: Counts }} Attacker A target that is called until `signal` aborts.
+ * @typedef {Target & { signal: AbortSignal, counts?: Counts }} Attacker The settings for an attack, which continues
+ *   until `signal` aborts.
  */
 
 export const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
 export const QUERY = "/xmtp.backend.v1.QueryService/Query";
 
 /**
- * The body of a call whose message has this type of the contract.
+ * Encodes a framed request body that contains an `xmtp.backend.v1` message of the given type.
  * @param {string} type @param {Fields} fields
  */
 export const encodeBody = (type, fields) => frame(encode(`xmtp.backend.v1.${type}`, fields));
 
 /**
- * A copy of a group message with new random bytes at the end of its ciphertext, and optionally in another group.
+ * Returns a copy of a group message with the end of its ciphertext randomized. If `group` is given, it replaces the
+ * group id.
  * @param {GroupMessage} envelope @param {Uint8Array} [group]
  */
 export function randomVariant(envelope, group) {
@@ -43,7 +45,8 @@ export function randomVariant(envelope, group) {
 }
 
 /**
- * Starts a request with a body of `length` bytes, and sends none of them. The signal `cut` breaks its connection.
+ * Starts a request that declares a body of `length` bytes, without sending the body. Aborting `target.cut` destroys the
+ * connection.
  * @param {Target} target @param {string} path @param {number} length
  */
 export function startRequest({ url, address, cut, agent, headers }, path, length) {
@@ -58,7 +61,8 @@ export function startRequest({ url, address, cut, agent, headers }, path, length
 }
 
 /**
- * Makes one call. Resolves with "ok", the category of the limit that refused it, "status N" or "cut".
+ * Makes one call and resolves with its outcome: "ok", the category of the limit that rejected it, "status N" for any
+ * other error status, or "cut" if the connection failed.
  * @param {Target} target @param {string} path @param {Buffer} body @returns {Promise<string>}
  */
 export function call(target, path, body) {
@@ -82,9 +86,9 @@ function responseOutcome(response) {
 }
 
 /**
- * Repeats a call on several connections until `target.signal` aborts. Resolves with the counts: `admitted`, `refused`,
- * the `bytes` of admitted requests, and one count for each reason of a refusal. A test can watch them as
- * `target.counts`.
+ * Repeats a call on several connections until `target.signal` aborts. Resolves with counters for the `admitted` and
+ * `refused` calls, the `bytes` of admitted requests, and each rejection reason. A test can pass `target.counts` to read
+ * the counters while the flood is running.
  * @param {Attacker} target @param {{ connections: number, path: string, body: () => Buffer }} options
  */
 export async function flood(target, { connections, path, body }) {
@@ -107,7 +111,7 @@ export async function flood(target, { connections, path, body }) {
 }
 
 /**
- * Floods with one body, on connections that stay open. That is the fastest way to send small calls.
+ * Floods the target with the same body over keep-alive connections, which is the fastest way to send small calls.
  * @param {Attacker} target @param {string} path @param {Buffer} body
  */
 export function repeatCall(target, path, body) {

@@ -1,18 +1,19 @@
-// Globals that TypeScript does not know: a new function of JSON, and what the helpers put into a page's window.
+// Declares the globals that TypeScript has no types for: `JSON.rawJSON`, and the properties that the test helpers add
+// to a page's `window`.
 
 import type Axe from "axe-core";
 import type { Endpoint, EndpointEvent, EndpointOptions, ContactStatus } from "/client/index.js";
 import type { storesInPage } from "./stores.mjs";
 
-/** What an `EndpointPage` records about one agent. */
+/** The state that an `EndpointPage` records for one agent. */
 export type RecordedAgent = {
   endpoint: Endpoint;
   taken: { postId: string; isAcknowledged: boolean }[];
   standings: ContactStatus[];
   events: EndpointEvent[];
-  /** For each send: "under way", "sent" or the code of its error. */
+  /** The status of each send: "under way", "sent" or an error code. */
   sent: string[];
-  /** "closed" or the code of a failure. */
+  /** Why the endpoint closed: "closed" for a normal close, or an error code. `undefined` while it is open. */
   ended: string | undefined;
 };
 
@@ -24,7 +25,7 @@ declare global {
   interface Window {
     axe: typeof Axe;
 
-    // endpoints.mjs, by the name of an agent.
+    // Set by endpoints.mjs. The records are keyed by agent name.
     agents: Record<string, RecordedAgent>;
     commits: Record<string, number>;
     stops: Record<string, number>;
@@ -32,7 +33,7 @@ declare global {
     waiting: Record<string, ((conversations: []) => void)[]>;
     isLeft?: boolean;
 
-    // tabs.mjs and store_page.mjs
+    // Set by tabs.mjs and store_page.mjs.
     endpoint: Endpoint;
     texts: string[];
     outcomes: Promise<string[]>;

@@ -1,14 +1,14 @@
-// Posts of about 30 KB, each made to be slow for one of the rules for text, or for a browser's layout.
+// Adversarial posts of about 30 KB, each designed to be slow for one of the text rules or for the browser's layout.
 
 const BYTES = 30_000;
-/** Two Hebrew letters and a direction mark. */
+/** Two Hebrew letters followed by a right-to-left mark. */
 const MARKED = "\u05d0\u05d1\u200f";
 
 const sizeOf = (/** @type {unknown} */ value) => new TextEncoder().encode(JSON.stringify(value)).length;
 const repeatToSize = (/** @type {string} */ piece) => piece.repeat(BYTES / (sizeOf(piece) - 2));
 /** @template T @param {T} value @returns {T[]} */
 const fillArray = (value) => Array(Math.floor(BYTES / (sizeOf(value) + 1))).fill(value);
-/** Equal strings would be judged only once. */
+/** Returns `count` distinct strings, because results are cached and identical strings would be checked only once. */
 const numberedStrings = (/** @type {string} */ start, /** @type {number} */ count) =>
   Array.from({ length: count }, (_, at) => start + at);
 const text = (/** @type {string} */ text) => ({ type: "text", text });

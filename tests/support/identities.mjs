@@ -10,17 +10,18 @@ import { variableLength } from "./envelopes.mjs";
 import { encode } from "./wire.mjs";
 
 /**
- * A key or wallet that signs updates.
+ * A key or wallet that signs identity updates.
  * @typedef {object} Signer
- * @property {number} [kind] The kind of identifier. An installation has none.
- * @property {string} text Its name in a signed text.
- * @property {{ add: string[], revoke: string[] }} lines The words of the steps that add and revoke it.
+ * @property {number} [kind] The identifier kind. Not set for an installation.
+ * @property {string} text The signer's identifier as it appears in the signature text.
+ * @property {{ add: string[], revoke: string[] }} lines The signature text for adding and for revoking this signer.
  * @property {Fields} member
  * @property {(text: string) => Promise<Fields>} sign
  */
 /** @typedef {Signer & { seed: Uint8Array, key: Uint8Array }} Installation */
 /**
- * One action of an update: the words that its signers see, and the function that writes it with their signatures.
+ * One action of an identity update. `line` is its part of the signature text, and `write` builds the action with the
+ * required signatures.
  * @typedef {{ line: string[], write: (by: (signer: Signer) => Promise<Fields>) => Promise<Case> }} Step
  */
 
@@ -37,7 +38,7 @@ const utf8 = (text) => new TextEncoder().encode(text);
 const CONTEXT = utf8("IDENTITY UPDATE SIGNATURE");
 
 /**
- * An Ethereum account. `checksummed` is its address in mixed case, as people see it.
+ * Creates a random Ethereum account. `checksummed` is the mixed-case form of its address that users see.
  * @returns {Signer & { checksummed: string }}
  */
 export function account() {
@@ -56,7 +57,7 @@ export function account() {
 }
 
 /**
- * An installation: the key that also signs its key packages.
+ * Creates an installation with a random key, which signs both its identity updates and its key packages.
  * @returns {Installation}
  */
 export function installation() {
@@ -81,8 +82,8 @@ export function installation() {
 }
 
 /**
- * The same installation, signing with a random nonce. Ed25519 is deterministic only for honest signers: the owner of a
- * key can make any number of valid signatures of one text (RFC 8032, section 5.1.6).
+ * Returns a copy of an installation that signs with a random nonce. Ed25519 is deterministic only for honest signers:
+ * the owner of a key can produce any number of valid signatures for the same text (RFC 8032, section 5.1.6).
  * @param {Installation} own @returns {Installation}
  */
 export function withRandomNonce(own) {
@@ -104,7 +105,7 @@ export function withRandomNonce(own) {
 }
 
 /**
- * A passkey, as a browser's authenticator would sign with it.
+ * Creates a passkey that signs in the same way as a browser's authenticator.
  * @returns {Signer}
  */
 export function passkey() {
@@ -138,7 +139,7 @@ export function passkey() {
 }
 
 /**
- * A fake smart contract wallet that exists on no chain.
+ * Creates a fake smart contract wallet that is not deployed on any chain.
  * @returns {Signer}
  */
 export function wallet(chainId = 1) {
@@ -161,7 +162,7 @@ export function wallet(chainId = 1) {
 }
 
 /**
- * The id of the inbox that an account or passkey opens with a nonce.
+ * Derives the id of the inbox that an account or passkey creates with the given nonce.
  * @param {{ text: string }} owner
  */
 export function inboxId(owner, nonce = 0n) {
@@ -169,7 +170,7 @@ export function inboxId(owner, nonce = 0n) {
 }
 
 /**
- * The topic of an inbox: kind 2 and its id.
+ * Returns the topic for an inbox's identity updates, which is the kind byte 2 followed by the inbox id.
  * @param {string} inbox
  */
 export function identityTopic(inbox) {
@@ -177,14 +178,14 @@ export function identityTopic(inbox) {
 }
 
 /**
- * The topic of an installation's key packages: kind 3 and its key.
+ * Returns the topic for an installation's key packages, which is the kind byte 3 followed by the key.
  * @param {Uint8Array} key
  */
 export function keyPackageTopic(key) {
   return { topic: new Uint8Array([3, ...key]) };
 }
 
-// Steps of an update.
+// Builders for the steps of an identity update.
 
 /** @param {Signer} owner @returns {Step} */
 export const create = (owner, nonce = 0n) => ({
@@ -247,7 +248,8 @@ export const claim = (handle, member) => ({
 let lastMillisecond = 0;
 
 /**
- * Builds the envelope of an identity update. Each update in a process has a different second in its signed text.
+ * Builds the envelope of an identity update. Timestamps advance by at least one second per call, so no two updates in a
+ * process have the same signature text.
  * @param {string} inbox @param {Step[]} steps
  */
 export async function identityUpdate(inbox, steps) {
@@ -278,8 +280,8 @@ const u64 = (number) => [...new Uint8Array(new BigUint64Array([BigInt(number)]).
 const u16Vector = (list) => variableLength(list.flatMap(u16));
 
 /**
- * A serialized key package of an installation (RFC 9420, section 10), valid from `notBefore` until before `notAfter`,
- * both in seconds since 1970.
+ * Builds an envelope with an installation's serialized key package (RFC 9420, section 10). The package is valid from
+ * `notBefore` (inclusive) to `notAfter` (exclusive), both in seconds since the Unix epoch.
  * @param {Installation} installation @param {string} inbox
  * @param {{ notBefore?: number, notAfter?: number, damage?: boolean }} [options]
  */
@@ -305,10 +307,10 @@ export function keyPackage(installation, inbox, { notBefore, notAfter, damage = 
     ...u16Vector([0x000a, 0xff00]), // extensions
     ...u16Vector([]), // proposals
     ...u16Vector([1]), // credentials
-    1, // for a key package
+    1, // leaf node source: key package
     ...u64(notBefore ?? now - 3600),
     ...u64(notAfter ?? now + 3600),
-    ...variableLength([]), // extensions of the leaf
+    ...variableLength([]), // leaf node extensions
   ];
   const leaf = [...leafContent, ...signed("LeafNodeTBS", leafContent)];
   const content = [...u16(1), ...u16(1), ...variableLength(randomBytes(32)), ...leaf, ...variableLength([])];

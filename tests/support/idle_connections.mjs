@@ -7,9 +7,9 @@ import net from "node:net";
 const CONNECTING_MAX = 32;
 
 /**
- * Opens `count` connections from `address`, sends `bytes` on each, and keeps them until `signal` aborts. Resolves with
- * the counts, which a test can watch as `counts`: `admitted` connections are open, `refused` ones were reset,
- * and `expired` ones were closed after a timeout.
+ * Opens `count` connections from `address`, sends `bytes` on each, and keeps them open until `signal` aborts. Resolves
+ * with counters for the connections that are still open (`admitted`), were reset (`refused`) or were closed after a
+ * timeout (`expired`). A test can pass `target.counts` to read the counters in the meantime.
  * @param {Attacker} target @param {number} count @param {string} bytes
  */
 export async function holdConnections({ url, address, signal, counts = {} }, count, bytes) {

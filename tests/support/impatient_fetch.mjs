@@ -1,5 +1,5 @@
-// Node's `fetch` gives up after 300 seconds without headers or data. Importing this module lowers both limits to the
-// least that Node can measure, about a second, so that a test meets them at once.
+// Node's `fetch` times out after 300 seconds without headers or body data. Importing this module lowers both timeouts
+// to the shortest that Node can measure, about a second, so that a test can trigger them quickly.
 
 import assert from "node:assert/strict";
 import http from "node:http";
@@ -7,12 +7,14 @@ import { listen } from "./listen.mjs";
 
 const DISPATCHER = Symbol.for("undici.globalDispatcher.1");
 
-// The first call creates the dispatcher.
+// Node creates the global dispatcher on the first `fetch` call.
 await fetch("data:,");
 const Dispatcher = Reflect.get(globalThis, DISPATCHER).constructor;
 Reflect.set(globalThis, DISPATCHER, new Dispatcher({ headersTimeout: 1, bodyTimeout: 1 }));
 
-/** Resolves when the limit has passed twice. By then, it has ended every earlier request that it applies to. */
+/**
+ * Waits for two consecutive `fetch` timeouts. By then, every earlier request that is subject to the timeout has failed.
+ */
 export async function outlastFetch() {
   const silent = http.createServer();
   const url = await listen(silent);

@@ -8,7 +8,7 @@ import { makeInvitationSealer, publishAs } from "./private_topics.mjs";
 import { until } from "./until.mjs";
 
 /**
- * Waits until an agent reports a waiting invitation at `address`, and returns the event.
+ * Waits until an agent reports a pending invitation at `address`, and returns the event.
  * @param {EndpointPage} page @param {string} name @param {Address} address
  */
 export const waitForInvitation = (page, name, address) =>
@@ -20,8 +20,8 @@ export const waitForInvitation = (page, name, address) =>
   );
 
 /**
- * Sends a valid invitation and waits for its event. The victim, which must admit nobody, has then read all earlier
- * ones.
+ * Sends `victim` a valid invitation and waits for its event, which shows that the victim has processed all earlier
+ * invitations. The victim must not be set to accept invitations automatically.
  * @param {EndpointPage} page @param {Agent} signer @param {Member} victim @param {(Agent | Member)[]} [members]
  */
 export async function inviteAndWait(page, signer, victim, members = [signer, victim]) {
@@ -39,7 +39,7 @@ export async function inviteAndWait(page, signer, victim, members = [signer, vic
 }
 
 /**
- * Waits until an agent has at least `count` deliveries, and returns the standing of each sender.
+ * Waits until an agent has at least `count` deliveries, and returns the contact status of each delivery's sender.
  * @param {EndpointPage} page @param {string} name @param {number} count
  */
 export const waitForContactStatuses = (page, name, count) =>
@@ -61,7 +61,7 @@ export function countLookups({ page }) {
 }
 
 /**
- * The number of durable commits of an agent's store.
+ * Returns the number of durable commits that an agent's store has made.
  * @param {EndpointPage} page @param {string} name
  */
 export const commitCount = (page, name) => page.evaluate((of) => window.commits[of], name);

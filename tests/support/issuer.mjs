@@ -14,7 +14,7 @@ export const ALGORITHMS = ["RS256", "RS384", "RS512", "ES256", "ES384", "EdDSA"]
 export const now = () => Math.floor(Date.now() / 1000);
 
 /**
- * A key pair with a name.
+ * Generates a key pair with the key id `kid`, along with its public JWK.
  * @param {string} kid @param {string} algorithm
  */
 export async function keyPair(kid, algorithm) {
@@ -29,7 +29,7 @@ export async function keyPair(kid, algorithm) {
 }
 
 /**
- * A token of these claims, signed with `pair`.
+ * Returns a JWT with the given claims, signed with `pair`.
  * @param {KeyPair} pair @param {JWTPayload} claims
  */
 export function sign(pair, claims, header = {}) {
@@ -38,7 +38,7 @@ export function sign(pair, claims, header = {}) {
     .sign(pair.privateKey);
 }
 
-/** A key set over HTTP, on the loopback address. */
+/** An HTTP server that serves a JSON Web Key Set on the loopback address. */
 export class KeySetServer {
   #server = http.createServer((request, response) => {
     this.requests += 1;
@@ -48,7 +48,7 @@ export class KeySetServer {
   });
   /** The key set's URL. Its path must not appear in any log. */
   url = "";
-  /** How often the key set was asked for. */
+  /** The number of requests that the server has received. */
   requests = 0;
   /** @type {KeyPair[]} The keys that are served. */
   keys = [];

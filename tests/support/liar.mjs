@@ -1,8 +1,9 @@
-// A member who lies about what he announces, against real endpoints. Start at `Liar.announce`.
+// Simulates a malicious member that lies to real endpoints about the posts that it announces. Start reading at
+// `Liar.announce`.
 //
-// No endpoint lies, so he uses two. A copy of his store announces posts, over a network that spoils everything but
-// their notices. His real store knows nothing of these posts, and can later have any others certified, also under their
-// ids.
+// A single endpoint cannot be made to lie, so the liar uses two endpoints. The first runs on a copy of the liar's store
+// and announces posts over a network that corrupts everything except their notices. The second runs on the original
+// store, which has no record of those posts, so it can later get different posts certified, even under the same ids.
 
 /** @import { TestContext } from "node:test" */
 /** @import { Address, Content } from "@conclave/client" */
@@ -26,7 +27,11 @@ import { decode, encode } from "./wire.mjs";
 const PUBLISH_REQUEST = "xmtp.backend.v1.PublishRequest";
 const FRAME_HEADER_BYTES = 5;
 
-/** Only a notice wakes people (decision 0060). @param {Message} message */
+/**
+ * Returns whether a message is a post's notice, the only kind of message that triggers a push notification (decision
+ * 0060).
+ * @param {Message} message
+ */
 const isNotice = ({ senderHmac }) => Boolean(senderHmac?.length);
 
 /** @param {GroupMessage} envelope */
@@ -37,8 +42,8 @@ const waitUntilSettled = (endpoint) =>
   endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(DEFAULT_DEADLINE_MS) });
 
 /**
- * The network of a copy. It changes one bit of some published messages: the backend stores them, and no member can open
- * them.
+ * The network used by the endpoint that runs on the copied store. It flips one bit in selected published messages, so
+ * the backend stores them but no member can decrypt them.
  */
 class TamperingNetwork {
   #choose;
@@ -46,12 +51,12 @@ class TamperingNetwork {
   /** @type {Set<string>} */
   #notices = new Set();
 
-  /** @param {Choice} choose Returns the messages of a publish that are to be spoiled. */
+  /** @param {Choice} choose Selects which messages of a publish to corrupt. */
   constructor(choose) {
     this.#choose = choose;
   }
 
-  /** How many different notices the backend has stored. */
+  /** The number of distinct notices that the backend has stored. */
   get notices() {
     return this.#notices.size;
   }
@@ -77,7 +82,7 @@ class TamperingNetwork {
     body.set(encode(PUBLISH_REQUEST, request), FRAME_HEADER_BYTES);
     const response = await fetch(url, { ...init, body });
 
-    // An endpoint stops if a receipt has the hash of other bytes than it sent.
+    // Restore the original hashes, because an endpoint stops if a receipt does not match the bytes that it sent.
     const receipts = Buffer.from(await response.arrayBuffer());
     for (const [index, envelope] of envelopes.entries()) {
       const at = receipts.indexOf(hashOf(envelope));
@@ -89,13 +94,19 @@ class TamperingNetwork {
   }
 }
 
-/** The conversation must have a certified post before he lies in it. */
+/**
+ * A malicious member that announces posts and then withholds or replaces them. A conversation must already contain a
+ * certified post before the liar can act in it.
+ */
 export class Liar {
   #t;
   #options;
   #endpoint;
 
-  /** Opens him for one test, with the options of `Endpoint.open`. @param {TestContext} t @param {Options} options */
+  /**
+   * Opens a liar for the duration of one test. `options` are passed to `Endpoint.open`.
+   * @param {TestContext} t @param {Options} options
+   */
   static async open(t, options) {
     return new Liar(t, options, await Endpoint.open(options));
   }
@@ -108,14 +119,14 @@ export class Liar {
     t.after(() => this.#endpoint.close());
   }
 
-  /** His honest endpoint. `announce` and `proposeUnsigned` close it, and `certify` opens a new one. */
+  /** The liar's honest endpoint. `announce` and `proposeUnsigned` close it, and `certify` opens a new one. */
   get endpoint() {
     return this.#endpoint;
   }
 
   /**
-   * Makes a post that nobody learns of, so that another liar can name its `hash`. Pass the result to `announce` or
-   * `certify`.
+   * Creates a post without revealing it to any member, so that another liar can refer to its `hash`. Pass the result to
+   * `announce` or `certify`.
    * @param {Address} address @param {Content} content
    */
   async prepare(address, content) {
@@ -124,7 +135,7 @@ export class Liar {
   }
 
   /**
-   * Announces posts, proposes none, and goes away. Returns each post's `content`, `postId` and `hash`.
+   * Announces posts without proposing them, and then goes offline. Returns each post's `content`, `postId` and `hash`.
    * @param {Address} address @param {(string | Content | Post)[]} contents
    */
   announce(address, contents) {
@@ -133,15 +144,15 @@ export class Liar {
   }
 
   /**
-   * Announces and proposes a post, never signs it, and goes away for good. The others lock it, so they can certify
-   * nothing more.
+   * Announces and proposes a post, and then goes offline permanently without signing it. The other members lock on the
+   * proposal, so they cannot certify any further posts.
    * @param {Address} address @param {string | Content} content
    */
   async proposeUnsigned(address, content) {
     let hasProposed = false;
     const untilProposal = new TamperingNetwork((messages) => {
       if (hasProposed) return messages;
-      // A proposal leaves in the same publish as its notice.
+      // A proposal is sent in the same publish as its notice.
       hasProposed = messages.some(isNotice);
       return [];
     });
@@ -150,14 +161,15 @@ export class Liar {
   }
 
   /**
-   * Comes back, and proposes these posts in this order. Pass what `announce` returned to keep his word,
-   * `{ ...post, content }` to replace a text, and `{ content }` for a post that he had not announced. It does not wait
-   * for the other members, who must be online to certify.
+   * Brings the liar back online and proposes `posts` in order. Pass a result of `announce` to propose the post as
+   * announced, `{ ...post, content }` to replace its content, or `{ content }` for a post that was not announced. This
+   * does not wait for the other members, who must be online for the posts to be certified.
    * @param {Address} address @param {Post[]} posts
    */
   async certify(address, posts) {
     await this.#endpoint.close();
-    // He stores them offline. Otherwise they would wait for the replies that he reads first.
+    // Block reads until the posts are stored. Otherwise, the endpoint would read the other members' replies first and
+    // queue its own posts behind them.
     const online = Promise.withResolvers();
     /** @type {Fetch} */
     const held = async (url, init) => {
@@ -170,8 +182,11 @@ export class Liar {
   }
 
   /**
-   * A send draws its post's id before it awaits anything. @param {Endpoint} endpoint @param {Address} address @param
-   * {Post} post
+   * Stores a post for sending. To force a given `postId`, this briefly mocks `crypto.getRandomValues`, which works
+   * because `send` generates the id before its first `await`.
+   * @param {Endpoint} endpoint
+   * @param {Address} address
+   * @param {Post} post
    */
   async #store(endpoint, address, { content, postId }) {
     const id = postId && Buffer.from(postId.slice("pst_".length), "base64url");
@@ -193,14 +208,14 @@ export class Liar {
       posts.push(await this.#store(copy, address, post));
     }
     await until("the liar's notices to leave", () => network.notices >= posts.length);
-    // A copy that is online would wait for its spoiled messages before it closes.
+    // Cut the network first, because an online endpoint would wait for its corrupted messages before closing.
     network.cut();
     return posts;
   }
 
   async #copyStore() {
-    // The copy can finish no post, so he first finishes those that he has begun.
-    // Expected: `closed`, if he is away already.
+    // Finish any pending posts first, because the copy cannot complete them. A `closed` error is expected here if the
+    // liar is already offline.
     await waitUntilSettled(this.#endpoint).catch(() => undefined);
     await this.#endpoint.close();
     const path = `${this.#options.store}.${randomUUID().slice(0, 8)}`;

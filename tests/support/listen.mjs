@@ -1,4 +1,4 @@
-// Starts the servers that tests need beside a deployment.
+// A helper for starting the auxiliary servers that tests run alongside a deployment.
 
 /** @import { AddressInfo, Server } from "node:net" */
 import { once } from "node:events";

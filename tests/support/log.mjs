@@ -1,10 +1,10 @@
-// A logger that keeps its lines, and checks on them.
+// A logger that records its lines, and helpers for inspecting them.
 
 import assert from "node:assert/strict";
 import { until } from "./until.mjs";
 
 export class RecordingLogger {
-  /** Each begins with its level. @type {string[]} */
+  /** The recorded lines, each prefixed with its log level. @type {string[]} */
   lines = [];
 
   debug = this.#method("debug");
@@ -18,7 +18,7 @@ export class RecordingLogger {
   }
 
   /**
-   * Waits for a line, and returns its match.
+   * Waits for a log line that matches `pattern`, and returns the match.
    * @param {RegExp} pattern
    */
   line(pattern) {
@@ -31,7 +31,7 @@ export class RecordingLogger {
 }
 
 /**
- * The distinct messages of the lines that name `id`, in the order of their first line.
+ * Returns the distinct messages of the log lines that contain `id`, in order of first appearance.
  * @param {string[]} lines @param {string} id
  */
 export function messagesAbout(lines, id) {

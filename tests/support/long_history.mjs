@@ -1,6 +1,6 @@
-// Writes long certified histories straight into a store. Sending ten thousand posts would take a quarter of an hour. So
-// two posts of each conversation are really sent, and the others are copies of the second, with new ids and real
-// signatures. Start at `writeLongHistory`.
+// Writes long certified histories directly into a store, because sending ten thousand posts would take 15 minutes. Only
+// two posts per conversation are actually sent. The rest are copies of the second post, with new ids and valid
+// signatures. Start reading at `writeLongHistory`.
 
 /** @import { KeyObject } from "node:crypto" */
 /** @import { Page } from "playwright-core" */
@@ -8,18 +8,18 @@ import { createHash, createPrivateKey, randomBytes, sign } from "node:crypto";
 
 /** @typedef {{ payload: string, signatures: { protected: string }[] }} SignedMessage */
 /**
- * @typedef {{ conversation_id: string, head_record_hash: string, head_ordinal: number }} State The row has more fields,
- *   which stay.
+ * The fields of a conversation's state row that this module uses. The row's other fields are preserved.
+ * @typedef {{ conversation_id: string, head_record_hash: string, head_ordinal: number }} State
  */
 
-/** The text of every post: 100 bytes. */
+/** The 100-byte text that every generated post contains. */
 export const POST_TEXT = "A post of ordinary length, as people write them. ".repeat(3).slice(0, 100);
 
-/** The first post has another form, so it cannot be copied. */
+/** The number of posts that are actually sent. The first post has a different structure, so it cannot be copied. */
 const POSTS_SENT = 2;
 const POSTS_A_TRANSACTION = 500;
 
-// `store/rows/certified_record.rs` has the layout of a row.
+// Byte offsets within a row. The layout is defined in `store/rows/certified_record.rs`.
 const TOKEN_AT = 65;
 const POST_ID_AT = 111;
 const SIGNATURES_FROM_END = [260, 195, 129, 64];
@@ -41,7 +41,7 @@ const digest = (artifact, ...parts) =>
 const hash = (prefix, artifact, value) => prefix + encode(digest(artifact, json(value)));
 
 /**
- * Returns a function that signs a member's statement again, with other `fields`.
+ * Returns a function that re-signs a member's statement with the given `fields` replaced.
  * @param {SignedMessage} message @param {Map<string, KeyObject>} keys
  */
 function makeSigner({ payload, signatures: [header] }, keys) {
@@ -60,8 +60,8 @@ function makeSigner({ payload, signatures: [header] }, keys) {
 }
 
 /**
- * Returns a function that makes a conversation's next row, and moves the head of `state` to it. `last` is the exported
- * line of `lastRow`. Spreading keeps the order of members, so the JSON stays canonical.
+ * Returns a function that builds a conversation's next row and advances the head in `state` to it. `last` is the export
+ * line that corresponds to `lastRow`. Object spread preserves key order, so the JSON stays canonical.
  * @param {{ last: string, lastRow: string, state: State }} conversation @param {Map<string, KeyObject>} keys
  */
 function makeRowBuilder({ last, lastRow, state }, keys) {
@@ -92,7 +92,8 @@ function makeRowBuilder({ last, lastRow, state }, keys) {
 }
 
 /**
- * Runs in a page. Reads the agents' keys, and the end of the conversations `ids` in the store `reader`.
+ * Reads each agent's key from its own store. Also reads the state and last row of each conversation in `ids` from the
+ * store named `reader`. Runs in a page.
  * @param {{ reader: string, writers: string[], ids: string[] }} options
  */
 async function readStores({ reader, writers, ids }) {
@@ -127,7 +128,7 @@ async function readStores({ reader, writers, ids }) {
 }
 
 /**
- * Runs in a page. Appends `rows` to a conversation of the store `reader`. The last of them is the head of `state`.
+ * Appends `rows` to a conversation in the store `reader`. The last row must be the head of `state`. Runs in a page.
  * @param {{ reader: string, rows: string[], state: State, deliveries: object }} options
  */
 const appendRows = ({ reader, rows, state, deliveries }) =>
@@ -152,8 +153,8 @@ const appendRows = ({ reader, rows, state, deliveries }) =>
   });
 
 /**
- * Runs in a page. New agents send the first posts of each conversation, and the reader reads them. Returns the exported
- * line of each conversation's last post.
+ * Creates the agents, has each writer send its first posts to the reader, and acknowledges them. Returns the export
+ * line of each conversation's last post. Runs in a page.
  * @param {{ url: string, reader: string, writers: string[], texts: string[] }} options
  */
 async function startConversations({ url, reader, writers, texts }) {
@@ -164,7 +165,7 @@ async function startConversations({ url, reader, writers, texts }) {
 
   /** @param {string} writer */
   async function write(writer) {
-    // A worker for each would compile the module again.
+    // Run the writers without workers, because each worker would compile the wasm module again.
     const author = await Endpoint.open({ url, name: writer, storageName: writer, worker: false });
     await endpoint.accept(author.address);
     for (const text of texts)
@@ -190,9 +191,11 @@ async function startConversations({ url, reader, writers, texts }) {
 }
 
 /**
- * Gives a new agent a store of its name, with `conversations` conversations of two. Each has `posts` acknowledged posts
- * of the other member, at least two. Returns their addresses. The writers' stores lack the copies, so those agents must
- * not be opened again. The origin of `page` must serve the client under `/client/`.
+ * Creates the agent `reader`, with a store of the same name that contains `conversations` two-member conversations, and
+ * returns their addresses. Each conversation has `posts` acknowledged posts (at least two) from the other member.
+ *
+ * The copied posts are missing from the writers' stores, so those agents must not be opened again. The origin of `page`
+ * must serve the client under `/client/`.
  * @param {Page} page @param {string} reader @param {number} posts
  */
 export async function writeLongHistory(
@@ -211,7 +214,8 @@ export async function writeLongHistory(
     createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, decode(seed)]), format: "der", type: "pkcs8" });
   const keys = new Map(agents.map(({ id, seed }) => [id, keyOf(seed)]));
   for (const [index, { state, lastRow }] of ends.entries()) {
-    // Node signs several times as fast as a page, where each digest and signature waits for another thread.
+    // Sign in Node, which is several times faster than a page, where each digest and signature waits for another
+    // thread.
     const nextRow = makeRowBuilder({ last: lastLines[index], lastRow, state }, keys);
     for (let left = posts - POSTS_SENT; left > 0; left -= POSTS_A_TRANSACTION) {
       const rows = Array.from({ length: Math.min(left, POSTS_A_TRANSACTION) }, () => nextRow(deliveries.next++));

@@ -23,7 +23,6 @@ export const RUNTIMES = {
 /** The script of `conclave-agent`. `cargo xtask build agent` builds it. */
 export const AGENT = path.join(root, "target/agent-package/dist/main.js");
 
-/** A child process and its output. */
 export class Child {
   /** @type {string[]} */
   lines = [];
@@ -35,12 +34,12 @@ export class Child {
     this.process.stdin.on("error", () => undefined);
     this.process.stderr.on("data", (chunk) => (this.stderr += chunk));
     this.output = createInterface({ input: this.process.stdout }).on("line", (line) => this.lines.push(line));
-    /** Resolves with the exit status. */
+    /** Resolves with the exit status when the process has exited. */
     this.ended = once(this.process, "close").then(([status]) => status);
   }
 
   /**
-   * Waits for a line of output.
+   * Waits for a line of stdout that matches `pattern`, and returns it.
    * @param {RegExp} pattern
    */
   line(pattern) {
@@ -64,7 +63,7 @@ export class Member extends Child {
   /** @param {string[]} command @param {SpawnOptionsWithoutStdio} options */
   constructor(command, options) {
     super(command, options);
-    /** Resolves with the milliseconds that opening took. */
+    /** Resolves once the endpoint is open, with the time that opening took in milliseconds. */
     this.opened = this.#response();
     this.output.on("line", (line) => {
       const { id, result, error } = JSON.parse(line);
@@ -74,7 +73,7 @@ export class Member extends Child {
   }
 
   /**
-   * Runs `work(endpoint, argument, theClientPackage)` in the process.
+   * Runs `work(endpoint, argument, theClientPackage)` in the child process, and resolves with its result.
    * @template A @param {(endpoint: Endpoint, argument: A, theClientPackage: typeof client) => unknown} work
    * @param {A} [argument]
    */
@@ -83,7 +82,7 @@ export class Member extends Child {
     return this.#response();
   }
 
-  /** Closes the endpoint. The process must then end by itself. */
+  /** Closes the endpoint, and waits for the process to exit on its own. */
   close() {
     this.process.stdin.end();
     return this.ended;
@@ -98,7 +97,10 @@ export class Member extends Child {
   }
 }
 
-/** A deployment, and a user's project with the packed client. Stores go to a state folder inside the project. */
+/**
+ * A test fixture with a deployment and a user's project that has the packed client installed. Stores are kept in a
+ * state folder inside the project.
+ */
 export class Machine {
   /** @type {Child[]} */
   #children = [];
@@ -108,8 +110,7 @@ export class Machine {
   #runtime;
 
   /**
-   * @param {string[]} [runtime] The default for every member. Benchmarks give one, to measure the client as it is
-   *   installed.
+   * @param {string[]} [runtime] The default runtime for members. Benchmarks set it to measure the client as installed.
    */
   constructor(runtime) {
     this.#runtime = runtime;
@@ -154,8 +155,9 @@ export class Machine {
   }
 
   /**
-   * Starts a process that opens an agent. With one of `RUNTIMES`, it loads the client's scripts as they are installed.
-   * Without, Node loads them as one bundle, which saves a quarter of a short member's time.
+   * Starts a process that opens an agent. If `runtime` is one of `RUNTIMES`, the process loads the client's scripts as
+   * installed. Otherwise, Node loads them as a single bundle, which cuts the run time of a short-lived member by a
+   * quarter.
    * @param {string} name @param {string[]} [runtime]
    */
   startMember(name, options = {}, runtime = this.#runtime) {
@@ -166,7 +168,7 @@ export class Machine {
 
   #bundleMember() {
     if (this.#bundledMember) return this.#bundledMember;
-    // Beside the wasm module, where the client looks first.
+    // Write the bundle next to the wasm module, because the client looks for the module there first.
     const file = this.file("node_modules/@conclave/client/dist/member.js");
     const flags = ["--bundle", "--format=esm", "--platform=node", "--log-level=error", `--outfile=${file}`];
     execFileSync(tool("esbuild"), ["member.mjs", ...flags], { cwd: this.#folder });
@@ -174,7 +176,7 @@ export class Machine {
   }
 
   /**
-   * Like `startMember`, and waits until the agent is open.
+   * Like `startMember`, but also waits until the agent is open.
    * @param {Parameters<Machine["startMember"]>} args
    */
   async member(...args) {
@@ -184,7 +186,7 @@ export class Machine {
   }
 
   /**
-   * Starts `conclave-agent --json` as an agent.
+   * Starts `conclave-agent --json` as the agent `name`.
    * @param {string} name @param {string[]} args @param {NodeJS.ProcessEnv} [env]
    */
   startCommand(name, args, env) {
@@ -192,7 +194,8 @@ export class Machine {
   }
 
   /**
-   * Runs such a command to its end. Returns what it printed, with its exit status as `exit`.
+   * Runs a `conclave-agent` command to completion. Returns its parsed JSON output, with the exit status added as
+   * `exit`.
    * @param {string} name @param {...string} args
    */
   async command(name, ...args) {
@@ -202,7 +205,7 @@ export class Machine {
   }
 }
 
-// Functions for `Member.run`.
+// Functions to pass to `Member.run`.
 
 /** @param {Endpoint} endpoint @param {[Address, string]} post */
 export const send = (endpoint, [to, text]) => endpoint.send(to, text);

@@ -13,7 +13,8 @@ export const REVISIONS = {
 };
 
 /**
- * Starts the server for the duration of a test. `call` returns a tool's result, and throws its error.
+ * Starts an MCP server for the duration of a test and connects a client to it. The returned `call` function invokes a
+ * tool, and returns its result or throws its error.
  * @param {TestContext} t @param {StdioServerParameters} server @param {ClientOptions} options
  */
 export async function connect(t, server, options) {

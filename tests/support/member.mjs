@@ -1,5 +1,5 @@
-// An endpoint in a process of its own, in any runtime; `Member` in machine.mjs drives it. Each input line is a function
-// to run. The argument is the options of `Endpoint.open`.
+// Runs an endpoint in its own process, in any runtime, controlled by `Member` in machine.mjs. Each line on stdin
+// contains a function to run. The command-line argument contains the options for `Endpoint.open` as JSON.
 
 import process from "node:process";
 import { createInterface } from "node:readline";

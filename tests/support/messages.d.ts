@@ -1,12 +1,12 @@
-// Types for the protobuf messages that the helpers build and read. wire.mjs loads their descriptions at run time, so
-// nothing generates these. Add a field here when a helper needs it.
+// Types for the protobuf messages that the helpers build and read. They are written by hand, because wire.mjs loads the
+// descriptors at run time. Add a field here when a helper needs it.
 
 import type { CallOptions } from "@connectrpc/connect";
 
-/** The fields of a message, as `encode` and the clients take them. */
+/** The fields of a message, in the form that `encode` and the service clients accept. */
 export type Fields = Record<string, unknown>;
 
-/** The chosen member of a `oneof`. */
+/** The selected case of a protobuf `oneof`. */
 export type Case<Name extends string = string, Value = Fields> = { case: Name; value: Value };
 
 export type Topic = { topic: Uint8Array };

@@ -1,6 +1,6 @@
-// The client of an invented next release, which migrates the stores of this one. `cargo xtask build store-suite` builds
-// its wasm module, with the migration in `NEXT_LAYOUTS`. Everything else is a copy of the package, so no shipped code
-// has a switch for tests.
+// Builds the client of a simulated next release, which migrates the stores written by the current one.
+// `cargo xtask build store-suite` builds its wasm module, which includes the migration in `NEXT_LAYOUTS`. Everything
+// else is copied from the package, so the shipped code needs no test-only switch.
 
 /** @import { Page } from "playwright-core" */
 import fs from "node:fs";
@@ -15,11 +15,11 @@ const REPLACED = {
   [MODULE]: path.join(TARGET, "store-suite/index_bg.wasm"),
 };
 
-/** It fails for a value that is no text, so also for one that it has migrated before. */
+/** The source of a test migration. It throws on any value that is not a string, so migrating a value twice fails. */
 const VALUE_MIGRATION = `{ prefix: "drafts/", writesFor: (key, text) => [[key, { words: text.split(" ") }]] }`;
 
 /**
- * Makes `/client/index.js` the next release in a page that has not imported it yet.
+ * Makes `/client/index.js` load the simulated next release. The page must not have imported the client yet.
  * @param {Page} page
  */
 export async function loadNextRelease(page) {
@@ -37,14 +37,14 @@ export async function loadNextRelease(page) {
 }
 
 /**
- * Writes the next release's package to `folder`. It also migrates the values.
+ * Writes the package of the simulated next release to `folder`. This package also migrates the key-value data.
  * @param {string} folder
  */
 export function writeNextRelease(folder) {
   fs.cpSync(path.join(TARGET, "client-package"), folder, { recursive: true });
   /** @param {string} name */
   const inDist = (name) => path.join(folder, "dist", name);
-  // A release build is minified, so the module reaches its list by the exported name.
+  // A release build is minified, so the appended code imports the migration list by its exported name.
   fs.appendFileSync(
     inDist("rules/key_value_migrations.js"),
     `\nimport { VALUE_MIGRATIONS as released } from "./key_value_migrations.js";
@@ -52,7 +52,7 @@ export function writeNextRelease(folder) {
   );
   fs.copyFileSync(REPLACED[MODULE], inDist(MODULE));
   fs.copyFileSync(REPLACED[GLUE], inDist("suite.js"));
-  // Unlike the package, it has one instance for all openings.
+  // Unlike the real package's glue code, this version shares one wasm instance between all open endpoints.
   fs.writeFileSync(
     inDist(GLUE),
     `import * as suite from "./suite.js";

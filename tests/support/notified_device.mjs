@@ -1,6 +1,6 @@
 // @ts-nocheck
-// A browser profile whose service worker gets pushes. Chromium cannot reach its push service here. So the page
-// subscribes at a local one, and DevTools delivers its payloads.
+// A browser profile whose service worker receives push messages. Chromium cannot reach its real push service in tests,
+// so the page subscribes to a local one and the payloads are delivered through DevTools.
 
 import { chromium } from "playwright-core";
 import { LAUNCH_OPTIONS } from "./browser.mjs";
@@ -23,13 +23,13 @@ export class NotifiedDevice {
   #devtools;
   #registrationId;
   #worker;
-  /** How many of the subscription's payloads came before `goAway`. They are never delivered. */
+  /** The number of push payloads that arrived before `goAway` was called. They are never delivered. */
   #skipped = 0;
   #delivered = 0;
 
   /**
-   * Neither a private profile nor the headless shell has notifications. So this is a browser of its own, with its
-   * profile in `folder`.
+   * Launches a separate browser with a persistent profile in `folder`, because neither private profiles nor the
+   * headless shell support notifications.
    */
   static async launch(folder, origin, pushService) {
     const options = { ...LAUNCH_OPTIONS, baseURL: origin, permissions: ["notifications"] };
@@ -72,11 +72,11 @@ export class NotifiedDevice {
     await page.close();
     [this.#worker] = this.context.serviceWorkers();
     await this.#worker.evaluate((endpoint) => {
-      // The init script does not reach the worker. Without a subscription, each push would try the real service for up
-      // to 20 seconds.
+      // Stub the subscription here too, because the init script does not run in the service worker. Without a
+      // subscription, each push would try to contact the real push service for up to 20 seconds.
       PushManager.prototype.getSubscription = async () => ({ endpoint });
-      // Chromium forgets a notification that is listed while it is being shown. So `pushUntil` looks only when every
-      // push has ended.
+      // Chromium drops a notification if notifications are listed while it is being shown. Count the finished push
+      // events, so that `pushUntil` can wait for all of them before listing.
       const { waitUntil } = ExtendableEvent.prototype;
       self.endedPushes = 0;
       PushEvent.prototype.waitUntil = function (work) {
@@ -89,8 +89,8 @@ export class NotifiedDevice {
   }
 
   /**
-   * Delivers the pushes until `find` returns something for the shown notifications, each a `text` and its `link`.
-   * Resolves with that.
+   * Delivers push messages until `find` returns a truthy value, and resolves with that value. `find` receives the
+   * displayed notifications, each as `{ text, link }`.
    */
   pushUntil(what, find) {
     const probe = async () => {

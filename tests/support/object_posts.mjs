@@ -1,11 +1,15 @@
-// Talks to the agents of `agent_objects/worker.js`, which answer each text with "re: " and the text.
+// Helpers for messaging the agents in `agent_objects/worker.js`, which reply to each text with "re: " followed by the
+// text.
 
 import { contentText } from "../../target/client-package/dist/node.js";
 import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 /** @typedef {import("../../target/client-package/dist/node.js").Endpoint} Endpoint */
 
-/** The certified texts of the conversation with an agent. @param {Endpoint} endpoint @param {string} name */
+/**
+ * Returns the texts of the certified posts in the conversation with the agent `name`.
+ * @param {Endpoint} endpoint @param {string} name
+ */
 export const texts = (endpoint, name) =>
   Array.fromAsync(endpoint.history(`agent:${name}`), ({ content }) => contentText(content));
 

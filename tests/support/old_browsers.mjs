@@ -1,4 +1,4 @@
-// Finds out from MDN's data what the oldest supported browsers lack.
+// Uses MDN's compatibility data to determine which features the oldest supported browsers lack.
 
 /** @import { BrowserName, Identifier } from "@mdn/browser-compat-data" */
 import data from "@mdn/browser-compat-data" with { type: "json" };
@@ -6,13 +6,13 @@ import { oldestVersion } from "./readme.mjs";
 
 export { data };
 
-/** Pairs of name and version, such as `["safari", "16.4"]`. */
+/** The oldest supported browsers as `[name, version]` pairs, such as `["safari", "16.4"]`. */
 export const BROWSERS = ["Chrome", "Firefox", "Safari"].map(
   (name) => /** @type {[BrowserName, string]} */ ([name.toLowerCase(), oldestVersion(name)]),
 );
 
 /**
- * Whether each of the oldest browsers has a feature of MDN's data, without a flag or a prefix.
+ * Returns whether all of the oldest supported browsers implement `feature` without a flag or a prefix.
  * @param {Identifier} feature
  */
 export function isSupportedEverywhere(feature) {
@@ -30,7 +30,10 @@ export function isSupportedEverywhere(feature) {
   );
 }
 
-/** The globals `[name]` and members `[name, member]` that one of the oldest browsers lacks. */
+/**
+ * Returns the APIs that at least one of the oldest supported browsers lacks, as `[name]` for a global and
+ * `[name, member]` for a member.
+ */
 export function newerApis() {
   /** @type {Record<string, Identifier>} */
   const features = { ...data.api, ...data.javascript.builtins };
@@ -43,7 +46,7 @@ export function newerApis() {
 }
 
 /**
- * Runs in a page and deletes the result of `newerApis`.
+ * Deletes the APIs listed by `newerApis`, to simulate an old browser. Runs in a page.
  * @param {string[][]} apis
  */
 export function removeApis(apis) {

@@ -1,4 +1,4 @@
-// Runs the operator's command line against a test deployment.
+// Runs the operator CLI (`conclave operate`) against a test deployment.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -6,14 +6,15 @@ import { fileURLToPath } from "node:url";
 
 const script = fileURLToPath(new URL("../../apps/cli/conclave.mjs", import.meta.url));
 
-/** The variable that enables the operator's commands. */
+/** The environment variable that enables operator commands on a deployment. */
 export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-bytes-and-more" };
 
-/** The options of an RPC that only the operator may call. */
+/** Call options that authenticate an RPC as the operator. */
 export const AS_OPERATOR = { headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` } };
 
 /**
- * Runs the command line, and resolves to its exit code and output. `signal` ends the process.
+ * Runs `conclave operate` with the arguments `words`, and resolves to its exit code and output. Aborting `signal` kills
+ * the process.
  * @param {string} url @param {string[]} words @param {object} [variables] @param {AbortSignal} [signal]
  * @returns {Promise<{ code: unknown, stdout: string, stderr: string }>}
  */
@@ -27,7 +28,7 @@ export function runOperator(url, words, variables = {}, signal) {
 }
 
 /**
- * Runs a command that must succeed, and returns its result.
+ * Runs an operator command, asserts that it succeeds, and returns its parsed JSON output.
  * @param {string} url @param {...string} words
  */
 export async function operate(url, ...words) {
@@ -37,7 +38,8 @@ export async function operate(url, ...words) {
 }
 
 /**
- * Posts one request of a command, which must succeed, and returns the answer. Starts no process, so it suits polling.
+ * Sends an operator command as a single HTTP request, asserts that it succeeds, and returns the parsed response. It
+ * does not spawn a process, so it is cheap enough for polling.
  * @param {string} url @param {string} command @param {object} [body]
  */
 export async function postCommand(url, command, body) {
@@ -51,7 +53,7 @@ export async function postCommand(url, command, body) {
 }
 
 /**
- * Returns the entry of shard 0 in `status`.
+ * Returns shard 0's entry in the output of the `status` command.
  * @param {string} url
  */
 export async function shardReport(url) {

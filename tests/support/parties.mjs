@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Programs and users' devices in the test's own process. Every one reaches the deployment over a delayed link.
+// Opens agents and user devices in the test process. They all connect to the deployment over a link with added latency.
 
 import { after, before } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
@@ -7,7 +7,10 @@ import { DELAYED_LINK } from "./deployment.mjs";
 import { Machine } from "./machine.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "./users.mjs";
 
-/** Starts a deployment for the calling file. Each endpoint has a store of its name, and is closed after its test. */
+/**
+ * Starts a deployment for the calling test file, and returns helpers that open endpoints on it. Each endpoint uses a
+ * store file named after it, and is closed when its test ends.
+ */
 export function setUpParties() {
   const machine = new Machine();
   before(() =>

@@ -1,6 +1,6 @@
-// Prose with invisible characters, for the rule's own test and for the comparison of the two checkers.
+// Sample texts with invisible characters, shared by the tests of hidden-text marking and of export reports.
 
-/** Each text with what a reader is shown of it. */
+/** Texts with harmless invisible characters, each paired with the text that is displayed to the reader. */
 export const PASTED = [
   ["Auftrags\xadbestätigung", "Auftragsbestätigung"],
   [
@@ -15,7 +15,7 @@ export const PASTED = [
   ["Lie\xadfe\xadrung 👩🏽‍💻 4\u202f800\xa0€", "Lieferung 👩🏽‍💻 4\u202f800\xa0€"],
 ];
 
-/** Texts in which such characters can change the meaning, or carry another text. */
+/** Texts in which invisible characters could change the meaning or conceal another message. */
 export const SMUGGLED = [
   "Pay 10\xad00",
   "Pay \xadforty",

@@ -1,5 +1,5 @@
-// A second implementation of private topics and invitations (docs/decisions/0023), which shares no code with the
-// engine. An agent here is what `registerAgent` returns.
+// An independent implementation of private topics and invitations (docs/decisions/0023), which shares no code with the
+// engine. In this file, an agent is the object that `registerAgent` returns.
 
 /** @import { Agent, Card } from "./agents.mjs" */
 /** @import { Envelope } from "./messages.js" */
@@ -12,8 +12,8 @@ import { groupTopic, privateMessage } from "./envelopes.mjs";
 /** @typedef {{ name: string, idBytes: Uint8Array, key: Uint8Array, card: Card }} Member The public data of an agent. */
 /** @typedef {Pick<Member, "idBytes" | "card">} Named An `Agent` or a `Member`. */
 /**
- * @typedef {{ signer: Agent, sender?: Named, members?: Named[], secret?: Uint8Array }} Invitation `signer` claims to be
- *   `sender`.
+ * @typedef {{ signer: Agent, sender?: Named, members?: Named[], secret?: Uint8Array }} Invitation An invitation that is
+ *   signed by `signer` and claims to come from `sender`.
  */
 /** @typedef {string | Uint8Array | number[]} Part */
 
@@ -41,7 +41,7 @@ export const sha256 = (...parts) =>
     .digest();
 
 /**
- * The public data of an agent, from its card.
+ * Extracts an agent's public data from its agent card.
  * @param {Card} card @returns {Member}
  */
 export function memberFromCard(card) {
@@ -55,7 +55,7 @@ export function memberFromCard(card) {
 }
 
 /**
- * Asks the Registry for the public data of a name.
+ * Looks up `name` in the Registry, and returns that agent's public data.
  * @param {string} url @param {string} name
  */
 export async function lookUp(url, name) {
@@ -64,7 +64,7 @@ export async function lookUp(url, name) {
 }
 
 /**
- * Sorts members as a membership does.
+ * Returns `members` sorted by agent id, which is the order used in a conversation's membership.
  * @param {Named[]} members
  */
 export const sortMembers = (members) => members.toSorted((one, other) => Buffer.compare(one.idBytes, other.idBytes));
@@ -82,7 +82,7 @@ export function conversationId(members) {
 export const agentSeed = (agent) => Buffer.from(agent.privateKey.export({ format: "jwk" }).d ?? "", "base64url");
 
 /**
- * The secret of a conversation, if `seed` and `otherKey` belong to its first two members.
+ * Derives a conversation's secret. `seed` and `otherKey` must belong to the conversation's first two members.
  * @param {Uint8Array} seed @param {Uint8Array} otherKey @param {Uint8Array} id
  */
 export function deriveSecret(seed, otherKey, id) {
@@ -102,7 +102,7 @@ function encrypt(key, nonce, associated, content) {
   return concatBytes(cipher.update(padded), cipher.final(), cipher.getAuthTag());
 }
 
-/** The members that hold the next layer of a message, outermost first. */
+/** The JSON fields that contain each nested layer of a message, outermost first. */
 const LAYERS = ["payload", "body", "ciphertext"];
 
 const MESSAGES = 0x06;
@@ -110,7 +110,8 @@ const NO_HINT = 0x00;
 const PACKED = 0x80;
 
 /**
- * The first message in an envelope's content. It must be packed, as the proposal of a first post is.
+ * Decodes the first message in an envelope's content. Throws unless the message is in packed form, as the proposal of a
+ * conversation's first post is.
  * @param {Buffer} content
  */
 export function firstMessage(content) {
@@ -121,7 +122,8 @@ export function firstMessage(content) {
 }
 
 /**
- * Rebuilds a packed message (decision 0032). Each layer has one empty member, which takes the next layer as base64url.
+ * Restores the JSON form of a packed message (decision 0032). Each layer has one empty field, which is filled with the
+ * next layer encoded as base64url.
  * @param {Buffer} packed @param {string[]} layers @returns {Buffer}
  */
 function unpack(packed, [member, ...inner]) {
@@ -136,7 +138,7 @@ function unpack(packed, [member, ...inner]) {
 }
 
 /**
- * The topic that follows from a secret, and functions that seal and open its frames.
+ * Derives a conversation's topic from its secret, and returns it with functions that encrypt and decrypt its frames.
  * @param {Uint8Array} secret @param {Uint8Array} id
  */
 export function topicKeys(secret, id) {
@@ -171,7 +173,7 @@ export function topicKeys(secret, id) {
 }
 
 /**
- * The keys of the direct conversation between an agent and another member.
+ * Returns the topic keys of the direct conversation between `agent` and `other`.
  * @param {Agent} agent @param {Member} other
  */
 export function directKeys(agent, other) {
@@ -180,8 +182,8 @@ export function directKeys(agent, other) {
 }
 
 /**
- * Returns a function that seals invitations to `receiver`. It reuses one key agreement, as an attacker in a hurry
- * would.
+ * Returns a function that encrypts invitations to `receiver`. It reuses a single key agreement for all of them, as an
+ * attacker would to save time.
  * @param {Member} receiver @returns {(invitation: Invitation) => Envelope}
  */
 export function makeInvitationSealer(receiver) {
@@ -206,7 +208,7 @@ export function makeInvitationSealer(receiver) {
 }
 
 /**
- * Publishes any number of envelopes in order, with an agent's proof. Returns their number.
+ * Publishes `envelopes` in order and in batches, authenticated as `agent`. Returns the number of envelopes.
  * @param {string} url @param {Agent} agent @param {Envelope[]} envelopes
  */
 export async function publishAs(url, agent, envelopes) {

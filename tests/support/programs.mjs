@@ -1,5 +1,5 @@
-// Agents in the test's own process. One costs a small part of a browser profile, so use it where a page only needs a
-// partner.
+// Opens agents in the test process. An agent is much cheaper than a browser profile, so use one when a page just needs
+// a conversation partner.
 
 /** @import * as client from "@conclave/client" */
 /** @import { Suite } from "./suite.mjs" */

@@ -1,4 +1,5 @@
-// Sets up a user's app: installs the packed client into an empty folder, and serves the build output.
+// Sets up a project like a user's app: installs the client's npm tarball into an empty folder, and serves the build
+// output.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -11,10 +12,10 @@ import { unpack } from "../../apps/cli/tools/unpack.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { listen } from "./listen.mjs";
 
-/** The checkout. Its node_modules hold every tool a test runs. */
+/** The repository root. Its `node_modules` contains the tools that the tests run. */
 export const root = fileURLToPath(new URL("../../", import.meta.url));
 
-/** The archive of the client. */
+/** Returns the path of the client's npm tarball. */
 export function tarball() {
   const packed = path.join(root, "target/npm");
   const names = fs.readdirSync(packed).filter((name) => name.endsWith(".tgz"));
@@ -23,20 +24,21 @@ export function tarball() {
 }
 
 /**
- * A tool of the root's node_modules, by the name of its command.
+ * Returns the path of the executable `name` in the repository's `node_modules/.bin`.
  * @param {string} name
  */
 export const tool = (name) => path.join(root, "node_modules/.bin", name);
 
-/** The Python that has the tests' packages. `cargo xtask test clients` installs them. */
+/** The Python interpreter with the packages that the tests need. `cargo xtask test clients` installs them. */
 export const PYTHON = path.join(root, "target/python/bin/python");
 
-/** The oldest Node and TypeScript compiler that the package supports. */
+/** The oldest versions of Node and the TypeScript compiler that the package supports. */
 export const OLDEST_NODE = path.join(root, "tests/oldest/node_modules/node/bin/node");
 export const OLDEST_TSC = path.join(root, "tests/oldest/node_modules/typescript/bin/tsc");
 
 /**
- * Creates a project with the client and `files` (path to content). `remove()` deletes it.
+ * Creates a temporary project with the client installed. `files` maps paths to the contents to write. Call `remove()`
+ * on the result to delete the project.
  * @param {Record<string, string | Buffer>} [files]
  */
 export function makeProject(files = {}, { withNpm = false } = {}) {
@@ -95,7 +97,10 @@ export async function serve(folder, headers = {}) {
   };
 }
 
-/** Copies the command `conclave` to `folder`, with the parts that packing adds for `verify`. @param {string} folder */
+/**
+ * Copies the `conclave` CLI to `folder`, along with the client files that the packaged CLI includes for `verify`.
+ * @param {string} folder
+ */
 export function copyCommand(folder) {
   fs.cpSync(path.join(root, "apps/cli"), folder, { recursive: true });
   vendorClient(folder);

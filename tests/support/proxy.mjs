@@ -1,4 +1,4 @@
-// An HTTP proxy in front of a deployment, as found in company networks. It refuses WebSockets.
+// An HTTP proxy in front of a deployment, like those on corporate networks. It rejects WebSocket upgrades.
 
 /** @import { TestContext } from "node:test" */
 import http from "node:http";
@@ -7,9 +7,9 @@ import { buffer } from "node:stream/consumers";
 import { listen } from "./listen.mjs";
 
 /**
- * Starts a proxy to `target` that stops when the test `t` ends. With `buffers` it forwards a response only when it is
- * complete. `reject(request)` may return an HTTP status to answer an RPC with. Both can be changed on the returned
- * object.
+ * Starts a proxy to `target` that stops when the test `t` ends. If `buffers` is set, the proxy buffers each response in
+ * full before forwarding it. If `reject(request)` returns an HTTP status, the proxy fails that RPC with the status.
+ * Both options can be changed later on the returned object.
  * @param {TestContext} t @param {string} target
  * @param {{ buffers?: boolean, reject?: (request: http.IncomingMessage) => number | false | undefined }} [options]
  */

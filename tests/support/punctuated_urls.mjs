@@ -1,4 +1,4 @@
-// URLs that are followed by sentence punctuation, for the chat's links and for those in the assistant's Markdown.
+// URLs followed by sentence punctuation, for testing link detection in the chat and in the assistant's Markdown.
 
 const URLS = [
   "https://example.org/offer",

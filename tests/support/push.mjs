@@ -1,6 +1,6 @@
-// A local server that plays webhooks and a browser's push service. Start at `PushReceiver`.
+// A local server that acts as a webhook receiver and as a browser's push service. The entry point is `PushReceiver`.
 //
-// Libraries that we did not write check each webhook's signature and decrypt each push.
+// Third-party libraries verify the webhook signatures and decrypt the push messages, as an independent check.
 
 import crypto from "node:crypto";
 import { once } from "node:events";
@@ -12,7 +12,7 @@ import { groupMessage, groupTopic } from "./envelopes.mjs";
 
 /** @typedef {ReturnType<typeof import("./clients.mjs").connect>} Client */
 
-/** What `subscribeTo` asks a browser to show. */
+/** The notification that `subscribeTo` registers for a browser to display. */
 export const NOTIFICATION = { title: 'A "new" post ✉', navigate: "https://app.example/inbox" };
 
 /**
@@ -21,13 +21,16 @@ export const NOTIFICATION = { title: 'A "new" post ✉', navigate: "https://app.
  * @property {Buffer} body
  */
 
-/** One URL of a receiver. */
+/** A single URL on a `PushReceiver`, which records the requests sent to it. */
 class Target {
-  /** The requests so far, including those that have no answer yet. @type {Received[]} */
+  /** The requests received so far, including those still waiting for a response. @type {Received[]} */
   received = [];
-  /** Replace this to answer with another status, or later. @type {(request: Received) => number | Promise<number>} */
+  /**
+   * Returns the HTTP status for a request. Override it to change or delay the response.
+   * @type {(request: Received) => number | Promise<number>}
+   */
   answer = () => 201;
-  /** More headers for each answer. @type {http.OutgoingHttpHeaders} */
+  /** Extra headers to send with every response. @type {http.OutgoingHttpHeaders} */
   answerHeaders = {};
 
   constructor(/** @type {string} */ url) {
@@ -38,7 +41,7 @@ class Target {
 class WebhookTarget extends Target {
   signingKey = crypto.randomBytes(32);
 
-  /** The JSON bodies so far. Throws if a signature is wrong. */
+  /** The JSON bodies received so far. Throws if any signature is invalid. */
   get payloads() {
     const webhook = new Webhook(this.signingKey.toString("base64"));
     return this.received.map(({ headers, body }) =>
@@ -47,16 +50,16 @@ class WebhookTarget extends Target {
   }
 }
 
-/** Has the keys of a browser's `PushSubscription`. */
+/** A Web Push target, with the same keys as a browser's `PushSubscription`. */
 class SubscriptionTarget extends Target {
   #key = crypto.createECDH("prime256v1");
   endpoint = this.url;
   p256dh = this.#key.generateKeys();
   auth = crypto.randomBytes(16);
 
-  /** The decrypted JSON of the pushes so far. Throws if one does not decrypt. */
+  /** The decrypted JSON of the push messages received so far. Throws if any of them fails to decrypt. */
   get payloads() {
-    // The library has no type declarations.
+    // Loaded with `require` because the library has no type declarations.
     const { decrypt } = createRequire(import.meta.url)("http_ece");
     const keys = { version: "aes128gcm", privateKey: this.#key, authSecret: this.auth.toString("base64url") };
     return this.received.map(({ body }) => JSON.parse(decrypt(body, { ...keys })));
@@ -68,7 +71,10 @@ class SubscriptionTarget extends Target {
   }
 }
 
-/** A caller's webhooks get one request at a time from each host. So give a target that hangs its own receiver. */
+/**
+ * An HTTP server for webhook and Web Push targets. For each caller, the backend sends only one webhook request to a
+ * host at a time. A target that hangs therefore needs its own receiver, or it blocks the other targets.
+ */
 export class PushReceiver {
   origin = "";
   /** @type {Map<string, Target>} */
@@ -83,7 +89,7 @@ export class PushReceiver {
     return receiver;
   }
 
-  /** The variables that let a deployment reach this receiver. */
+  /** The environment variables that allow a deployment to send requests to this receiver. */
   get variables() {
     return { CONCLAVE_PUSH_LOCAL_ORIGINS: this.origin };
   }
@@ -118,21 +124,24 @@ export class PushReceiver {
     const target = this.#targets.get(this.origin + request.url);
     target?.received.push(received);
     const status = target ? await target.answer(received) : 404;
-    // Without keep-alive, no request can meet a connection that the server is just closing.
+    // Disable keep-alive, so that a request cannot race with the server closing an idle connection.
     response.writeHead(status, { connection: "close", ...target?.answerHeaders }).end();
   }
 }
 
-/** The id and the secret of a new recipient. */
+/** Generates a random id and secret for a new push recipient. */
 export const newOwner = () => ({ recipientId: crypto.randomBytes(32), recipientSecret: crypto.randomBytes(32) });
 
-/** The `delivery` of a request that registers a webhook. @param {{ url: string, signingKey: Uint8Array }} webhook */
+/**
+ * Builds the `delivery` field of a webhook registration request.
+ * @param {{ url: string, signingKey: Uint8Array }} webhook
+ */
 export const toWebhook = ({ url, signingKey }) => ({ delivery: { case: "http", value: { url, signingKey } } });
 
 /**
- * Registers a webhook or a browser's subscription, and subscribes it to groups. Returns its id and its secret.
+ * Registers a webhook or a Web Push subscription, and subscribes it to `groups`. Returns the recipient's id and secret.
  * @param {Client} client @param {WebhookTarget | SubscriptionTarget} target @param {Uint8Array[]} groups
- * @param {object} [subscription] More fields for each subscription.
+ * @param {object} [subscription] Extra fields for each subscription.
  */
 export async function subscribeTo(client, target, groups, subscription = {}) {
   const owner = newOwner();
@@ -145,7 +154,7 @@ export async function subscribeTo(client, target, groups, subscription = {}) {
   return owner;
 }
 
-/** A new group message that asks for a push. @param {Uint8Array} group @param {Uint8Array} senderKey */
+/** Builds a random group message with `shouldPush` set. @param {Uint8Array} group @param {Uint8Array} senderKey */
 export function pushedMessage(group, senderKey = crypto.randomBytes(42)) {
   const { data } = groupMessage(group, crypto.randomUUID()).payload.value;
   const senderHmac = crypto.createHmac("sha256", senderKey).update(data).digest();

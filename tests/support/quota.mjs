@@ -1,13 +1,15 @@
-// Takes a site's storage away for real, as DevTools does. Chromium then refuses writes with its own
+// Overrides an origin's storage quota the way DevTools does, so that Chromium rejects writes with a real
 // `QuotaExceededError`.
 
-/** More than any test stores. */
+/** The initial quota, which is more than any test stores. */
 const QUOTA_BYTES = 8 * 2 ** 20;
 
 /**
- * Call it before the origin stores anything. Chromium remembers the free space for 30 seconds, or until a write needs
- * more. So the quota begins small, and `fill` makes such a write.
- * @param {import("playwright-core").Page} page A page of the origin. It must stay open.
+ * Takes control of the origin's quota, and returns functions that exhaust it (`fill`) and restore it (`free`).
+ *
+ * Call this before the origin stores anything. Chromium caches the amount of free space for 30 seconds, or until a
+ * write exceeds it. The quota therefore starts small, and `fill` makes an oversized write to invalidate the cache.
+ * @param {import("playwright-core").Page} page A page on the origin. It must stay open.
  */
 export async function controlQuota(page) {
   const { origin } = new URL(page.url());
@@ -24,7 +26,11 @@ export async function controlQuota(page) {
   };
 }
 
-/** Runs in the page. The bytes are random, because Chromium compresses values. @param {number} bytes */
+/**
+ * Attempts to write more than `bytes` bytes to IndexedDB, and rejects if the write succeeds. Runs in the page. The data
+ * is random because Chromium compresses stored values.
+ * @param {number} bytes
+ */
 function writeBeyondQuota(bytes) {
   const pieces = Array.from({ length: bytes / 2 ** 16 + 1 }, () => crypto.getRandomValues(new Uint8Array(2 ** 16)));
   return new Promise((resolve, reject) => {

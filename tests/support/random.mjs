@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 
 /**
- * Returns the seed in `CONCLAVE_TEST_SEED`, or else `fallback`. Prints it at once, so that a test that hangs shows it
- * too.
- * @param {number} [fallback] By default, each run gets a new seed.
+ * Returns the seed in `CONCLAVE_TEST_SEED`, or `fallback` if that is not set. Prints the seed immediately, so that it
+ * is available even if the test hangs.
+ * @param {number} [fallback] Defaults to a new random seed for each run.
  */
 export function chooseSeed(fallback = randomInt(2 ** 32)) {
   const seed = Number(process.env.CONCLAVE_TEST_SEED || fallback);
@@ -16,7 +16,7 @@ export function chooseSeed(fallback = randomInt(2 ** 32)) {
 }
 
 /**
- * Returns a linear congruential generator. Each call gives a whole number from 0 to `bound - 1`.
+ * Returns a linear congruential generator. Each call returns an integer from 0 to `bound - 1`.
  * @param {number} seed @returns {(bound: number) => number}
  */
 export function seededRandom(seed) {

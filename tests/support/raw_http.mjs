@@ -8,7 +8,7 @@ import { decode } from "./wire.mjs";
 const TRAILER = 0x80;
 
 /**
- * One gRPC-Web frame: flags, length, payload.
+ * Encodes a gRPC-Web frame: flags, length and payload.
  * @param {Uint8Array} payload
  */
 export function frame(payload, flags = 0) {
@@ -42,7 +42,7 @@ export function request(url, path, { method = "POST", headers = {}, body } = {})
 }
 
 /**
- * Takes a gRPC-Web body apart: its messages, and the trailers of its last frame.
+ * Splits a gRPC-Web response body into its messages and trailers.
  * @param {Buffer} body
  */
 export function parse(body) {
@@ -61,7 +61,7 @@ export function parse(body) {
 }
 
 /**
- * The trailer lines of a response: from its trailer frame, or from its headers if it has no body (trailers-only).
+ * Returns a response's trailer lines, taken from its trailer frame or, for a trailers-only response, from its headers.
  * @param {Answer} response
  */
 export function parseTrailers({ headers, body }) {
@@ -71,7 +71,7 @@ export function parseTrailers({ headers, body }) {
 }
 
 /**
- * The grpc-status of a response. A trailer frame must have the form that Cloudflare's edge can translate.
+ * Returns a response's `grpc-status`. Throws unless the trailer is in the format that Cloudflare's edge can translate.
  * @param {Answer} response
  */
 export function grpcStatus(response) {
@@ -82,7 +82,7 @@ export function grpcStatus(response) {
 }
 
 /**
- * The google.rpc.Status in a response's trailers.
+ * Decodes the `google.rpc.Status` in a response's trailers. Returns `null` if there is none.
  * @param {Answer} response
  */
 export function statusDetails(response) {
@@ -91,7 +91,7 @@ export function statusDetails(response) {
 }
 
 /**
- * A head frame with these fields.
+ * Encodes `fields` as header lines in a head frame (flag 0x40).
  * @param {Record<string, string | number>} fields
  */
 export function headFrame(fields) {

@@ -1,10 +1,10 @@
-// Bundles and serves a page whose script is JSX, and imports React and the client.
+// Bundles and serves a page whose JSX script imports React and the client.
 
 import path from "node:path";
 import { build } from "esbuild";
 import { root, serve } from "./project.mjs";
 
-/** There the bundle finds the worker and the wasm module. */
+/** The bundle's output path. It is inside the client package, so that the bundle finds the worker and wasm module. */
 const SCRIPT = "node_modules/@conclave/client/dist/page.js";
 
 /**

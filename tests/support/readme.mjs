@@ -1,4 +1,5 @@
-// Reads the promises of the package's README, so that the tests check the text that users read.
+// Extracts the supported versions and configuration from the package's README, so that the tests check the same values
+// that users see there.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,14 +14,15 @@ function find(pattern) {
 }
 
 /**
- * The oldest supported version of "TypeScript", "Node", a bundler or a browser.
+ * Returns the oldest version of `name` that the README lists as supported. `name` is "TypeScript", "Node", a bundler or
+ * a browser.
  * @param {string} name
  */
 export const oldestVersion = (name) => find(new RegExp(String.raw`^\| ${name} \| ([\d.]+) \|$`, "m"));
 
 /**
- * The README's Content Security Policy for the deployment at `url`. It forbids everything that the README does not
- * name.
+ * Returns the README's Content Security Policy for the deployment at `url`. The policy blocks every source that the
+ * README does not list.
  * @param {string} url
  */
 export function contentSecurityPolicy(url) {
@@ -30,5 +32,5 @@ export function contentSecurityPolicy(url) {
   return `default-src 'none'; ${sources}`;
 }
 
-/** The line of `vite.config` for the apps in which Vite's dev server does not find the wasm module. */
+/** The `vite.config` line that the README recommends when Vite's dev server cannot find the wasm module. */
 export const VITE_LINE = find(/`(optimizeDeps: .+?)`/);

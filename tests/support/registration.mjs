@@ -1,4 +1,4 @@
-// Builds registrations with Node's crypto module.
+// Builds Registry registration requests with Node's crypto module.
 
 import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
 
@@ -8,7 +8,7 @@ const DOMAIN = "conclave/v1/register\0";
 const DEFAULT_PRINCIPAL = "prn_AAAAAAAAAAAAAAAAAAAAAA";
 
 /**
- * RFC 8785 for values whose member names are ASCII and whose values are strings or such objects.
+ * Serializes `value` as canonical JSON (RFC 8785). Supports strings and nested objects with ASCII keys.
  * @param {string | Texts | undefined} value @returns {string}
  */
 export function canonical(value) {
@@ -19,7 +19,7 @@ export function canonical(value) {
     .join(",")}}`;
 }
 
-/** A new key pair. */
+/** Generates an Ed25519 key pair, with the public key as a JWK. */
 export function newKeyPair() {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519");
   const { crv, kty, x } = publicKey.export({ format: "jwk" });
@@ -31,7 +31,7 @@ function newOperationId() {
 }
 
 /**
- * The fields of a RegisterRequest, with its proof.
+ * Builds the fields of a `RegisterRequest`, including the signature that proves possession of the key.
  * @param {ReturnType<typeof newKeyPair>} keys @param {string} agentName @param {string} [principalId]
  */
 export function registration({ jwk, privateKey }, agentName, operationId = newOperationId(), principalId = undefined) {

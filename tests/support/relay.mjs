@@ -1,39 +1,41 @@
-// A slow network link in front of a deployment. It delays every byte, charges for new connections, and lists the calls.
+// Simulates a slow network link in front of a deployment. It delays all traffic, adds handshake latency to new
+// connections, and records the calls that pass through it.
 
 import net from "node:net";
 import { listen } from "./listen.mjs";
 import { until } from "./until.mjs";
 
-/** The link counts as idle after this long without a byte. */
+/** How long the link must be without traffic to count as idle. */
 const IDLE_MS = 200;
 
 export class Relay {
-  /** The time of a round trip. */
+  /** The simulated round-trip time. */
   tripMs = 0;
-  /** The trips that a new connection waits before its first byte leaves. TCP and TLS 1.3 take two. */
+  /** The number of round trips before a new connection can send its first byte. TCP with TLS 1.3 takes two. */
   connectionTrips = 2;
   /**
-   * @type {(() => Promise<void>) | undefined} Called for each new connection, whose first byte waits for the result.
+   * @type {(() => Promise<void>) | undefined} A hook called for each new connection. The client's data is not forwarded
+   *   until the returned promise resolves.
    */
   connect;
-  /** Subtracted from the time that the deployment's answers show. */
+  /** Simulated clock skew, subtracted from the `conclave-now` time in the deployment's responses. */
   clockLagSeconds = 0;
-  /** @type {(text: string) => string} Edits the text of what a client sends over HTTP. */
+  /** @type {(text: string) => string} A hook that rewrites the raw HTTP data that a client sends. */
   editRequest = (text) => text;
   /**
-   * What clients sent and received, at their end of the link. A browser may write a call's body later than its head:
-   * `missingBytes` is how much of the body it has not written yet.
+   * A log of the traffic as seen from the clients' end of the link. A browser may send a request's body later than its
+   * headers, so `missingBytes` tracks how much of the body is still outstanding.
    * @type {{ atMs: number, connection: number, what: string, bytes: number, call?: string, missingBytes: number }[]}
    */
   events = [];
   /** @type {Set<{ isSocket: boolean, close: () => void }>} */
   #connections = new Set();
   #lastNumber = 0;
-  /** Settles when bytes may pass. */
+  /** Resolves when traffic may flow. It is pending while `hold` is in effect. */
   #open = Promise.resolve();
-  /** Settles when the bytes that clients send now may pass. */
+  /** Resolves when the data that clients are currently sending may be forwarded. See `holdSent`. */
   #sentMayPass = Promise.resolve();
-  /** How many more bytes subscriptions may receive before they wait for `released`. */
+  /** The number of bytes that subscriptions may still receive. After that, they stall until `released` resolves. */
   #subscriptions = { bytesLeft: Infinity, released: Promise.resolve() };
   #busyUntilMs = 0;
   #server = net.createServer({ noDelay: true });
@@ -50,17 +52,17 @@ export class Relay {
     return relay;
   }
 
-  /** The calls among the events, such as `OPTIONS Register`, `POST Register` or `socket Publish`. */
+  /** The calls recorded in `events`, such as `OPTIONS Register`, `POST Register` or `socket Publish`. */
   get calls() {
     return this.events.flatMap(({ call }) => call ?? []);
   }
 
-  /** Settles when `holdSent` lets pass what clients send now. */
+  /** Resolves when the most recent `holdSent` is released. */
   get sentMayPass() {
     return this.#sentMayPass;
   }
 
-  /** The number of connections on which clients sent something, among the events. */
+  /** The number of distinct connections in `events` on which a client sent data. */
   get usedConnections() {
     return new Set(this.events.filter(({ what }) => what === "sends").map(({ connection }) => connection)).size;
   }
@@ -69,7 +71,7 @@ export class Relay {
     return until("the link to be idle", () => performance.now() > this.#busyUntilMs + IDLE_MS);
   }
 
-  /** Lets no byte pass, in either direction, until the returned function is called. Connections stay open. */
+  /** Pauses traffic in both directions until the returned function is called. Connections stay open. */
   hold() {
     /** @type {PromiseWithResolvers<void>} */
     const { promise, resolve } = Promise.withResolvers();
@@ -78,8 +80,8 @@ export class Relay {
   }
 
   /**
-   * Holds what clients send from now until the next call of this method. The returned function lets that pass. Answers
-   * pass at once.
+   * Buffers the data that clients send between now and the next `holdSent` call, until the returned function is called.
+   * Responses are not affected.
    */
   holdSent() {
     /** @type {PromiseWithResolvers<void>} */
@@ -89,8 +91,8 @@ export class Relay {
   }
 
   /**
-   * Lets subscriptions receive this many more bytes, and then none until the returned function is called. Other calls
-   * go on.
+   * Stalls subscriptions after they receive `bytesLeft` more bytes, until the returned function is called. Other calls
+   * are not affected.
    * @param {number} bytesLeft
    */
   holdSubscriptionsAfter(bytesLeft) {
@@ -100,12 +102,12 @@ export class Relay {
     return resolve;
   }
 
-  /** Closes every connection that is not a WebSocket, as browsers and servers do after a few quiet minutes. */
+  /** Closes every connection that is not a WebSocket, as browsers and servers do after a few idle minutes. */
   closeHttpConnections() {
     for (const { isSocket, close } of this.#connections) if (!isSocket) close();
   }
 
-  /** Breaks every connection. New ones work. */
+  /** Drops every open connection. New connections are still accepted. */
   closeConnections() {
     for (const { close } of this.#connections) close();
   }
@@ -143,7 +145,8 @@ export class Relay {
         readMessages(bytes);
         return up(() => mayPass.then(() => server.write(bytes)));
       }
-      // Compressed messages could not be read here.
+      // Strip the extensions header to disable WebSocket compression, because the relay cannot read compressed
+      // messages.
       const text = this.editRequest(bytes.toString("latin1").replace(/^sec-websocket-extensions:.*\r\n/im, ""));
       const event = note("sends", bytes.length, /^([A-Z]+) \S*\/(\w+) HTTP/.exec(text)?.slice(1).join(" "));
       if (event.call) newestCall = Object.assign(event, { missingBytes: requestBytes(text) });
@@ -175,7 +178,8 @@ export class Relay {
   }
 
   /**
-   * Returns a function that runs actions in order, each half a trip late. None leaves in the first `setUpMs`.
+   * Returns a function that queues actions and runs them in order, each delayed by half a round trip. For an action
+   * queued during the first `setUpMs`, the delay starts when that period ends.
    * @param {number} setUpMs @returns {(action: () => unknown) => void}
    */
   #createDelayQueue(setUpMs) {
@@ -194,14 +198,15 @@ export class Relay {
   }
 }
 
-/** The size of the HTTP request that `text` begins, with its head. */
+/** Returns the total size, including headers, of the HTTP request that starts with `text`. */
 function requestBytes(/** @type {string} */ text) {
   const [head] = text.split("\r\n\r\n", 1);
   return `${head}\r\n\r\n`.length + Number(/^content-length: *(\d+)/im.exec(head)?.[1] ?? 0);
 }
 
 /**
- * Returns a function that takes a client's WebSocket bytes, and passes on each frame's payload (RFC 6455, section 5.2).
+ * Returns a function that parses the WebSocket bytes sent by a client, and calls `onMessage` with each frame's unmasked
+ * payload (RFC 6455, section 5.2).
  * @param {(message: Buffer) => void} onMessage @returns {(bytes: Buffer) => void}
  */
 function messageReader(onMessage) {

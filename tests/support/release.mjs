@@ -1,5 +1,5 @@
-// A user's machine that has Node and the release folder, but no Rust. `cargo xtask release --for-tests` builds the
-// release.
+// Simulates a user's machine that has Node and the release folder, but no Rust toolchain. Build the release with
+// `cargo xtask release --for-tests`.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -19,10 +19,13 @@ import { DEFAULT_DEADLINE_MS, until } from "./until.mjs";
 
 export const RELEASE = path.join(root, "target/packages-test");
 
-/** How long a start may take that first downloads packages, in milliseconds. */
+/** The startup timeout for a server that may have to download packages first, in milliseconds. */
 const INSTALL_MS = 8 * DEFAULT_DEADLINE_MS;
 
-/** Watches the Workers that wrangler or Vite runs, in this process or on any machine of it. */
+/**
+ * Checks that Workers stay within Cloudflare's limits when wrangler or Vite runs them, either in this process or on a
+ * `UserMachine`.
+ */
 export const limits = new LimitsMonitor();
 process.env.LIMITS_FOLDER = limits.folder;
 process.once("exit", () => limits.close());
@@ -45,7 +48,7 @@ export class UserMachine {
   #temporary = temporaryFolder();
   /** @type {Child[]} */
   #children = [];
-  /** Where commands run. Its name has a space, as many users' folders do. */
+  /** The working directory for commands. Its name contains a space, as many users' folder names do. */
   folder = path.join(this.#temporary.path, "my work");
 
   /** @param {string} release The folder from which the machine installs packages. */
@@ -62,12 +65,12 @@ export class UserMachine {
         path.join(PATH, name),
       );
     }
-    // A developer's own Cloudflare account must stay out of reach. With `NODE_TEST_CONTEXT`, an app's `node --test`
-    // runs nothing.
+    // Filter the environment so that commands cannot access the developer's Cloudflare account. Also drop
+    // `NODE_TEST_CONTEXT`, which would make an app's `node --test` run no tests.
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^(CONCLAVE|CLOUDFLARE|CF|WRANGLER|CARGO|RUSTUP|NODE_TEST)_/.test(name),
     );
-    // npx installs into npm's cache. With its own cache, the machine starts empty and leaves nothing behind.
+    // npx installs into npm's cache, so use a private cache that starts empty and is removed with the machine.
     const npm = {
       npm_config_cache: path.join(this.#temporary.path, "npm"),
       npm_config_audit: "false",
@@ -75,7 +78,7 @@ export class UserMachine {
     };
     /** @type {NodeJS.ProcessEnv} */
     this.env = { ...Object.fromEntries(inherited), ...npm, PATH, TMPDIR, XDG_CONFIG_HOME, CONCLAVE_PORT: "0" };
-    // If `npx conclave` does not find the installed command, it must fail instead of downloading that name.
+    // If `npx conclave` cannot find the installed command, it must fail instead of downloading a package of that name.
     this.env.npm_config_yes = "false";
     const hook = new URL("cloudflare_limits/miniflare.mjs", import.meta.url);
     this.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} --import=${hook}`;
@@ -98,8 +101,8 @@ export class UserMachine {
   }
 
   /**
-   * A quick `npm install`: unpacks packages of the release, and links the dependencies that they declare from the
-   * checkout.
+   * Unpacks the named release packages into `node_modules`, and symlinks their declared dependencies from the
+   * repository. This is a fast substitute for `npm install`.
    * @param {string[]} names
    */
   unpack(...names) {
@@ -113,7 +116,7 @@ export class UserMachine {
   }
 
   /**
-   * Installs a package of the checkout into a project, as a link.
+   * Symlinks a package from the repository's `node_modules` into `project`.
    * @param {string} name
    */
   link(name, project = this.folder) {
@@ -124,8 +127,8 @@ export class UserMachine {
   }
 
   /**
-   * Makes a starter app, and continues in its folder. Its packages are links, because an install would take longer than
-   * a test.
+   * Creates a starter app and makes its folder the working directory. Its dependencies are symlinked, because
+   * installing them would take longer than the test itself.
    */
   async initStarter(template = "chat") {
     Object.assign(this.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
@@ -136,7 +139,10 @@ export class UserMachine {
     this.linkDependencies();
   }
 
-  /** Links the packages of the project's `package.json` that the checkout has, and their commands. */
+  /**
+   * Symlinks the dependencies in the project's `package.json` that are available in the repository, along with their
+   * executables.
+   */
   linkDependencies() {
     const { dependencies, devDependencies } = JSON.parse(this.read("package.json"));
     for (const name in { ...dependencies, ...devDependencies })
@@ -145,7 +151,7 @@ export class UserMachine {
   }
 
   /**
-   * Starts a command in a process group of its own, as a terminal does.
+   * Starts a command in its own process group, as a terminal does.
    * @param {string[]} command
    */
   spawn(command, Kind = Child) {
@@ -155,7 +161,7 @@ export class UserMachine {
   }
 
   /**
-   * Starts a script. Any of our packages that it would download from npm come from `./packages` instead.
+   * Starts a shell script. Any Conclave packages that it would download from npm come from `./packages` instead.
    * @param {string} script
    */
   shell(script) {
@@ -163,7 +169,7 @@ export class UserMachine {
   }
 
   /**
-   * Starts the unpacked `conclave`. `node` is the command line that runs it.
+   * Starts the unpacked `conclave` CLI with the arguments `words`. `node` is the command line that launches Node.
    * @param {string[]} words
    */
   start(words, node = [process.execPath]) {
@@ -171,7 +177,7 @@ export class UserMachine {
   }
 
   /**
-   * Runs the unpacked `conclave`, and returns its output. It must exit with `code`.
+   * Runs the unpacked `conclave` CLI, asserts that it exits with `code`, and returns its output.
    * @param {number} code @param {...string} words
    */
   run(code, ...words) {
@@ -182,7 +188,7 @@ export class UserMachine {
     await Promise.all(this.#children.splice(0).map((child) => signalGroup(child, "SIGKILL")));
   }
 
-  /** Fails if a Worker has passed a limit of Cloudflare. */
+  /** Kills the child processes and deletes the machine's files. Fails if a Worker exceeded a Cloudflare limit. */
   async stop() {
     await limits.check(async () => {
       await this.stopChildren();
@@ -192,7 +198,7 @@ export class UserMachine {
 }
 
 /**
- * Waits for a command to exit with `code`, and returns all its output.
+ * Waits for a command to exit, asserts that its exit code is `code`, and returns its stdout and stderr.
  * @param {Child} child
  */
 export async function waitForExit(child, code = 0) {
@@ -203,7 +209,7 @@ export async function waitForExit(child, code = 0) {
 }
 
 /**
- * Waits until a server prints a line that `pattern` matches, and returns the pattern's group.
+ * Waits until a server prints a line that matches `pattern`, and returns the first capture group.
  * @param {Child} child @param {RegExp} pattern
  */
 async function waitForAddress(child, pattern) {
@@ -213,21 +219,21 @@ async function waitForAddress(child, pattern) {
 }
 
 /**
- * Waits until `conclave dev` serves, and returns its address.
+ * Waits until `conclave dev` is ready, and returns its address.
  * @param {Child} child
  */
 export const waitUntilReady = (child) => waitForAddress(child, /^ready (.+)/m);
 
 /**
- * Waits until Vite or wrangler serves, and returns its origin.
+ * Waits until Vite or wrangler is listening, and returns its origin.
  * @param {Child} child
  */
 export const waitUntilServing = (child) => waitForAddress(child, /(?:Local:|Ready on) +(http:[^\s]+:\d+)/);
 
 /**
- * Puts a file into each place of the user's project that has secrets, and checks that Vite's dev server refuses to
- * serve it.
- * @param {UserMachine} user @param {string} origin @param {...string} others further files that it must refuse
+ * Writes a probe file to each location in the user's project that stores secrets, and asserts that Vite's dev server
+ * refuses to serve it.
+ * @param {UserMachine} user @param {string} origin @param {...string} others Additional files that must not be served.
  */
 export async function assertServesNoSecret(user, origin, ...others) {
   for (const name of [".conclave/secrets/probe.json", "backups/probe/registry/000000.page", ".env.probe", ...others]) {
@@ -239,7 +245,8 @@ export async function assertServesNoSecret(user, origin, ...others) {
 }
 
 /**
- * Resolves with the exit code, when every process that shares the command's output has ended.
+ * Sends SIGINT to the command's process group. Resolves to the exit code once every process that shares the command's
+ * output has exited.
  * @param {Child} child
  */
 export const pressCtrlC = (child) => signalGroup(child, "SIGINT");

@@ -1,11 +1,11 @@
-// Counts the elements whose style Chromium recalculates. Unlike the time that this takes, the count is the same on
-// every machine.
+// Counts the elements whose style Chromium recalculates. Unlike a timing measurement, the count is the same on every
+// machine.
 
 /** @import { Browser } from "playwright-core" */
 
 /**
- * Runs `work`, and returns how many elements were restyled meanwhile in all pages of `browser`. An element counts each
- * time.
+ * Runs `work`, and returns how many elements were restyled during it across all pages of `browser`. An element is
+ * counted every time it is restyled.
  * @param {Browser} browser @param {() => Promise<unknown>} work
  */
 export async function countRestyled(browser, work) {

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// What the guides' samples take for granted: a deployment, an open `endpoint`, and agents to talk to.
+// Provides the environment that the guides' code samples assume: a deployment, an open `endpoint`, and agents to talk
+// to.
 
 import { Console } from "node:console";
 import { createRequire } from "node:module";
@@ -14,22 +15,27 @@ import { evaluate } from "./samples.mjs";
 import { until } from "./until.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "./users.mjs";
 
-/** The addresses that the guides give a deployment. */
+/** Matches the deployment URLs used in the guides, which are replaced with the test deployment's URL. */
 const ADDRESSES = /"(http:\/\/127\.0\.0\.1:8787|https:\/\/conclave\.example|\/conclave)"/g;
 
-/** Whom a call without a name or a credential is from. It stands for a page's cookie. */
+/** The user to sign in as when a sample passes neither a name nor a credential. This simulates a page's cookie. */
 const SIGNED_IN = "erin@example.org";
 
-/** One deployment for all samples. Stores are in memory, so an agent that is opened again has its history. */
+/**
+ * A deployment shared by all samples. Stores are kept in memory, but an agent that is reopened still has its history.
+ */
 export class SampleFixture {
   machine = new Machine();
   #objects = new AgentObjects();
   #partners = new Map();
   /** The endpoints that the current sample has open. */
   opened = [];
-  /** What the current sample has printed. */
+  /** The console output of the current sample. */
   printed = "";
-  /** The current sample, if it runs until its endpoints close. */
+  /**
+   * The promise for the current sample, if it was started with `runDuring`. Such a sample runs until its endpoints are
+   * closed.
+   */
   #running;
 
   async start() {
@@ -46,8 +52,8 @@ export class SampleFixture {
   }
 
   /**
-   * Imports an entry point of a packed library. Its `Endpoint` adds a store and a credential where the options have
-   * none.
+   * Imports an entry point of a packaged library. If it exports `Endpoint`, that is wrapped to use an in-memory store
+   * and to supply a default credential.
    */
   load = async (specifier) => {
     const module = await import(createRequire(this.machine.file("package.json")).resolve(specifier));
@@ -70,14 +76,14 @@ export class SampleFixture {
     };
   };
 
-  /** Opens an agent, or a device for `user:ID`, until the sample ends. */
+  /** Opens the agent named `who`, or a device if `who` is `user:ID`. The endpoint is closed when the sample ends. */
   async open(who, options) {
     const { Endpoint } = await this.load("@conclave/client");
     const identity = who.startsWith("user:") ? { credential: await loginToken(who.slice(5)) } : { name: who };
     return Endpoint.open({ url: this.url, ...identity, ...options });
   }
 
-  /** Like `open`, but it stays open for all later samples. */
+  /** Like `open`, but the endpoint stays open and is reused by later samples. */
   async partner(who) {
     if (!this.#partners.has(who)) {
       await this.open(who);
@@ -86,7 +92,7 @@ export class SampleFixture {
     return this.#partners.get(who);
   }
 
-  /** Runs a sample to its end. See {@link evaluate}. */
+  /** Runs a sample to completion. See {@link evaluate}. */
   async run(code, scope) {
     const write = (chunk, _, done) => ((this.printed += chunk), done());
     const { Endpoint } = await this.load("@conclave/client");
@@ -94,7 +100,7 @@ export class SampleFixture {
     return evaluate(code.replace(ADDRESSES, JSON.stringify(this.url)), around, this.load);
   }
 
-  /** Runs a sample that never ends by itself, while `during` runs. Fails as soon as the sample does. */
+  /** Runs a long-running sample in the background and waits for `during`. Rejects as soon as the sample fails. */
   async runDuring(code, scope, during) {
     this.#running = this.run(code, scope);
     await Promise.race([during(), this.#running.then(() => new Promise(() => {}))]);
@@ -107,8 +113,8 @@ export class SampleFixture {
   }
 
   /**
-   * Starts a Worker whose object is the class `Sample` of `code`, and returns a function that calls a method of the
-   * agent `name`. The code can call `note(...)`, and the method `notes` returns those calls.
+   * Starts a Worker whose Durable Object extends the `Sample` class in `code`, and returns a function that calls a
+   * method on the agent `name`. The sample can call `note(...)` to record values, which the `notes` method returns.
    */
   async startObject(name, code) {
     const router = JSON.stringify(path.join(root, "tests/support/agent_objects/worker.js"));
@@ -129,7 +135,10 @@ export class SampleFixture {
     return (method, ...args) => this.#objects.call(name, method, ...args);
   }
 
-  /** Ends the current sample. A call that its loop was making then fails, which is no fault of the sample. */
+  /**
+   * Ends the current sample by closing its endpoints. This fails any call that the sample has in flight, so the
+   * resulting `closed` and `delivery-pending` errors are ignored.
+   */
   async clear() {
     const running = this.#running;
     this.#running = undefined;

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Finds the JavaScript and TypeScript blocks of the guides, and runs them. agents/samples.test.mjs is its main user.
+// Extracts and runs the JavaScript and TypeScript code blocks in the guides. Used mainly by agents/samples.test.mjs.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -9,12 +9,12 @@ import { root } from "./project.mjs";
 
 const SCRIPT_LANGUAGES = "jsx?|tsx?|m[jt]s|javascript|typescript";
 
-/** The address that the guides give the backend when it runs alone. */
+/** The URL that the guides use for a standalone local backend. */
 export const LOCAL_URL = "http://127.0.0.1:8787";
 
 export const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 
-/** A page's blocks, in order. `label` is the word after the language, as in "```ts worker/index.ts". */
+/** Returns a page's code blocks in order. `label` is the text after the language, as in "```ts worker/index.ts". */
 export function readSamples(page, languages = SCRIPT_LANGUAGES) {
   const text = read(page);
   const fence = new RegExp(`^ *\`{3}(${languages})(?: (.+))?\\n([^]*?)^ *\`{3}$`, "gm");
@@ -23,14 +23,14 @@ export function readSamples(page, languages = SCRIPT_LANGUAGES) {
   });
 }
 
-/** The code of the one block of a page that contains `words`. */
+/** Returns the code block in `page` that contains `words`, and asserts that there is exactly one. */
 export function findSample(page, words) {
   const found = readSamples(page).filter(({ code }) => code.includes(words));
   assert.equal(found.length, 1, `${page} has one block with ${words}`);
   return found[0].code;
 }
 
-/** Starts a block as a program of its own on a `Machine`, with only its port changed. */
+/** Starts a code block as a separate process on a `Machine`, with only the backend's port changed. */
 export function startProgram(machine, code) {
   const file = `${crypto.randomUUID()}.mjs`;
   machine.project.write(file, code.replace(LOCAL_URL, machine.url));
@@ -38,8 +38,8 @@ export function startProgram(machine, code) {
 }
 
 /**
- * Runs a block in this process, with the names of `scope` around it. `load` returns the module for an import.
- * Resolves, when the block has ended, with a function that returns the value of a name that the block has declared.
+ * Runs a code block in this process, with the properties of `scope` available as variables. `load` resolves the block's
+ * imports. When the block finishes, resolves to a function that looks up a variable that the block declared.
  */
 export function evaluate(code, scope, load) {
   const body = transformSync(code, { loader: "ts", tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } } })

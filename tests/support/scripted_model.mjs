@@ -1,11 +1,12 @@
-// An OpenAI-compatible model server whose answers the test writes, one step at a time. Start at `ScriptedModel.next`.
+// A fake OpenAI-compatible model server whose responses the test scripts step by step. The entry point is
+// `ScriptedModel.next`.
 
 import { once } from "node:events";
 import http from "node:http";
 import { json } from "node:stream/consumers";
 import { until } from "./until.mjs";
 
-/** One request for an answer. It stays open until the test ends it, or the client does. */
+/** A single chat completion request. It stays open until the test ends the response or the client disconnects. */
 class Call {
   #response;
   #toolCalls = 0;
@@ -18,7 +19,9 @@ class Call {
     this.body = body;
   }
 
-  /** The prompt after the instructions. Each message is `ROLE: TEXT`, with `[TYPE]` for a part that is not text. */
+  /**
+   * The prompt's messages after the instructions, each formatted as `ROLE: TEXT`. Non-text parts appear as `[TYPE]`.
+   */
   get prompt() {
     const textOf = (/** @type {any} */ part) => part.text ?? `[${part.type}]`;
     return this.body.messages.slice(1).map((/** @type {any} */ { role, content, tool_calls: calls }) => {
@@ -27,7 +30,7 @@ class Call {
     });
   }
 
-  /** Streams a piece of text. @param {string} content */
+  /** Streams a chunk of text. @param {string} content */
   write(content) {
     return this.#send({ content });
   }
@@ -40,17 +43,17 @@ class Call {
     });
   }
 
-  /** Completes the answer. */
+  /** Streams a final chunk with the finish reason `reason`, and ends the response. */
   end(content = "", reason = "stop") {
     this.#send({ content }, reason).#response.end("data: [DONE]\n\n");
   }
 
-  /** Streams an event as it is given, and ends the response. @param {string} data */
+  /** Streams `data` verbatim as a server-sent event, and ends the response. @param {string} data */
   endWithEvent(data) {
     this.#send({}).#response.end(`data: ${data}\n\n`);
   }
 
-  /** Answers with an error, which the client may retry at once. @param {number} status */
+  /** Responds with an HTTP error, and tells the client that it may retry immediately. @param {number} status */
   fail(status) {
     const headers = { "content-type": "application/json", "retry-after-ms": "1" };
     this.#response.writeHead(status, headers).end(JSON.stringify({ error: { message: `scripted status ${status}` } }));
@@ -71,7 +74,7 @@ export class ScriptedModel {
     this.waiting.push(new Call(request, response, await json(request)));
   });
 
-  /** Resolves with the variables that make the assistant template use this model. */
+  /** Starts the server, and resolves to the environment variables that make the assistant template use it. */
   async start() {
     await once(this.#server.listen(0, "127.0.0.1"), "listening");
     const { port } = /** @type {import("node:net").AddressInfo} */ (this.#server.address());

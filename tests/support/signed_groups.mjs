@@ -1,9 +1,9 @@
-// Builds signed envelopes of the newest edition, with Node's own Ed25519.
+// Builds signed envelopes for the newest edition of the XMTP API, using Node's Ed25519 implementation.
 
 import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
 import { privateMessage, variableLength } from "./envelopes.mjs";
 
-/** A fresh key. Its `id` is the identifier of a signed topic. */
+/** Generates a key pair for a signed topic. `id` is the public key, which is also the topic's identifier. */
 export function topicKey() {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519");
   return { id: new Uint8Array(publicKey.export({ format: "der", type: "spki" }).subarray(-32)), privateKey };
@@ -20,7 +20,7 @@ function signFields({ id, privateKey }, label, kind, fields, tail = []) {
 }
 
 /**
- * A message of the group `key.id` whose ciphertext is `text`.
+ * Builds a signed message for the group `key.id`, with `text` as its ciphertext.
  * @param {TopicKey} key @param {string} text
  */
 export function signedMessage(key, text) {
@@ -31,7 +31,7 @@ export function signedMessage(key, text) {
 }
 
 /**
- * A random entry of the commit log `key.id`.
+ * Builds a signed entry with random contents for the commit log `key.id`.
  * @param {TopicKey} key
  */
 export function sealedEntry(key) {

@@ -1,4 +1,4 @@
-// What every server of the site must do alike: our own runtime, and wrangler.
+// Checks that the website is served the same way by our own runtime and by wrangler.
 
 import assert from "node:assert/strict";
 
@@ -18,7 +18,7 @@ const TYPES = {
 };
 
 /**
- * Checks the content types, folder addresses and 404 page of the site at `url`.
+ * Checks the content types, trailing-slash redirects and 404 page of the site at `url`.
  * @param {string} url
  */
 export async function assertServesSite(url) {

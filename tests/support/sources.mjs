@@ -1,17 +1,21 @@
-// Lets Node run the TypeScript sources of the client, so that the tests of its rules wait for no build. Node strips the
-// types itself. But the sources import each other by the names of their built files, and this maps those names back.
+// Lets Node run the client's TypeScript sources directly, so that the tests in `rules` do not need a build. Node strips
+// the types itself, but the sources import each other by their compiled `.js` names, so this hook maps those imports
+// back to the `.ts` files.
 //
-//   node_modules/.bin/node --import ./tests/support/sources.mjs web-client/ts/rules/push_subscription.test.mjs
+//     node_modules/.bin/node --import ./tests/support/sources.mjs web-client/ts/rules/push_subscription.test.mjs
 
 import { existsSync } from "node:fs";
 import { enableCompileCache, registerHooks } from "node:module";
 
-/** Only a build generates the wasm module's glue. A test that starts the module belongs in `tests/clients`. */
+/**
+ * The wasm module's JavaScript glue. It exists only after a build, so an empty module is used in its place. Tests that
+ * start the wasm module belong in `tests/clients`.
+ */
 const GLUE = "/conclave_web_client.js";
 const EMPTY_MODULE = "data:text/javascript,";
 
 /**
- * Returns what an import in the TypeScript file `parent` stands for.
+ * Resolves an import in the TypeScript file `parent` to the corresponding `.ts` source, if there is one.
  * @param {string} specifier @param {string} parent
  */
 function resolveSource(specifier, parent) {
@@ -21,7 +25,7 @@ function resolveSource(specifier, parent) {
   return existsSync(source) ? source.href : specifier;
 }
 
-// Each test file is a process. With this cache, only the first strips a file's types.
+// Each test file runs in its own process. The cache saves later processes from stripping the same types again.
 enableCompileCache();
 
 registerHooks({

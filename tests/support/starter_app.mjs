@@ -1,5 +1,5 @@
-// Uses the chat starter as people do, by roles and labels: its login and its verify page. chat_page.mjs has the chat
-// itself.
+// Drives the chat starter's login and verify pages as a user would, finding elements by role and label. The helpers for
+// the chat itself are in chat_page.mjs.
 
 /** @import { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core" */
 import assert from "node:assert/strict";
@@ -12,12 +12,11 @@ export const USER = "dana@example.org";
 /** @param {Page} page @param {RegExp} name */
 const control = (page, name) => page.getByRole("button", { name }).or(page.getByRole("link", { name })).first();
 
-/** A running starter app, and what a person can do on its page. */
 export class StarterApp {
   #browser;
-  /** The errors of all its pages. @type {string[][]} */
+  /** The errors collected from each page of the app. @type {string[][]} */
   #pageErrors = [];
-  /** Of the last sign-in. */
+  /** The `Cookie` header from the most recent sign-in. */
   #cookie = "";
 
   /** @param {Browser} browser @param {string} origin */
@@ -32,7 +31,7 @@ export class StarterApp {
   }
 
   /**
-   * A browser profile with storage of its own.
+   * Creates a browser profile with its own storage.
    * @param {BrowserContextOptions} [options]
    */
   async newDevice(options) {
@@ -50,7 +49,7 @@ export class StarterApp {
   }
 
   /**
-   * Signs in on a new tab. Resolves when the browser is a device of the user.
+   * Signs in from a new tab, and waits until the browser is online as one of the user's devices.
    * @param {BrowserContext} device
    */
   async signIn(device, user = USER) {
@@ -77,7 +76,8 @@ export class StarterApp {
   }
 
   /**
-   * What the operator would publish: the Registry's key. It comes from the backend, not from the export.
+   * Fetches the Registry's public key, which an operator would publish. The key comes from the backend rather than from
+   * the export being verified.
    * @returns {Promise<string>}
    */
   async serverKey() {
@@ -96,14 +96,15 @@ export class StarterApp {
   }
 
   /**
-   * Drops files on the verify page, offline, and compares the server's key. Resolves when the page has a verdict.
+   * Drops `files` on the verify page while offline, then enters the server's key for comparison. Resolves to the page
+   * once it shows a verdict.
    * @param {BrowserContext} outsider @param {string[]} files
    */
   async check(outsider, files) {
     const page = await this.open(outsider, `${this.backend}/verify/`);
     await page.locator("button:enabled", { hasText: "Choose" }).first().waitFor();
     await outsider.setOffline(true);
-    // The browser's own drag, not an event that a script dispatches.
+    // Use a native browser drag rather than a synthetic DOM event.
     const session = await outsider.newCDPSession(page);
     for (const type of /** @type {const} */ (["dragEnter", "dragOver", "drop"])) {
       await session.send("Input.dispatchDragEvent", {

@@ -1,6 +1,6 @@
-// Measures work without a clock. V8 counts how often each function and each block runs, but not the work inside a
-// regular expression. Load the code to measure with `import()`, because V8 may not count what it has compiled before
-// this file runs.
+// Measures work by execution counts instead of elapsed time. V8 counts how often each function and block runs, but not
+// the work inside a regular expression. Load the code under test with `import()`, because V8 may not instrument code
+// that was compiled before this file runs.
 
 import { Session } from "node:inspector/promises";
 
@@ -9,7 +9,11 @@ session.connect();
 await session.post("Profiler.enable");
 await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
 
-/** Counts the steps of the client and its libraries during `work`. @param {() => unknown} work */
+/**
+ * Runs `work`, and returns the number of function and block executions in the scripts that match `scripts` (by default,
+ * the client and its dependencies).
+ * @param {() => unknown} work
+ */
 export async function countSteps(work, scripts = /web-client|node_modules/) {
   await session.post("Profiler.takePreciseCoverage");
   await work();

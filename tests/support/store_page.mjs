@@ -1,4 +1,4 @@
-// Opens, inspects and restores one store in a browser's page. Start at `storePage` and `withStore`.
+// Opens, inspects and restores a store in a browser page. The entry points are `storePage` and `withStore`.
 
 /** @import { BrowserContext, Page } from "playwright-core" */
 /** @import { ConclaveError } from "/client/index.js" */
@@ -11,13 +11,16 @@ import { recordedStore, storesInPage } from "./stores.mjs";
 /** An unreachable address, for opening a store offline. */
 export const UNREACHABLE_URL = "http://127.0.0.1:1";
 export const STORE = "a store";
-/** The databases of a page that has only the store and its wrapping key. */
+/** The IndexedDB database names of the store and its wrapping key. */
 export const STORE_AND_KEY = [STORE, `${STORE} key`];
 
-/** The wrapping key of every store that `withStore` loads. A real one cannot be exported, so none can be recorded. */
+/**
+ * The fixed wrapping key for the stores that `withStore` loads. Real keys are non-extractable, so a fixture cannot
+ * include one.
+ */
 const WRAPPING_KEY = Buffer.alloc(32, 1);
 
-/** The recorded store as a browser keeps it: with its seed encrypted. */
+/** Returns the recorded store fixture with its seed encrypted, as it would be in a browser. */
 export function browserStore() {
   const content = recordedStore();
   const row = content.stores.local.find(([key]) => String(key) === "agent");
@@ -31,7 +34,7 @@ export function browserStore() {
 }
 
 /**
- * A page of a fresh profile, or of `context`. `prepare` runs in it before any other script.
+ * Opens a page in `context`, or in a new profile by default. `prepare` runs before any of the page's own scripts.
  * @param {Suite} suite @param {{ prepare?: () => void, context?: BrowserContext }} [options]
  */
 export async function storePage(suite, { prepare, context } = {}) {
@@ -44,7 +47,7 @@ export async function storePage(suite, { prepare, context } = {}) {
 }
 
 /**
- * A page of a fresh profile whose store has `content`.
+ * Opens a page in a new profile, and loads `content` into its store.
  * @param {Suite} suite @param {Content} content @param {() => void} [prepare]
  */
 export async function withStore(suite, content, prepare) {
@@ -71,7 +74,8 @@ export const inspect = (page) =>
   page.evaluate(async (storageName) => (await import("/client/index.js")).Endpoint.inspect({ storageName }), STORE);
 
 /**
- * Opens the store as `window.endpoint`, offline by default. Returns the error with its cause, or an empty object.
+ * Opens the store as `window.endpoint`, offline by default. Returns an empty object on success, or the error and its
+ * causes on failure.
  * @param {Page} page @param {{ url?: string, name?: string }} [options]
  */
 export const open = (page, { url = UNREACHABLE_URL, name = "alice" } = {}) =>
@@ -103,7 +107,7 @@ export const open = (page, { url = UNREACHABLE_URL, name = "alice" } = {}) =>
 export const close = (page) => page.evaluate(() => window.endpoint.close());
 
 /**
- * The texts of the open endpoint's history with bob.
+ * Returns the text of each post in the open endpoint's conversation with bob.
  * @param {Page} page
  */
 export const texts = (page) =>

@@ -4,21 +4,22 @@ import fs from "node:fs";
 
 /**
  * @typedef {{ version: number, stores: Record<string, [key: (string | number)[], text: string][]> }} Content
- * A whole database. The text of a certified record is its base64url.
+ * The contents of a whole database. Certified records are encoded as base64url.
  */
 
-/** The layout of this release. */
+/** The store layout version of the current release. */
 export const LAYOUT = 9;
 
 /**
- * Alice's store: four certified posts with bob, and one post that was still on its way. Its seed is not encrypted.
+ * Loads the fixture of Alice's store, which has four certified posts with bob and one pending post. Its seed is not
+ * encrypted.
  * @returns {Content}
  */
 export const recordedStore = () =>
   JSON.parse(fs.readFileSync(new URL(`../fixtures/store_v${LAYOUT}.json`, import.meta.url), "utf8"));
 
 /**
- * The rows of a database, as the changes that write them.
+ * Converts a database's contents to a list of `[table, key, value]` writes.
  * @param {Content} content
  */
 export const rowsOf = ({ stores }) =>
@@ -27,7 +28,8 @@ export const rowsOf = ({ stores }) =>
   );
 
 /**
- * Adds several pages of rows that the invented next release deletes. A store that still has one of them does not start.
+ * Adds several pages of cursor rows, which the migration of the simulated next release deletes. The rows are invalid,
+ * so the store fails to start if any of them remain.
  * @param {Content} content
  */
 export function withManyCursors(content) {
@@ -36,7 +38,7 @@ export function withManyCursors(content) {
 }
 
 /**
- * Removes the table that the invented next release adds.
+ * Removes the `tombstones` table, which the migration of the simulated next release creates.
  * @param {Content} content
  */
 export function withoutTombstones(content) {
@@ -44,7 +46,7 @@ export function withoutTombstones(content) {
   return content;
 }
 
-/** Runs in every page of a context before its own scripts: `window.stores`. */
+/** Installs the IndexedDB helpers as `window.stores`. Runs as an init script in every page of a browser context. */
 export function storesInPage() {
   /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
   const answered = (request) =>
@@ -70,7 +72,7 @@ export function storesInPage() {
     table === "certified_records" ? value.toBase64({ alphabet: "base64url", omitPadding: true }) : text(value);
   const helpers = {
     /**
-     * Opens a database, calling `upgrade` if its version is raised.
+     * Opens a database, calling `upgrade` if `version` is higher than the stored version.
      * @param {string} name @param {number} [version] @param {(database: IDBDatabase) => void} [upgrade]
      */
     async open(name, version, upgrade) {
@@ -112,8 +114,8 @@ export function storesInPage() {
       return { version, stores };
     },
     /**
-     * Returns the texts in one table of an agent's store, with the journal's changes that have not reached the table
-     * yet.
+     * Returns the values in one table of an agent's store as text, including journaled changes that have not been
+     * applied to the table yet.
      * @param {string} name @param {string} table @returns {Promise<string[]>}
      */
     async rows(name, table) {
@@ -134,7 +136,8 @@ export function storesInPage() {
       return [...rows.values()].filter((row) => row !== undefined);
     },
     /**
-     * Changes one bit of a certified record's last vote, or changes it back. Returns the row's key as errors name it.
+     * Corrupts a certified record by flipping one bit of its last vote. A second call restores it. Returns the row's
+     * key in the format that error messages use.
      * @param {string} name @param {number} ordinal
      */
     async spoilVote(name, ordinal) {

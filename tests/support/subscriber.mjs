@@ -13,7 +13,7 @@ const TRAILERS = 0x80;
 const HEADER_BYTES = 5;
 
 /**
- * The grpc-status of a trailer frame's payload.
+ * Parses the `grpc-status` from a trailer frame's payload.
  * @param {Buffer} payload
  */
 const parseStatus = (payload) => Number(/^grpc-status:(\d+)\r\n/m.exec(payload.toString("latin1"))?.[1]);
@@ -24,7 +24,7 @@ class Subscriber {
   #waiting = [];
   /** @type {((frame: StreamFrame | undefined) => void)[]} */
   #takers = [];
-  /** @type {Ending | undefined} Set when the stream ends: its grpc-status, or another reason. */
+  /** @type {Ending | undefined} How the stream ended, or `undefined` while it is still open. */
   ended;
 
   /**
@@ -49,7 +49,7 @@ class Subscriber {
     for (const taker of this.#takers.splice(0)) taker(undefined);
   }
 
-  /** Returns the next frame, answering and skipping Pings. Returns `undefined` at the end. */
+  /** Returns the next frame, or `undefined` once the stream has ended. Pings are answered and skipped. */
   async next() {
     for (;;) {
       const frame = await this.nextIncludingPings();
@@ -69,7 +69,7 @@ class Subscriber {
   }
 
   /**
-   * Each transport sends a frame in its own way.
+   * Sends an encoded frame. Each transport must override this method.
    * @param {Buffer<ArrayBuffer>} _bytes
    */
   sendFrame(_bytes) {
@@ -97,7 +97,7 @@ class Subscriber {
   }
 }
 
-/** Over a POST whose body stays open. */
+/** A subscriber that streams its requests in the body of a long-lived POST. */
 class DuplexSubscriber extends Subscriber {
   /** @type {http.ClientRequest | undefined} */
   #request;
@@ -139,7 +139,7 @@ class DuplexSubscriber extends Subscriber {
   }
 
   /**
-   * Resolves when the system has taken the bytes, or the connection has failed.
+   * Writes a frame, and resolves once it has been flushed to the operating system or the connection has failed.
    * @param {Buffer<ArrayBuffer>} bytes
    */
   sendFrame(bytes) {
@@ -151,13 +151,13 @@ class DuplexSubscriber extends Subscriber {
     this.#request?.end();
   }
 
-  /** Cuts the connection. */
+  /** Aborts the connection. */
   leave() {
     this.#request?.destroy();
   }
 }
 
-/** Over a WebSocket, as a browser does. */
+/** A subscriber that uses a WebSocket, as browsers do. */
 class SocketSubscriber extends Subscriber {
   #socket;
   #closed;
@@ -205,13 +205,13 @@ class SocketSubscriber extends Subscriber {
     this.#socket.close();
   }
 
-  /** Resolves with the close code. */
+  /** Resolves to the WebSocket close code once the socket has closed. */
   closed() {
     return this.#closed;
   }
 }
 
-/** Each transport by its name. */
+/** The subscriber classes, keyed by a description of their transport. */
 export const TRANSPORTS = {
   "an open request body": DuplexSubscriber,
   "a WebSocket": SocketSubscriber,
@@ -255,7 +255,7 @@ export class NonReadingSocket {
     this.connection.write(Buffer.concat([Buffer.from([0x82, 0x80 | message.length, 0, 0, 0, 0]), message]));
   }
 
-  /** Reads until a status comes, and resolves with it; with `undefined` when the connection ends without one. */
+  /** Resumes reading, and resolves to the `grpc-status`, or to `undefined` if the connection closes without one. */
   read() {
     return new Promise((resolve) => {
       let end = Buffer.alloc(0);

@@ -7,11 +7,11 @@ import { Deployment } from "./deployment.mjs";
 /** @typedef {{ deployment: Deployment, browser: import("playwright-core").Browser }} Suite */
 
 /**
- * Starts a deployment with `options` and a browser before the calling suite, and stops both after it. They appear in
- * the returned object. If a test replaces the deployment there, the replacement is stopped.
+ * Starts a deployment with `options` and a browser before the calling suite, and stops both after it. They are exposed
+ * on the returned object. If a test replaces its `deployment`, the replacement is the one that is stopped.
  *
- * The profiles that a test opens are closed after it, so that their endpoints do not work on during later tests. Open
- * a profile in `before` to share it.
+ * Browser profiles that a test opens are closed when it ends, so that their endpoints do not keep running during later
+ * tests. To share a profile between tests, open it in `before`.
  *
  * @param {Parameters<typeof Deployment.start>[0]} [options]
  */

@@ -1,5 +1,5 @@
-// Draws a conversation as support's page in examples/deal-room does, without a browser. Node cannot read JSX, so this
-// bundles it first.
+// Renders a conversation with the support page's components from examples/deal-room, without a browser. Node cannot
+// load JSX, so the components are bundled first.
 
 import { createRequire } from "node:module";
 import path from "node:path";
@@ -29,10 +29,10 @@ const { outputFiles } = await build({
 const bundle = { exports: (/** @type {object} */ _props) => "" };
 compileFunction(outputFiles[0].text, ["module", "require"])(bundle, createRequire(import.meta.url));
 
-/** Takes the props of `Posts`, and returns its HTML. */
+/** Renders the `Posts` component with the given props, and returns its HTML. */
 export const supportHtml = bundle.exports;
 
-/** The text of each post's card, in the page's order. @param {string} html */
+/** Returns the text of each post's card in `html`, in document order. @param {string} html */
 export const cardTexts = (html) =>
   Array.from(html.matchAll(/<li.*?<\/li>/gs), ([card]) =>
     card

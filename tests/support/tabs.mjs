@@ -1,4 +1,4 @@
-// Tabs of one agent: pages of one browser context, each with the agent open.
+// Helpers for tests that open the same agent in several tabs of one browser context.
 
 /** @import { BrowserContext, Page } from "playwright-core" */
 /** @import { Address, ConclaveError, EndpointOptions } from "/client/index.js" */
@@ -13,7 +13,7 @@ import { until } from "./until.mjs";
  */
 export function tabHelpers(suite) {
   /**
-   * A page of `context`, at an address that runs no script of its own.
+   * Opens a tab in `context`, at a URL that runs no scripts.
    * @param {BrowserContext} context
    */
   const tab = async (context) => {
@@ -42,7 +42,7 @@ export function tabHelpers(suite) {
     );
 
   /**
-   * Opens the agent in `count` tabs. The first is the owner.
+   * Opens the agent in `count` tabs of a new profile. The first one is the owning tab.
    * @param {number} count @param {string} name @param {Partial<EndpointOptions>} [options]
    */
   const tabs = async (count, name, options) => {
@@ -70,7 +70,8 @@ export function tabHelpers(suite) {
   };
 
   /**
-   * Collects delivered texts in `window.texts`, and acknowledges one delivery in `every`.
+   * Collects the text of each delivered message in `window.texts`, and acknowledges every nth delivery, where n is
+   * `every`.
    * @param {Page} page
    */
   const listen = (page, every = 1) =>
@@ -113,7 +114,7 @@ export function tabHelpers(suite) {
     );
 
   /**
-   * The texts of the posts at an address, as the page reads them.
+   * Returns the text of each post in the page's history with `address`.
    * @param {Page} page @param {Address} address
    */
   const history = (page, address) =>
@@ -126,7 +127,7 @@ export function tabHelpers(suite) {
     );
 
   /**
-   * Starts sends without waiting. `outcomes` returns their results.
+   * Starts sending `bodies` without waiting for the results. Call `outcomes` to collect them.
    * @param {Page} page @param {Address} to @param {string[]} bodies
    */
   const beginSends = (page, to, bodies) =>
@@ -145,7 +146,7 @@ export function tabHelpers(suite) {
   const outcomes = (page) => page.evaluate(() => window.outcomes);
 
   /**
-   * Waits until every post of `beginSends` is in the page's history. Fails if a send has failed.
+   * Waits until every post sent by `beginSends` is in the page's history. Fails if any of the sends failed.
    * @param {Page} page @param {Address} address
    */
   const allCertified = async (page, address) => {

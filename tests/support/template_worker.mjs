@@ -1,4 +1,4 @@
-// Prepares the Worker of a template for `AgentObjects`, with the refund that docs/ask.md adds to it.
+// Prepares a template's Worker to run in `AgentObjects`, with the refund action from docs/ask.md added.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -6,8 +6,8 @@ import { root } from "./project.mjs";
 import { read, findSample } from "./samples.mjs";
 
 /**
- * Follows docs/ask.md: returns the source of `worker/actions.ts` with the guide's refund added.
- * @param {string} source @param {string} shopUrl The origin to use instead of the guide's.
+ * Returns the source of `worker/actions.ts` with the refund action from docs/ask.md added.
+ * @param {string} source @param {string} shopUrl The shop origin to use instead of the one in the guide.
  */
 export function withRefund(source, shopUrl) {
   const entry = findSample("docs/ask.md", "defineAction").replace("http://127.0.0.1:9090", shopUrl);
@@ -15,8 +15,10 @@ export function withRefund(source, shopUrl) {
 }
 
 /**
- * Copies the Worker into a new folder inside the checkout, where the bundler finds the template's packages.
- * @param {string[]} layers The folders of apps/cli/init/templates. @param {string} shopUrl
+ * Copies the template's Worker into a new folder inside the repository, so that the bundler can resolve its
+ * dependencies.
+ * @param {string[]} layers The folders in apps/cli/init/templates to copy, in order.
+ * @param {string} shopUrl
  */
 export function templateWorker(layers, shopUrl) {
   const folder = fs.mkdtempSync(path.join(root, "target/template-"));
@@ -25,7 +27,7 @@ export function templateWorker(layers, shopUrl) {
   fs.rmSync(path.join(folder, "tsconfig.json"));
   const actions = path.join(folder, "actions.ts");
   fs.writeFileSync(actions, withRefund(fs.readFileSync(actions, "utf8"), shopUrl));
-  // A real login can return an id with a space, which gets a warning in a report.
+  // Allow spaces in user ids. A real login can return such an id, which triggers a warning in a report.
   const login = path.join(folder, "login.ts");
   fs.writeFileSync(login, fs.readFileSync(login, "utf8").replace("EMAIL = /^[", "$& "));
   const entry = path.join(folder, "entry.js");

@@ -1,4 +1,5 @@
-// Lets a real Registry date an export without the client's code, as anybody can who follows docs/evidence.md.
+// Timestamps an export with a real Registry but without the client library, as anyone can by following
+// docs/evidence.md.
 
 import crypto from "node:crypto";
 import { connect } from "./clients.mjs";
@@ -7,7 +8,8 @@ import { connect } from "./clients.mjs";
 const base64url = (bytes) => Buffer.from(bytes).toString("base64url");
 
 /**
- * Returns `earlier` with a timestamp as its last line. It has the states of `agentIds`.
+ * Returns the export `earlier` with a timestamp line appended. The timestamp includes the Registry's state for each of
+ * `agentIds`.
  * @param {string} url @param {Record<string, string>} headers @param {string} earlier @param {string[]} agentIds
  */
 export async function appendTimestamp(url, headers, earlier, agentIds) {

@@ -1,4 +1,4 @@
-// A program that uses each part of the package once. Tests run it in unusual places.
+// A smoke test that uses each part of the package once. Tests run it in unusual environments, such as a service worker.
 
 /** @import * as backend from "/client/backend.js" */
 /** @import * as client from "/client/index.js" */
@@ -7,7 +7,8 @@ import fs from "node:fs";
 import { groupId, privateMessage } from "./envelopes.mjs";
 
 /**
- * Runs from its source text, so it may use only its arguments. Each result is "works" or describes the failure.
+ * Exercises each part of the package, and returns "works" or a description of the failure for each. This function is
+ * evaluated from its source text, so it cannot refer to anything else in this module.
  * @param {typeof backend & typeof client & typeof verifier} entries
  * @param {{ url: string, name: string, bytes: number[], file: string, key: client.Ed25519Jwk }} input
  */
@@ -52,8 +53,8 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
 }
 
 /**
- * An expression that runs the tour with the package's entries in the variables `backend`, `client` and `verifier`.
- * Its agents' names begin with `name`.
+ * Returns a JavaScript expression that runs `tour`. It expects the package's entry points in the variables `backend`,
+ * `client` and `verifier`. `name` is the prefix for the names of the agents that it opens.
  * @param {string} url @param {string} name
  */
 export function tourSource(url, name) {

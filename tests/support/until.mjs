@@ -1,15 +1,18 @@
 // Polls for a condition, with a deadline. Tests use this instead of sleeping.
 
-/** Milliseconds a test waits for something that should happen soon, on a slow and busy machine. */
+/** The default timeout for something that should happen promptly. It is generous to allow for slow, busy machines. */
 export const DEFAULT_DEADLINE_MS = 30_000;
 
-/** A tenth of the time waited, from 20 to 100 ms. Each look takes CPU time from the work that it waits for. */
+/**
+ * Returns the polling interval: a tenth of the time waited so far, clamped to between 20 and 100 ms. Polling backs off
+ * because it takes CPU time away from the work being awaited.
+ */
 const defaultPollMs = (/** @type {number} */ waitedMs) => Math.min(Math.max(waitedMs / 10, 20), 100);
 
 /**
- * Calls `probe` until it returns something other than `undefined`, `null` or `false`, and returns that. A probe that
- * throws counts as "not yet"; its last error is the cause of the failure. `pollMs` fixes the pause between two calls.
- * Set it if the probe is costly, or must catch a short moment.
+ * Calls `probe` until it returns something other than `undefined`, `null` or `false`, and returns that value. A probe
+ * that throws is retried, and its last error becomes the `cause` of the timeout error. `pollMs` sets a fixed polling
+ * interval, which is useful if the probe is expensive or must observe a short-lived state.
  * @template T
  * @param {string} what
  * @param {() => T | Promise<T>} probe

@@ -1,8 +1,8 @@
-// A deployment with users, and their logins:
+// Configuration and login tokens for a deployment with user authentication:
 //
-//   const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
-//   const dana = await Endpoint.open({ url: deployment.url, credential: await loginToken("dana@example.org") });
-//   const shop = await Endpoint.open({ url: deployment.url, name: "shop", credential: PROGRAM_KEY });
+//     const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
+//     const dana = await Endpoint.open({ url: deployment.url, credential: await loginToken("dana@example.org") });
+//     const shop = await Endpoint.open({ url: deployment.url, name: "shop", credential: PROGRAM_KEY });
 
 import { exportSPKI } from "jose";
 import { keyPair, now, sign } from "./issuer.mjs";
@@ -10,12 +10,12 @@ import { keyPair, now, sign } from "./issuer.mjs";
 const pair = await keyPair("app", "EdDSA");
 const APP_CLAIMS = { aud: "app", iss: "https://login.example" };
 
-/** An API key. Its holder is no user, and may register any free name. */
+/** An API key for agents. It is not tied to a user, and can register any available name. */
 export const PROGRAM_KEY = "an-api-key-for-the-programs-of-a-test";
 
 /**
- * The variables of a deployment that takes user ids from the tokens of `loginToken`. They are valid in this process
- * only.
+ * The environment variables for a deployment that authenticates users with tokens from `loginToken`. The signing key is
+ * generated per process, so they only match tokens issued by this process.
  */
 export const WITH_USERS = {
   CONCLAVE_AUTH_ENABLED: "true",
@@ -29,7 +29,8 @@ export const WITH_USERS = {
 };
 
 /**
- * A token of `user` that is valid for an hour, unless `claims` differ. Each has another subject, as after a new login.
+ * Returns a login token for `user` that is valid for an hour, unless `claims` overrides that. Each token has a
+ * different subject, as it would after a new login.
  */
 export function loginToken(/** @type {string} */ user, claims = {}) {
   return sign(pair, { ...APP_CLAIMS, uid: user, sub: crypto.randomUUID(), exp: now() + 3600, ...claims });

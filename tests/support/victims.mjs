@@ -1,4 +1,5 @@
-// Well-behaved callers that an attack is aimed at. Each `act` is one call that must succeed during the attack.
+// Well-behaved clients that serve as the victims in attack tests. Each `act()` makes one call that must succeed while
+// the attack is running.
 
 /** @typedef {{ act: () => Promise<unknown>, leave?: () => void }} Victim */
 import { connect } from "./clients.mjs";
@@ -6,7 +7,7 @@ import { groupId, groupMessage, groupTopic } from "./envelopes.mjs";
 import { TRANSPORTS } from "./subscriber.mjs";
 
 /**
- * Publishes to a new topic each time, as an agent does that begins a conversation.
+ * Returns a victim that publishes to a new topic on each call, like an agent starting a conversation.
  * @param {string} url @param {Record<string, string>} headers @returns {Victim}
  */
 export function initiator(url, headers) {
@@ -15,7 +16,7 @@ export function initiator(url, headers) {
 }
 
 /**
- * Publishes, and waits for the envelope on its WebSocket.
+ * Returns a victim that publishes an envelope on each call, and waits to receive it over its WebSocket subscription.
  * @param {string} url @returns {Promise<Victim>}
  */
 export async function listener(url) {

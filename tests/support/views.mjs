@@ -1,5 +1,5 @@
-// For tests of views and lists on real endpoints, over a delayed link. Two endpoints of one name are two tabs of one
-// store.
+// Helpers for testing views and conversation lists against real endpoints, over a link with added latency. Two
+// endpoints opened with the same name share a store, like two browser tabs.
 
 /** @import * as client from "@conclave/client" */
 /** @import * as app from "@conclave/client/app" */
@@ -16,7 +16,10 @@ const { Endpoint } = await importBuilt("node.js");
 /** @type {typeof app} */
 const { conversations } = await importBuilt("app.js");
 
-/** Starts a deployment with users and files for the tests of a file. Each endpoint is closed after its test. */
+/**
+ * Starts a deployment for the calling test file, with users and attachments enabled. Each endpoint is closed when its
+ * test ends.
+ */
 export function viewSuite() {
   /** @type {Deployment} */
   let deployment;
@@ -35,7 +38,7 @@ export function viewSuite() {
     folder.remove();
   });
 
-  /** Opens a program. @param {string | undefined} name @param {object} [options] */
+  /** Opens an agent with the API key. @param {string | undefined} name @param {object} [options] */
   async function open(name, options) {
     const { url } = deployment;
     const endpoint = await Endpoint.open({ url, name, store: ":memory:", credential: PROGRAM_KEY, ...options });
@@ -60,7 +63,8 @@ export const groupAddress = (...members) =>
     .join()}`;
 
 /**
- * Subscribes, as a page does. Nothing calls `load`, so a missing notification fails the test.
+ * Subscribes to `live` as a page would, and records its snapshots. It does not call `load`, so a missed change
+ * notification fails the test.
  * @param {app.Live<any>} live
  */
 export function watchView(live) {
@@ -78,7 +82,7 @@ export function watchView(live) {
 /** @param {client.Endpoint} endpoint */
 export const loadSummaries = async (endpoint) => (await conversations(endpoint).load()).conversations;
 
-/** Like `watchView`, for the lines of the list. @param {client.Endpoint} endpoint */
+/** Like `watchView`, but for the endpoint's conversation list. @param {client.Endpoint} endpoint */
 export function watchList(endpoint) {
   const list = watchView(conversations(endpoint));
   /** @param {string} what @param {(lines: any[]) => unknown} holds */

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.20;
 
-// Smart contract wallets for tests, good and bad, compiled by tests/support/evm.mjs.
+// Well-behaved and faulty smart contract wallets for tests. tests/support/evm.mjs compiles them.
 
 bytes4 constant ACCEPTED = 0x1626ba7e;
 bytes4 constant REFUSED = 0xffffffff;
 
-/// Accepts what its owner's key signed. The owner can change.
+/// Accepts signatures made by its owner's key. The owner can be changed.
 contract OwnedWallet {
     address public owner;
 
@@ -29,7 +29,7 @@ contract OwnedWallet {
     }
 }
 
-/// Accepts what its owner signed once somebody has prepared it, and fails before.
+/// Reverts until `prepare` has been called, and then accepts its owner's signatures.
 contract PreparedWallet is OwnedWallet {
     bool public prepared;
 
@@ -45,14 +45,14 @@ contract PreparedWallet is OwnedWallet {
     }
 }
 
-/// Accepts a signature that is the hash of itself, however long it is.
+/// Accepts a signature of any length whose Keccak-256 digest equals `hash`.
 contract HashWallet {
     function isValidSignature(bytes32 hash, bytes calldata signature) external pure returns (bytes4) {
         return keccak256(signature) == hash ? ACCEPTED : REFUSED;
     }
 }
 
-/// Fails whatever it is asked, with the value of acceptance as its reason.
+/// Reverts on every call, with the ERC-1271 magic value as the revert data.
 contract FailingWallet {
     fallback() external {
         assembly {
@@ -62,7 +62,7 @@ contract FailingWallet {
     }
 }
 
-/// Answers with four bytes, where a word is due.
+/// Returns the magic value as 4 bytes instead of a full 32-byte word.
 contract ShortWallet {
     fallback() external {
         assembly {
@@ -72,7 +72,7 @@ contract ShortWallet {
     }
 }
 
-/// Answers with a word that has the value of acceptance at its wrong end.
+/// Returns the magic value right-aligned in the word instead of left-aligned.
 contract MisalignedWallet {
     fallback() external {
         assembly {
@@ -82,7 +82,7 @@ contract MisalignedWallet {
     }
 }
 
-/// Would accept, but writes before it does, which nobody who asks allows.
+/// Returns the magic value, but first writes to storage, which a static call forbids.
 contract WritingWallet {
     uint256 public asked;
 
@@ -95,7 +95,7 @@ contract WritingWallet {
     }
 }
 
-/// Uses all the gas there is.
+/// Loops until it runs out of gas.
 contract EndlessWallet {
     fallback() external {
         assembly {

@@ -1,4 +1,4 @@
-// The wire types, built at run time from the descriptor set that `cargo xtask proto` writes.
+// The protobuf types and services, built at run time from the descriptor set that `cargo xtask proto` generates.
 
 /** @import { Decoded, Fields } from "./messages.js" */
 import fs from "node:fs";
@@ -9,7 +9,7 @@ const descriptors = new URL("../../proto/src/generated/descriptors.binpb", impor
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, fs.readFileSync(descriptors)));
 
 /**
- * The description of a service, for `createClient`.
+ * Returns the descriptor of the service `name`, for use with `createClient`.
  * @param {string} name
  */
 export function service(name) {
@@ -19,7 +19,7 @@ export function service(name) {
 }
 
 /**
- * The description of the method that a path such as `/package.Service/Method` calls.
+ * Returns the method descriptor for an RPC path such as `/package.Service/Method`.
  * @param {string} path
  */
 export function method(path) {
@@ -29,13 +29,13 @@ export function method(path) {
   return found;
 }
 
-/** The descriptions of all services of the contract. */
+/** The descriptors of all services in the XMTP Backend API. */
 export const contractServices = [...registry].filter(
   ({ kind, typeName }) => kind === "service" && typeName.startsWith("xmtp.backend.v1."),
 );
 
 /**
- * The description of a message.
+ * Returns the descriptor of the message type `name`.
  * @param {string} name
  */
 export function message(name) {
@@ -45,7 +45,7 @@ export function message(name) {
 }
 
 /**
- * The encoded bytes of a message given by its fields.
+ * Encodes `fields` as a protobuf message of type `name`.
  * @param {string} name @param {Fields} fields
  */
 export function encode(name, fields) {
@@ -53,7 +53,7 @@ export function encode(name, fields) {
 }
 
 /**
- * A decoded message.
+ * Decodes `bytes` as a protobuf message of type `name`.
  * @template {string} Name @param {Name} name @param {Uint8Array} bytes
  */
 export function decode(name, bytes) {

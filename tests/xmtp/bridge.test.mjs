@@ -1,4 +1,4 @@
-// Tests the bridge call by call, for the cases that a real SDK meets only rarely or slowly.
+// Tests individual calls to the bridge, covering cases that are rare or slow to reach through a real SDK.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -49,7 +49,7 @@ after(async () => {
   await bridged.stop();
 });
 
-/** Publishes past the bridge, and returns the ids. */
+/** Publishes directly to the deployment, bypassing the bridge, and returns the sequence ids. */
 const publish = async (...envelopes) =>
   (await direct.publish.publish({ envelopes })).envelopeMetas.map(({ cursor }) => cursor.sequenceId);
 
@@ -70,8 +70,8 @@ async function update(inbox, step, headers) {
   return bytes;
 }
 
-describe("fields", () => {
-  test("group messages keep their fields, and two of one request get different times", async () => {
+describe("field mapping", () => {
+  test("group messages keep their fields, and two sent in one request get increasing timestamps", async () => {
     const group = groupId();
     const text = privateMessage(group, [1]);
     const change = commit(group, "").payload.value.data;
@@ -85,7 +85,7 @@ describe("fields", () => {
     assert.ok(one(first, 2) < one(second, 2));
   });
 
-  test("a Welcome's metadata moves between fields 7 and 5, and a pointer stays a pointer", async () => {
+  test("Welcomes and Welcome pointers round-trip, with metadata mapped between fields 7 and 5", async () => {
     const key = installationKey();
     const body = { 1: key, 2: "data", 3: "hpke", 4: 2 };
     await v3.call("MlsApi/SendWelcomeMessages", { 1: [{ 1: { ...body, 7: "metadata" } }, { 2: body }] });
@@ -98,7 +98,7 @@ describe("fields", () => {
     assert.deepEqual(one(page, 1, 2, 3), Buffer.from(key));
   });
 
-  test("commit logs are answered by position, and are always ascending", async () => {
+  test("BatchQueryCommitLog returns logs in request order, with entries always ascending", async () => {
     const [group, empty] = times(2, groupId);
     const entries = [1, 2, 3].map((id) => pack({ 1: group, 2: id }));
     const signature = pack({ 1: randomBytes(64), 2: randomBytes(32) });
@@ -116,7 +116,7 @@ describe("fields", () => {
     );
   });
 
-  test("identity logs are answered by position, each above its own id", async () => {
+  test("GetIdentityUpdates returns logs in request order, each starting after its own cursor", async () => {
     const owner = identities.account();
     const { inbox, update: first } = await signUp(owner);
     const second = await update(inbox, identities.add(identities.installation(), owner));
@@ -135,7 +135,7 @@ describe("fields", () => {
   });
 });
 
-describe("pages", () => {
+describe("pagination", () => {
   test("a page has at most 100 messages, and only a full page has a cursor", async () => {
     const group = groupId();
     const ids = await publish(...times(102, (index) => groupMessage(group, `${index}`)));
@@ -151,7 +151,7 @@ describe("pages", () => {
     assert.deepEqual([idsOf(last), cursorOf(last)], [ids.slice(100), 0n]);
   });
 
-  test("a descending query gives the newest message, and refuses to give more", async () => {
+  test("a descending query returns the newest message, and is unimplemented for a limit above 1", async () => {
     const group = groupId();
     const [, newest] = await publish(groupMessage(group, "a"), groupMessage(group, "b"));
     for (const direction of [0, DESCENDING])
@@ -162,7 +162,7 @@ describe("pages", () => {
     );
   });
 
-  test("a publish and a page may exceed the deployment's sizes, and a page is cut only at 25 MiB", async () => {
+  test("publishes and pages can exceed the deployment's size limits, and pages are capped at 25 MiB", async () => {
     const key = installationKey();
     for (const count of [14, 14]) {
       await v3.call("MlsApi/SendWelcomeMessages", { 1: times(count, () => ({ 1: { 1: key, 2: randomBytes(1e6) } })) });
@@ -174,8 +174,8 @@ describe("pages", () => {
   });
 });
 
-describe("batches above the deployment's limits", () => {
-  test("248 key packages are answered by position, with an empty entry for each unknown key", async () => {
+describe("batches that exceed the deployment's limits", () => {
+  test("FetchKeyPackages returns 248 results in request order, with empty entries for unknown keys", async () => {
     const installation = identities.installation();
     const bytes = identities.keyPackage(installation, "ab".repeat(32)).payload.value.keyPackageTlsSerialized;
     await v3.call("MlsApi/UploadKeyPackage", { 1: { 1: bytes }, 2: 1 });
@@ -187,7 +187,7 @@ describe("batches above the deployment's limits", () => {
     );
   });
 
-  test("300 inbox ids are answered by position, with the id in field 2 and the kind in 3", async () => {
+  test("GetInboxIds returns 300 results in request order, with the id in field 2 and the kind in 3", async () => {
     const owner = identities.account();
     const { inbox } = await signUp(owner);
     const addresses = [...times(299, () => `0x${randomBytes(20).toString("hex")}`), owner.text];
@@ -198,7 +198,7 @@ describe("batches above the deployment's limits", () => {
     );
   });
 
-  test("the newest messages come by position, with content only on request, and never as more than 25 MiB", async () => {
+  test("GetNewestGroupMessage keeps request order, includes content on request, and fails over 25 MiB", async () => {
     const groups = times(6, groupId);
     const ids = [];
     for (const group of groups) ids.push(...(await publish(groupMessage(group, "x".repeat(900_000)))));
@@ -222,7 +222,10 @@ describe("streams", () => {
   const received = (stream, count) =>
     until(`${count} messages`, () => stream.messages().length >= count && stream.messages().map((m) => one(m, 1, 1)));
 
-  /** Returns when the deployment has sent several keepalives on a stream that was opened later than the caller's. */
+  /**
+   * Opens a new stream and waits for three keepalives on it. By then, every stream opened earlier has also received
+   * keepalives.
+   */
   async function keepalivesPass() {
     const stop = new AbortController();
     const topics = [{ topic: welcomeTopic(installationKey()) }];
@@ -233,7 +236,7 @@ describe("streams", () => {
     stop.abort();
   }
 
-  test("a stream gives what is above the lowest cursor, then new messages, one in a frame and no empty frame", async () => {
+  test("a stream replays from the lowest cursor, then delivers live messages, exactly one per frame", async () => {
     const group = groupId();
     const ids = await publish(...times(3, (index) => groupMessage(group, `${index}`)));
     const stream = subscribe([
@@ -247,7 +250,7 @@ describe("streams", () => {
     stream.cancel();
   });
 
-  test("a stream without filters gets its headers, and stays open", async () => {
+  test("a stream without filters receives response headers and stays open", async () => {
     const stream = subscribe([]);
     assert.equal((await stream.headers)[":status"], 200);
     await keepalivesPass();
@@ -255,7 +258,7 @@ describe("streams", () => {
     stream.cancel();
   });
 
-  test("a stream may have more groups than the deployment allows in one", async () => {
+  test("a stream can subscribe to more groups than the deployment's per-stream limit", async () => {
     const groups = times(5, groupId);
     const stream = subscribe(groups.map((group) => ({ 1: group })));
     const ids = await publish(...groups.map((group) => groupMessage(group, "hello")));
@@ -263,7 +266,7 @@ describe("streams", () => {
     stream.cancel();
   });
 
-  test("a stream that the SDK drops is closed at the deployment too", async () => {
+  test("cancelling a stream also closes the bridge's stream to the deployment", async () => {
     const openStreams = async () => {
       const headers = { authorization: `Bearer ${OPERATOR_TOKEN}` };
       const metrics = await (await fetch(`${bridged.deployment.url}/metrics`, { headers })).text();
@@ -276,11 +279,11 @@ describe("streams", () => {
     await until("the stream to close", async () => (await openStreams()) === 0);
   });
 
-  test("a stream that the deployment refuses ends with that status", async () => {
+  test("a stream that the deployment rejects ends with the deployment's status code", async () => {
     assert.equal((await subscribe([{ 1: groupId(), 2: 2n ** 63n }]).ended).code, Code.InvalidArgument);
   });
 
-  test("a stream outlives a crash of the deployment, without a gap or a repeat", async () => {
+  test("a stream survives a deployment crash without losing or duplicating messages", async () => {
     const group = groupId();
     const stream = subscribe([{ 1: group }]);
     const ids = await publish(groupMessage(group, "before"));
@@ -292,24 +295,24 @@ describe("streams", () => {
   });
 });
 
-describe("limits and bad requests", () => {
-  test("the bridge waits for a short rate limit", async () => {
+describe("limits and invalid requests", () => {
+  test("the bridge waits out a short rate limit instead of failing the call", async () => {
     await Promise.all(times(3, () => signUp(identities.account(), from(SLOW))));
   });
 
-  test("a long rate limit is passed on, and stops only the caller who met it", async () => {
+  test("a long rate limit returns ResourceExhausted and does not affect other callers", async () => {
     await signUp(identities.account(), from(STOPPED));
     await assert.rejects(signUp(identities.account(), from(STOPPED)), { actual: Code.ResourceExhausted });
     await signUp(identities.account(), from(OTHER));
   });
 
-  test("the methods that are not served say so in their headers", async () => {
+  test("unsupported methods return Unimplemented in the response headers", async () => {
     for (const name of ["RegisterInstallation", "RevokeInstallation", "GetIdentityUpdates", "Subscribe", "toString"]) {
       assert.equal((await v3.open(`MlsApi/${name}`, {}).headers)["grpc-status"], `${Code.Unimplemented}`);
     }
   });
 
-  test("a bad request gets a status that says so", async () => {
+  test("malformed, compressed and oversized requests fail with the matching gRPC status", async () => {
     const FETCH = "MlsApi/FetchKeyPackages";
     for (const [method, request, code] of [
       [FETCH, Buffer.alloc(0), Code.InvalidArgument],
@@ -331,7 +334,7 @@ describe("limits and bad requests", () => {
     }
   });
 
-  test("an address that fills its quota of memory stops only itself, and only until its streams close", async (t) => {
+  test("an IP address over its memory quota is rejected until its streams close, while others succeed", async (t) => {
     const { grpc } = await addressesOf(bridged.spawn(bridged.deployment.url, "--memory-mib", "1", "--behind-proxy"));
     const small = new Connection(grpc);
     t.after(() => small.close());
@@ -344,7 +347,7 @@ describe("limits and bad requests", () => {
     await until("room again", async () => (await lookUp(STOPPED)) === 0);
   });
 
-  test("the addresses of one IPv6 customer have one quota", () => {
+  test("IPv6 addresses in the same /48 share one memory quota", () => {
     const memory = new MemoryBudget(100);
     const take = (address) => memory.openLease(address, new AbortController().signal).reserve(30);
     take("2001:db8::1");
@@ -353,7 +356,7 @@ describe("limits and bad requests", () => {
     assert.equal(networkPrefix("::ffff:192.0.2.1"), "192.0.2.1");
   });
 
-  test("a deployment that is not open serves nobody who came to the bridge through a proxy", async (t) => {
+  test("proxied requests fail with Unavailable if the deployment does not allow anonymous access", async (t) => {
     const closed = await Deployment.start({ shards: 1 });
     t.after(() => closed.stop());
     const { port } = new URL((await addressesOf(bridged.spawn(closed.url))).web);
@@ -373,7 +376,7 @@ describe("limits and bad requests", () => {
       assert.equal(await statusOf(...proxied), Code.Unavailable, String(proxied));
   });
 
-  test("the bridge does not start in front of a deployment that needs credentials", async (t) => {
+  test("the bridge exits at startup if the deployment requires credentials", async (t) => {
     const variables = { CONCLAVE_AUTH_ENABLED: true, CONCLAVE_AUTH_API_KEY_app: "k".repeat(32) };
     const closed = await Deployment.start({ shards: 1, variables });
     t.after(() => closed.stop());
@@ -393,13 +396,13 @@ describe("gRPC-Web", () => {
     });
   const framesOf = async (response) => unframed(Buffer.from(await response.arrayBuffer()));
 
-  test("a preflight allows the SDK's headers", async () => {
+  test("a CORS preflight response allows any origin and any header", async () => {
     const { status, headers } = await fetch(bridged.web + pathOf("MlsApi/FetchKeyPackages"), { method: "OPTIONS" });
     assert.deepEqual([status, headers.get("access-control-allow-origin")], [204, "*"]);
     assert.match(headers.get("access-control-allow-headers"), /^\*/);
   });
 
-  test("a page gets its response and status in the body, if the deployment allows its origin", async () => {
+  test("an allowed origin gets its response and trailers in the body, and others get PermissionDenied", async () => {
     const group = groupId();
     const ids = await publish(groupMessage(group, "hello"));
     const query = ["MlsApi/QueryGroupMessages", { 1: group, 2: { 1: ASCENDING } }];
@@ -411,7 +414,7 @@ describe("gRPC-Web", () => {
     assert.match(`${await framesOf(await post(...query, "https://other.example"))}`, /^grpc-status:7\r\n/);
   });
 
-  test("a stream's headers come before its first message", async (t) => {
+  test("a stream sends its response headers without waiting for the first message", async (t) => {
     const group = groupId();
     const response = await post("MlsApi/SubscribeGroupMessages", { 1: { 1: group } }, PAGE, t.signal);
     const [id] = await publish(groupMessage(group, "hello"));

@@ -1,12 +1,15 @@
-// A gRPC client that knows fields only by number. It shares nothing with the bridge, so it finds a wrong number in a
-// .proto file.
+// A gRPC client that addresses protobuf fields by number. It shares no code or schemas with the bridge, so it catches
+// wrong field numbers in the bridge's .proto files.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http2 from "node:http2";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 
-/** Encodes `{ 1: value }`. A value is a number, a string, bytes, such an object, or an array of these. */
+/**
+ * Encodes an object keyed by field number, such as `{ 1: value }`, as protobuf. Each value is a number, a string,
+ * bytes, a nested object, or an array of these.
+ */
 export function pack(fields) {
   const writer = new BinaryWriter();
   for (const [number, values] of Object.entries(fields)) {
@@ -40,7 +43,7 @@ export function framed(message, length = message.length) {
   return Buffer.concat([header, message]);
 }
 
-/** The bodies of the complete frames in `bytes`. */
+/** Returns the bodies of the complete gRPC frames in `bytes`. */
 export function unframed(bytes) {
   const bodies = [];
   while (bytes.length >= 5 && bytes.length >= 5 + bytes.readUInt32BE(1)) {
@@ -50,10 +53,10 @@ export function unframed(bytes) {
   return bodies;
 }
 
-/** The path of a method such as `MlsApi/FetchKeyPackages`. */
+/** Returns the HTTP path of a method such as `MlsApi/FetchKeyPackages`. */
 export const pathOf = (method) => `/xmtp.${method.startsWith("Mls") ? "mls" : "identity"}.api.v1.${method}`;
 
-/** One HTTP/2 connection. */
+/** A gRPC client on a single HTTP/2 connection. */
 export class Connection {
   #session;
 
@@ -61,7 +64,7 @@ export class Connection {
     this.#session = http2.connect(url, { maxSessionMemory: 256 }).on("error", () => {});
   }
 
-  /** Starts a call. `request` is an object for `pack`, or the bytes of the whole body. */
+  /** Starts a call. `request` is either an object to encode with `pack`, or the raw bytes of the whole request body. */
   open(method, request, extraHeaders = {}) {
     const head = { ":method": "POST", ":path": pathOf(method), "content-type": "application/grpc", ...extraHeaders };
     const stream = this.#session.request(head).on("error", () => {});

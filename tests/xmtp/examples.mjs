@@ -1,4 +1,4 @@
-// Copies the two XMTP examples out of the checkout, and starts the bridge.
+// Test fixtures that copy the two XMTP examples out of the checkout and start the bridge.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -14,18 +14,21 @@ export function copyExamples(folder) {
   fs.cpSync(examples, folder, { recursive: true, filter });
 }
 
-/** Waits until a bridge listens, and returns its two addresses. */
+/** Waits until a bridge is listening, and returns its gRPC and gRPC-Web addresses. */
 export async function addressesOf(child) {
   const [grpc, web] = await Promise.all([child.line(/^gRPC /), child.line(/^gRPC-Web /)]);
   return { grpc: grpc.split(" ")[1], web: web.split(" ")[1] };
 }
 
-/** A deployment with the default of one shard, and bridges in front of it. */
+/** A test deployment, with one shard by default, and one or more bridges in front of it. */
 export class Bridged {
   #folder = temporaryFolder();
   #children = [];
 
-  /** Starts the deployment with `options`, and one bridge with `flags`. Its addresses become `grpc` and `web`. */
+  /**
+   * Starts the deployment with `options` and one bridge with `flags`. Stores the bridge's addresses in `this.grpc` and
+   * `this.web`.
+   */
   async start(options, flags = []) {
     copyExamples(this.#folder.path);
     fs.symlinkSync(path.join(import.meta.dirname, "node_modules"), path.join(this.#folder.path, "node_modules"));
@@ -34,7 +37,7 @@ export class Bridged {
     Object.assign(this, await addressesOf(this.bridge));
   }
 
-  /** Starts another bridge on free ports. */
+  /** Starts a bridge process with the given arguments, listening on free ports. */
   spawn(...words) {
     const command = [process.execPath, "xmtp-bridge/main.ts", ...words, "--grpc-port", "0", "--web-port", "0"];
     const child = new Child(command, { cwd: this.#folder.path });
@@ -42,12 +45,12 @@ export class Bridged {
     return child;
   }
 
-  /** Stops everything. Fails if the first bridge has logged a failure. */
+  /** Stops the bridges and the deployment. Throws if the first bridge has logged a failure. */
   async stop() {
     await Promise.all(this.#children.map((child) => child.kill()));
     await this.deployment?.stop();
     this.#folder.remove();
-    // If a filter matches no test of a file, Node runs `after` before the bridge has started.
+    // If a name filter matches none of a file's tests, Node runs `after` before the bridge has started.
     if (this.bridge) assert.doesNotMatch(this.bridge.stderr, /failed/);
   }
 }

@@ -1,4 +1,4 @@
-// Follows docs/xmtp.md with the page's own commands. Only the ports differ.
+// Runs the commands in docs/xmtp.md as written, changing only the ports.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,7 +13,9 @@ import { addressesOf, copyExamples } from "./examples.mjs";
 const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 const guide = read("docs/xmtp.md");
 
-/** The code blocks, by the name in their fence, as in `sh bridge`. */
+/**
+ * The guide's code blocks, keyed by the name after the language in the opening fence, such as `bridge` in `sh bridge`.
+ */
 const blocks = Object.fromEntries(
   Array.from(guide.matchAll(/^```\w+ (\S+)\n(.*?)\n```$/gms), ([, name, text]) => [name, text]),
 );
@@ -23,7 +25,8 @@ let deployment;
 
 before(async () => {
   copyExamples(user.folder);
-  // The SDK is a large download, which npm's usual cache has since the layer was installed.
+  // The SDK is a large download, so reuse npm's regular cache, which was filled when this test layer's packages were
+  // installed.
   Object.assign(user.env, { npm_config_cache: process.env.npm_config_cache, npm_config_prefer_offline: "true" });
   deployment = await Deployment.start({ shards: 1 });
 });
@@ -32,7 +35,7 @@ after(async () => {
   await deployment?.stop();
 });
 
-test("the guide's commands start the bridge, and two clients of the SDK talk", async () => {
+test("the guide's commands start the bridge and exchange a message between two SDK clients", async () => {
   const bridge = user.shell(
     `${blocks.bridge.replace("http://127.0.0.1:8787", deployment.url)} --grpc-port 0 --web-port 0`,
   );
@@ -46,14 +49,14 @@ test("the guide's commands start the bridge, and two clients of the SDK talk", a
   assert.ok(output.split("\n").includes(blocks.output), output);
 });
 
-test("both examples have the right types, with the packages that those commands installed", async () => {
+test("both examples type-check against the packages that the guide's commands installed", async () => {
   fs.mkdirSync(user.file("node_modules"));
   fs.symlinkSync(path.join(root, "node_modules/@types"), user.file("node_modules/@types"));
   for (const example of ["xmtp-bridge", "xmtp-hello"])
     await waitForExit(user.spawn([tool("tsc"), "--project", example]));
 });
 
-test("the examples pin the versions that the other tests run", () => {
+test("the examples and the guide pin the same dependency versions as the XMTP tests", () => {
   const packageIn = (folder) => JSON.parse(read(`${folder}/package.json`));
   const tested = packageIn("tests/xmtp").devDependencies;
   assert.equal(packageIn("examples/xmtp-bridge").dependencies.protobufjs, tested.protobufjs);

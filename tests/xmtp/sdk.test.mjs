@@ -56,7 +56,7 @@ async function registerMany(count) {
 
 const inboxesOf = (members) => members.map(({ inboxId }) => inboxId);
 
-/** A client's own copy of a conversation, after a sync. `undefined` if it was not invited. */
+/** Syncs `client` and returns its own copy of a conversation, or `undefined` if the client was not invited. */
 async function copyOf({ id }, client) {
   await client.conversations.sync();
   const copy = await client.conversations.getConversationById(id);
@@ -67,7 +67,7 @@ async function copyOf({ id }, client) {
 const textsIn = (messages) => messages.filter(isText).map(({ content }) => content);
 const textsOf = async (conversation, client) => textsIn(await (await copyOf(conversation, client)).messages());
 
-/** Collects a client's streamed texts, and every error or failure of the stream. */
+/** Streams all of a client's messages, collecting their texts and any stream errors or failures. */
 async function listen(client) {
   const heard = { texts: [], problems: [] };
   const stream = await client.conversations.streamAllMessages({
@@ -82,7 +82,7 @@ async function listen(client) {
 const hears = (heard, text) =>
   until(`"${text}" on a stream`, () => heard.texts.includes(text), 2 * DEFAULT_DEADLINE_MS);
 
-test("a client registers, and another finds its inbox", async () => {
+test("a client can look up the inbox of another registered client", async () => {
   const [alice, bob] = await registerMany(2);
   const stranger = newSigner().getIdentifier();
   assert.equal(await bob.fetchInboxIdByIdentifier(alice.accountIdentifier), alice.inboxId);
@@ -94,7 +94,7 @@ test("a client registers, and another finds its inbox", async () => {
   );
 });
 
-test("two clients talk in a DM, which one of them learns of on a stream that had no groups", async () => {
+test("two clients exchange DMs, and a stream opened before the DM existed receives the first one", async () => {
   const [alice, bob] = await registerMany(2);
   const heard = await listen(bob);
   const dm = await alice.conversations.createDm(bob.inboxId);
@@ -105,7 +105,7 @@ test("two clients talk in a DM, which one of them learns of on a stream that had
   assert.deepEqual(heard.problems, []);
 });
 
-test("every member of a group of 33 reads its messages", async () => {
+test("every member of a 33-member group receives the group's messages", async () => {
   const [owner, ...members] = await registerMany(33);
   const group = await owner.conversations.createGroup(inboxesOf(members));
   await group.sendText("welcome");
@@ -114,7 +114,7 @@ test("every member of a group of 33 reads its messages", async () => {
   assert.equal((await group.members()).length, 33);
 });
 
-test("an added member reads only later messages, and a removed one only earlier messages", async () => {
+test("a member cannot read messages sent before being added or after being removed", async () => {
   const [alice, bob, carol] = await registerMany(3);
   const group = await alice.conversations.createGroup([bob.inboxId]);
   await group.sendText("one");
@@ -128,11 +128,11 @@ test("an added member reads only later messages, and a removed one only earlier 
   assert.equal((await copyOf(group, bob)).isActive, false);
 });
 
-test("four members who send at once all see one order, also page by page", async () => {
+test("four members sending concurrently see the same message order, including when paginating", async () => {
   const [owner, ...others] = await registerMany(4);
   const group = await owner.conversations.createGroup(inboxesOf(others));
   const copies = await Promise.all([owner, ...others].map((client) => copyOf(group, client)));
-  // A member's first message follows a commit. After this round, no commits race.
+  // Each member's first message is preceded by a commit. Send those sequentially, so that no commits race later.
   for (const [index, copy] of copies.entries()) await copy.sendText(`first of ${index}`);
   for (const copy of copies) await copy.sync();
   for (let round = 0; round < 15; round += 1) {
@@ -162,7 +162,7 @@ test("six attachments of 900 kB do not block a conversation", async () => {
   assert.deepEqual(textsIn(messages), ["that was all"]);
 });
 
-test("a second installation gets its inbox's messages until it is revoked", async () => {
+test("a second installation receives its inbox's messages until it is revoked", async () => {
   const signer = newSigner();
   const [alice, carol] = await registerMany(2);
   const phone = await register(signer);
@@ -178,7 +178,7 @@ test("a second installation gets its inbox's messages until it is revoked", asyn
     installations.map(({ id }) => id),
     [phone.installationId],
   );
-  // A group learns of a revocation with its next change of members, or after a time.
+  // A group picks up a revocation at its next membership change, or after a delay.
   await group.addMembers([carol.inboxId]);
   await group.sendText("to the phone");
   assert.deepEqual(await textsOf(group, phone), ["to both", "to the phone"]);
@@ -186,7 +186,7 @@ test("a second installation gets its inbox's messages until it is revoked", asyn
 });
 
 // IDENT-091
-test("recovery moves to another wallet only after that wallet has joined the inbox", async () => {
+test("the recovery identifier can change to another wallet only after that wallet joins the inbox", async () => {
   const client = await register();
   const next = newSigner();
   await assert.rejects(client.changeRecoveryIdentifier(next.getIdentifier()), /PublishIdentityUpdate/);
@@ -209,7 +209,7 @@ test("a smart contract wallet registers, and another client verifies it", async 
   assert.deepEqual(await textsOf(dm, wallet), ["hello, wallet"]);
 });
 
-test("a stream goes on after a crash of the backend, for an old conversation and for a new one", async () => {
+test("a stream resumes after a backend crash, for both existing and new conversations", async () => {
   const [alice, bob] = await registerMany(2);
   const heard = await listen(bob);
   const dm = await alice.conversations.createDm(bob.inboxId);

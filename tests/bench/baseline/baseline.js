@@ -4,7 +4,7 @@
 
 import { DurableObject } from "cloudflare:workers";
 
-/** Size of the big-endian length prefix of each piece in a batch. */
+/** The size of the big-endian length prefix of each piece in a batch. */
 const LENGTH_BYTES = 4;
 
 /** Splits a body into its length-prefixed pieces. */
@@ -96,7 +96,7 @@ export default {
   async fetch(request, env) {
     const [, name, method] = new URL(request.url).pathname.split("/");
     if (method !== "pair") return env.BASELINE.getByName(name).fetch(request);
-    // Call two objects, one after the other.
+    // Call two Durable Objects, one after the other.
     const body = await request.arrayBuffer();
     for (const half of ["a", "b"]) {
       await (

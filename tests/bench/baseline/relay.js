@@ -1,8 +1,9 @@
-// The baseline for a post on WebSockets: our design in plain JavaScript, without any check. A client's socket ends in a
-// Worker, which passes every message on to one shard. The shard commits in batches, drops duplicates and writes three
-// rows for each envelope, as ours does.
+// The baseline for a post over WebSockets: the backend's architecture in plain JavaScript, without any validation. A
+// Worker terminates each client's socket and forwards every message to a single shard. Like the real shard, it commits
+// in batches, drops duplicates and writes three rows per envelope.
 //
-// A publish is a list of envelopes, each after its length in four bytes. An answer starts with 0x40, and a push with 0.
+// A publish is a list of envelopes, each with a four-byte length prefix. A response starts with the byte 0x40, and a
+// pushed message with 0.
 
 import { DurableObject } from "cloudflare:workers";
 

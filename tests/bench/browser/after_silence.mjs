@@ -1,4 +1,5 @@
-// How long a post takes from its author's `<Chat>` to its reader's on a slow link, after more than a minute of silence.
+// Measures how long a post takes from the author's `<Chat>` to the reader's over a slow link, after more than a minute
+// of inactivity.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Relay } from "../../support/relay.mjs";
@@ -13,14 +14,14 @@ import { ReadersBrowser } from "./readers_browser.mjs";
 
 const TRIP_MS = 500;
 const TURNS = isQuick ? 1 : 3;
-/** WebAssembly starts unoptimised. */
+/** The number of unmeasured posts to send first, because WebAssembly code starts out unoptimised. */
 const WARM_UP_POSTS = 10;
-/** The pause before a post of a lively chat. */
+/** The pause between posts when simulating an active chat. */
 const LIVELY_PAUSE_MS = 2_000;
-/** One trip, and the work of both pages. */
+/** The latency goal in round trips: one trip, plus processing time in both pages. */
 const GOAL_TRIPS = 1.5;
 
-/** Two users who have their conversation open, and reach the deployment through one relay. */
+/** Two users who both have their conversation open and connect to the deployment through the same relay. */
 class ChatPair {
   #relay;
   #author;
@@ -47,8 +48,8 @@ class ChatPair {
   }
 
   /**
-   * Returns the milliseconds from the press of "Send" until the reader's chat has the row. Resolves when all work for
-   * the post has ended.
+   * Sends a post and returns the milliseconds from the click on "Send" until its row appears in the reader's chat.
+   * Resolves once all work for the post has finished.
    */
   async time(tripMs) {
     const text = await this.#type();
@@ -60,7 +61,7 @@ class ChatPair {
     return shownAt - sentAt;
   }
 
-  /** Like `time`, but counts the network trips in lockstep. */
+  /** Sends a post like `time`, but runs the network in lockstep and returns the number of round trips. */
   async count() {
     const text = await this.#type();
     let trips;

@@ -1,7 +1,7 @@
-// Counts what the client asks of the browser. It wraps the browser's functions, so it needs no help from the build that
-// it counts.
+// Counts the client's calls to browser APIs. It wraps the browser's own functions, so the build being measured needs no
+// instrumentation.
 
-/** The kinds of calls, each with its unit in the table. */
+/** The kinds of calls that are counted, each with its unit in the results table. */
 export const KINDS = {
   message: "messages",
   readonly: "reading transactions",
@@ -10,8 +10,8 @@ export const KINDS = {
 };
 
 /**
- * Runs in a page or a worker, before any other script. Defines `takeCalls`, which returns the calls since it was last
- * used.
+ * Instruments the browser APIs of a page or worker, and must run before any other script. Defines the global
+ * `takeCalls`, which returns and clears the recorded calls.
  */
 export function countCalls() {
   const calls = [];
@@ -26,7 +26,7 @@ export function countCalls() {
     };
   }
 
-  /** The words that tell one kind of message from another. They only label a count. */
+  /** Extracts the strings that identify a message's type. They are used only to label the counts. */
   function wordsOf(value, depth = 3) {
     if (depth === 0 || typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return [];
     return Object.entries(value).flatMap(([key, field]) =>
@@ -51,7 +51,7 @@ export function countCalls() {
   }));
 }
 
-/** One line for each sort of call, with its number for a post. */
+/** Formats one line for each distinct call, with its average count per post. */
 export function formatCallCounts(calls, posts) {
   const sorts = Map.groupBy(calls, ({ kind, scope, detail }) => `${kind}, ${scope}: ${detail}`.slice(0, 140));
   return [...sorts]

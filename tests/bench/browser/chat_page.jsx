@@ -1,5 +1,5 @@
-// The app of a user who is logged in: the list and the chat of docs/react.md. A `bare` page draws nothing, and
-// acknowledges `messages()`. With `firstPost`, the page writes to a user as soon as it can.
+// The benchmark app for a logged-in user, with the conversation list and chat from docs/react.md. With `bare`, the page
+// renders nothing and only acknowledges `messages()`. With `firstPost`, it sends a post to a user as soon as it can.
 
 import { Endpoint } from "@conclave/client";
 import { addressWith, conversation } from "@conclave/client/app";
@@ -7,7 +7,10 @@ import { Chat, ConclaveProvider, ConversationList, useConnection, useEndpoint } 
 import { useEffect, useState } from "react";
 import { createRoot } from "react-dom/client";
 
-/** A conversation in the list. `bench --against` also bundles this page with 0.7.0, which used the second name. */
+/**
+ * The selector for a conversation in the list. `bench --against` also bundles this page with version 0.7.0, which used
+ * the second class name.
+ */
 const SUMMARY = ":is(.conclave-summary, .conclave-line)";
 
 const { options, token, bare, firstPost } = JSON.parse(new URLSearchParams(location.search).get("app"));
@@ -65,7 +68,7 @@ const queryAll = (selector) => [...document.querySelectorAll(selector)];
 function showsAsRead(text) {
   const newest = queryAll(".conclave-post[data-status=certified]").at(-1);
   const [line] = queryAll(`${SUMMARY}[aria-current]`);
-  // The list shortens a text.
+  // Match only the start of the text, because the list truncates it.
   const hasText = (element) => element?.textContent.includes(text.slice(0, 20));
   return hasText(newest) && hasText(line) && line.querySelector(".conclave-badge") === null;
 }
@@ -90,7 +93,7 @@ window.app = {
 
   accept: async (address) => (await opened.promise).accept(address),
 
-  /** Opens a conversation of the list. Returns whether it is there. */
+  /** Opens the listed conversation with this address. Returns whether the list contains it. */
   select(address) {
     const [line] = queryAll(`${SUMMARY}[data-address="${address}"]`);
     line?.click();
@@ -100,7 +103,7 @@ window.app = {
   /** Starts a conversation with the agent at `address`. */
   begin: async (address) => void (await conversation(await opened.promise, address).send("Hello")),
 
-  /** Types into the message field. Returns whether there is one. */
+  /** Types `text` into the message field. Returns whether the field exists. */
   type(text) {
     const [field] = queryAll(".conclave-field > textarea");
     field?.focus();
@@ -116,17 +119,20 @@ window.app = {
     }
   },
 
-  /** Returns whether the draft is saved. If it is not, the event makes the chat save it, and ask before leaving. */
+  /**
+   * Returns whether the draft is saved. If it is not, the `beforeunload` event makes the chat save it and ask for
+   * confirmation before leaving.
+   */
   hasSavedDraft: () => dispatchEvent(new Event("beforeunload", { cancelable: true })),
 
-  /** Presses "Send", and returns the time. */
+  /** Clicks "Send" and returns the time of the click. */
   send() {
     const sentAt = Date.now();
     queryAll(".conclave-field > .conclave-primary")[0].click();
     return sentAt;
   },
 
-  /** Starts to watch for a post with this text. `shownAt` then says when its row was added. */
+  /** Starts watching for a post with the given text. `shownAt` then returns the time at which its row was added. */
   expect: expectPost,
 
   shownAt: () => shownAt,
@@ -137,10 +143,10 @@ window.app = {
 
   unread: () => Number.parseInt(queryAll(".conclave-badge")[0]?.textContent),
 
-  /** Returns the milliseconds of each task of 50 or more since the last call. */
+  /** Returns the duration in milliseconds of each long task (50 ms or more) since the previous call. */
   takeLongTasks: () => longTasks.splice(0).map(({ duration }) => duration),
 
-  /** Whether the newest post has this text, and is certified and read. */
+  /** Returns whether the newest post has this text and is both certified and read. */
   hasRead: (text) => (bare ? lastAcknowledged === text : showsAsRead(text)),
 
   close: async () => (await opened.promise).close(),

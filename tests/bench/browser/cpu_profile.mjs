@@ -1,5 +1,5 @@
-// Prints where a page and its worker spend their time, from V8's sampling profiler. It records a trace, as DevTools
-// does, because a trace also has the first moments of a worker that starts meanwhile.
+// Prints where a page and its worker spend their time, using V8's sampling profiler. Like DevTools, it records a trace,
+// because a trace also captures the first moments of a worker that starts during the recording.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -15,7 +15,10 @@ const CATEGORIES = [
 ];
 const FOLDER = path.join(root, "target/profiles");
 const FUNCTIONS_SHOWN = 25;
-/** A thread with less work in the client's code belongs to the browser's own pages. */
+/**
+ * The minimum time that a thread must spend in the client's code to be listed. Threads below it belong to the browser's
+ * own pages.
+ */
 const SHOWN_FROM_MS = 5;
 
 const THREADS = { CrRendererMain: "the page", "DedicatedWorker thread": "a worker" };
@@ -33,7 +36,10 @@ function formatFrame(frame) {
   return frame.functionName.replace(/::h[0-9a-f]{16}|\[[0-9a-f]{16}\]/g, "").slice(0, 160);
 }
 
-/** Returns each thread's name and samples. A sample has its milliseconds, and its stack from the innermost frame. */
+/**
+ * Returns each thread's name and samples. A sample consists of its duration in milliseconds and its stack, innermost
+ * frame first.
+ */
 function collectThreads(events) {
   const named = (name) => events.filter((event) => event.name === name);
   const chunks = Map.groupBy(named("ProfileChunk"), ({ pid, id }) => `${pid} ${id}`);
@@ -50,7 +56,10 @@ function collectThreads(events) {
   });
 }
 
-/** One line for each name with its milliseconds, largest first. `namesOf` says for which names an item counts. */
+/**
+ * Formats one line per name with its total milliseconds, largest first. `namesOf` returns the names that an item's time
+ * counts towards.
+ */
 function formatRanking(items, namesOf) {
   const sums = new Map();
   for (const item of items) for (const name of new Set(namesOf(item))) sums.set(name, (sums.get(name) ?? 0) + item.ms);
@@ -74,8 +83,8 @@ function describeThread({ name, samples }) {
 }
 
 /**
- * Returns the result of `work`, which has the CPU time of the browser's `processes`. If `CONCLAVE_BENCH_PROFILE` is set
- * and there is a title `what`, also prints a profile and keeps its trace.
+ * Runs `work` and returns its result, whose `processes` field must list the CPU time of the browser's processes. If
+ * `CONCLAVE_BENCH_PROFILE` is set and the title `what` is given, also prints a profile and saves its trace.
  */
 export async function withCpuProfile(what, browser, work) {
   if (!isProfiled || !what) return work();

@@ -1,5 +1,5 @@
-// Counts the network trips of a new user's first visit, from the navigation until her first post is at the other
-// member.
+// Counts the network round trips of a new user's first visit, from navigation until the other member has received the
+// user's first post.
 
 import { Relay } from "../../support/relay.mjs";
 import { loginToken } from "../../support/users.mjs";
@@ -9,7 +9,7 @@ import { ReadersBrowser } from "./readers_browser.mjs";
 
 const GOAL_TRIPS = 9;
 
-/** Runs in the other member's process. */
+/** Returns whether the inbox contains a post with this text. Runs in the other member's process. */
 const hasReceived = async (endpoint, text) =>
   (await Array.fromAsync(endpoint.inbox())).some(({ message }) => message.content[0].text === text);
 
@@ -20,10 +20,10 @@ async function countTrips(machine, browser, build) {
 
   using relays = new DisposableStack();
   const linkTo = async (url) => relays.adopt(await Relay.start(url), (relay) => relay.stop());
-  // A new link is a new origin, for which the browser has cached and stored nothing.
+  // Each new relay is a new origin, so the browser has no cache or storage for it.
   const site = await linkTo(browser.siteUrl);
   const backend = await linkTo(machine.url);
-  // No client can avoid the trips of TCP and TLS on a first visit.
+  // Leave out the TCP and TLS handshakes, because no client can avoid them on a first visit.
   for (const relay of [site, backend]) relay.connectionTrips = 0;
   await using tab = await browser.newTab({ site: site.url, url: backend.url });
   using links = new Lockstep(site, backend);

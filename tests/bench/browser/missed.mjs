@@ -1,4 +1,4 @@
-// How long a member who returns waits for the newest of the posts that it has missed.
+// Measures how long a returning member waits to see the newest of the posts sent while it was offline.
 
 import assert from "node:assert/strict";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
@@ -8,7 +8,7 @@ import { ReadersBrowser } from "./readers_browser.mjs";
 
 const MISSED_POSTS = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 30 : 300));
 const TURNS = isQuick ? 1 : 2;
-/** A view's first page. So the baseline of every turn shows as many rows. */
+/** Enough posts to fill a view's first page, so that the baseline shows the same number of rows in every turn. */
 const EARLIER_POSTS = 50;
 
 async function measureMissedInGroup(size, browser, machine) {
@@ -24,7 +24,7 @@ async function measureMissedInGroup(size, browser, machine) {
   }
 
   async function returnAfter(count, title) {
-    // One of two certifies nothing alone.
+    // With two members, a post cannot be certified while the reader is offline.
     await peers.post(count, { until: size === 2 ? "stored" : "certified" });
     await peers.settled();
     await using tab = await browser.newTab();
@@ -34,7 +34,7 @@ async function measureMissedInGroup(size, browser, machine) {
       return { shown: await tab.call("firstShown"), read: await tab.call("hasRead", peers.posts) };
     });
     assert.deepEqual([result.shown.newest, result.read.newest], [newest, newest]);
-    // The next start must find nothing left to do.
+    // Let all pending work finish, so that none of it is counted in the next start.
     await peers.settled();
     await tab.call("started");
     assert.equal(await tab.call("unacknowledged"), 0);
@@ -44,7 +44,8 @@ async function measureMissedInGroup(size, browser, machine) {
   const what = `${MISSED_POSTS} missed posts of ${size} members`;
   const turns = [];
   while (turns.length < TURNS) {
-    // The first start after many posts may have more to check. As a baseline, it would flatter the ratio.
+    // Discard the first start after many posts, which may have extra records to verify. Using it as the baseline would
+    // make the ratio look better than it is.
     await returnAfter(0);
     turns.push([await returnAfter(0), await returnAfter(MISSED_POSTS, turns.length === TURNS - 1 && what)]);
   }

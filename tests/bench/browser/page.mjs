@@ -1,12 +1,13 @@
-// The app whose start is measured. It opens an endpoint, subscribes to the list and to one conversation, and marks that
-// as read. It draws nothing, because that cost is the app's own. Times are in milliseconds since the navigation began.
+// The app whose startup is measured. It opens an endpoint, subscribes to the conversation list and to one conversation,
+// and marks that conversation as read. It renders nothing, because rendering is the app's cost and not the client's.
+// Times are in milliseconds since navigation began.
 
 import { Endpoint } from "@conclave/client";
 import { conversation, conversations } from "@conclave/client/app";
 
 /**
- * `address` is the open conversation, and `newest` the text to wait for there.
- * A `late` page shows no early rows.
+ * The page's parameters. `address` is the conversation to open, and `newest` is the text to wait for in it. With
+ * `late`, the page shows no rows until the endpoint has fully opened.
  */
 const { options, address, newest, late } = JSON.parse(new URLSearchParams(location.search).get("app"));
 
@@ -36,7 +37,7 @@ const longTasks = new PerformanceObserver((tasks) => {
 });
 
 function subscribe(endpoint) {
-  // Not earlier: running the scripts is a long task of every start.
+  // Start observing only now, because evaluating the scripts is a long task in every start.
   longTasks.observe({ type: "longtask" });
   conversations(endpoint).subscribe((list) => updateSeen({ list }));
   const view = conversation(endpoint, address);
@@ -55,7 +56,7 @@ const newestRow = () => seen.view?.rows.at(-1);
 const openSummary = () => seen.list?.conversations.find((line) => line.address === address);
 const isLoaded = () => seen.list?.isLoading === false && seen.view?.isLoading === false;
 
-/** What the page shows now, for the benchmark's assertions. */
+/** Returns what the page currently shows, for the benchmark's assertions. */
 const shownState = () => ({
   lines: seen.list.conversations.length,
   rows: seen.view.rows.length,
@@ -70,16 +71,18 @@ const firstShown = waitUntil(() => isLoaded() && (newest === undefined || newest
 }));
 
 window.app = {
-  /** Resolves when the list and the conversation first show, with the text `newest` if there is one. */
+  /**
+   * Resolves when the list and the conversation have first loaded and, if `newest` is set, the last row has that text.
+   */
   firstShown: () => firstShown,
 
   /**
-   * Resolves when the list and the view have been read from the open endpoint, every topic is read to its end, and
-   * nothing waits to be sent.
+   * Resolves when the list and the view have been loaded from the fully open endpoint, every topic has been read to its
+   * end, and nothing is waiting to be sent.
    */
   async started() {
     const endpoint = await opened;
-    // Early rows lack the unread marks, so the page reads everything again.
+    // Rows loaded before the endpoint was fully open have no unread marks, so load everything again.
     await Promise.all([conversations(endpoint).load(), conversation(endpoint, address).load()]);
     await endpoint.settled({ quietMs: 0 });
     return { ms: performance.now(), ...shownState() };
@@ -94,7 +97,7 @@ window.app = {
     return { ms, longestTaskMs: seen.longestTaskMs, ...shownState() };
   },
 
-  /** Sends a post, and resolves when it has left. */
+  /** Sends a post and resolves when its row has the status `sent`. */
   async send(text) {
     await (await opened).send(address, text, { until: "stored" });
     await waitUntil(() => newestRow()?.text === text && newestRow().status === "sent");
@@ -104,7 +107,6 @@ window.app = {
 
   accept: async () => (await opened).accept(address),
 
-  /** Resolves with the number of unacknowledged messages. */
   unacknowledged: async () => (await Array.fromAsync((await opened).inbox())).length,
 
   close: async () => (await opened).close(),

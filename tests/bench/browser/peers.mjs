@@ -1,18 +1,19 @@
-// The other members of a reader's conversation. They run in Node, so that their work is not the browser's.
+// The other members of the measured reader's conversation. They run in Node, so that their work does not count towards
+// the browser's.
 
 import { loginToken } from "../../support/users.mjs";
 
-/** The text of a conversation's post with this number, from 1. It has 100 bytes. */
+/** Returns the 100-byte text of the post with this number. Numbers start at 1. */
 export const postText = (number) => `Post ${number} `.padEnd(100, "x");
 
-/** Runs in a member's process. */
+/** Acknowledges every message in the background. Runs in a member's process. */
 const acknowledgeAll = (endpoint) => {
   void (async () => {
     for await (const { acknowledge } of endpoint.messages()) await acknowledge();
   })();
 };
 
-/** Runs in the author's process. Each post has a context, as a person's has. */
+/** Sends each text with a context, like a post written by a person. Runs in the author's process. */
 const sendAll = async (endpoint, { address, texts, until, pauseMs }, { withContext }) => {
   for (const text of texts) {
     await endpoint.send(address, withContext(text, { at: await endpoint.checkedNow(), after: null }), { until });
@@ -21,9 +22,9 @@ const sendAll = async (endpoint, { address, texts, until, pauseMs }, { withConte
 };
 
 export class Peers {
-  /** The conversation's address for the reader. */
+  /** The address that the reader uses for the conversation. */
   address;
-  /** How many posts were written. The first member writes all of them. */
+  /** The number of posts sent so far. The first member sends all of them. */
   posts = 0;
   #members;
   #ownAddress;
@@ -50,8 +51,8 @@ export class Peers {
   }
 
   /**
-   * Writes the first post, which needs the reader's `tab`. Then all accept the conversation, because a stranger's posts
-   * are slowed down.
+   * Sends the first post, which requires the reader's `tab` to be open. Every member then accepts the conversation,
+   * because posts from strangers are throttled.
    */
   async begin(tab) {
     await tab.call("registered");
@@ -60,7 +61,7 @@ export class Peers {
     await this.#runInAllMembers((endpoint, address) => endpoint.accept(address), this.#ownAddress);
   }
 
-  /** Writes `count` posts, one after the other. */
+  /** Sends `count` posts, one after the other. */
   async post(count, { until = "certified", pauseMs = 0 } = {}) {
     const texts = Array.from({ length: count }, () => postText((this.posts += 1)));
     await this.#members[0].run(sendAll, { address: this.#ownAddress, texts, until, pauseMs });

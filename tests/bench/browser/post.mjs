@@ -1,7 +1,9 @@
-// What a received post costs a user's page with `<Chat>` and a list, and a page that only reads and acknowledges
-// `messages()`. `post` measures the CPU time in a burst of posts, and `measureHumanPace` in a long chat at a human
-// pace. `measureCallCounts` counts the calls of the browser in a run of its own, because counting costs time.
-// `measureTyping` counts the transactions that save a draft.
+// Measures the cost of receiving a post in two pages: one with `<Chat>` and a conversation list, and a bare one that
+// only reads and acknowledges `messages()`.
+// - `measureBurst` measures CPU time during a burst of posts.
+// - `measureHumanPace` measures CPU time in a long chat at a human pace.
+// - `measureCallCounts` counts browser API calls. It is a separate run, because counting adds overhead.
+// - `measureTyping` counts the transactions that save a draft.
 
 import assert from "node:assert/strict";
 import { until } from "../../support/until.mjs";
@@ -16,34 +18,47 @@ import { ReadersBrowser } from "./readers_browser.mjs";
 import { CONVERSATIONS } from "./start.mjs";
 
 const TURNS = isQuick ? 1 : COMPARED_TURNS;
-/** These fill the view's first page. Also, WebAssembly starts unoptimised. */
+/**
+ * The number of unmeasured posts to send first. They fill the view's first page and warm up the WebAssembly code, which
+ * starts out unoptimised.
+ */
 const WARM_UP_POSTS = isQuick ? 10 : 60;
-/** Without a pause, a view would read several posts at once, and seem cheaper. */
+/**
+ * A rapid series of posts. Without the pause, a view would read several posts at once, and each would appear cheaper.
+ */
 const BURST = { posts: isQuick ? 10 : 15, pauseMs: 100 };
-/** With this pause, a post shares no frame or timer with the next one, as when people write. */
+/** The pace of people writing. The pause is long enough that consecutive posts never share a frame or timer. */
 const HUMAN_PACE = { posts: 5, pauseMs: 2_000 };
 const LONG_CHAT_ROWS = 300;
-/** A post restyles its own row and its line in the list, however long the chat is. */
+/**
+ * The budget for restyled elements per post. A post should restyle just its own row and its entry in the list, however
+ * long the chat is.
+ */
 const RESTYLED_MAX = 150;
 
-/** `<ConversationList>` draws more only on request. */
+/** The number of conversations that `<ConversationList>` renders until more are requested. */
 const SUMMARIES_MAX = 25;
 
 const COUNTED_POSTS = isQuick ? 4 : 10;
 const COUNTED_CONVERSATIONS = 3;
 
 /**
- * A post's writing transactions vary by one. Messages have no budget: React and the worker
- * send one whenever they yield, which they do more often on a slow machine.
+ * The budgets for browser API calls per post. The number of write transactions can vary by one. Posted messages have no
+ * budget, because React and the worker post one whenever they yield, which happens more often on a slow machine.
  */
 const BUDGETS = { chat: { readonly: 0, readwrite: 6, request: 0 }, bare: { readonly: 0, readwrite: 5, request: 0 } };
 
-/** The page times the keystrokes itself, so that they span 7.8 seconds even on a busy machine. */
+/**
+ * The simulated typing. The page schedules the keystrokes itself, so that they span 7.8 seconds even on a busy machine.
+ */
 const TYPING = { characters: 40, pauseMs: 200 };
-/** A draft is saved at the first keystroke and then every two seconds, which makes five commits. One more is slack. */
+/**
+ * The budget for commits while typing. A draft is saved at the first keystroke and then every two seconds, which makes
+ * five commits, and the budget allows one extra.
+ */
 const TYPING_COMMITS_MAX = 6;
 
-/** A new user's page, and the user who writes to her. */
+/** A new user's page, together with the peer who sends posts to that user. */
 class Reader {
   #browser;
   #tab;
@@ -68,7 +83,10 @@ class Reader {
     return this.#tab.call("accept", address);
   }
 
-  /** Begins the conversation that is measured, and opens it. The reader then has `conversations` in all. */
+  /**
+   * Starts and opens the conversation to be measured. `conversations` is the reader's total number of conversations,
+   * including this one.
+   */
   async begin(conversations) {
     await this.accept(this.#peers.address);
     await this.#peers.post(1);
@@ -76,27 +94,31 @@ class Reader {
     await until("the new conversation's line", () => this.#tab.call("select", this.#peers.address));
     const lines = Math.min(conversations, SUMMARIES_MAX);
     await until(`a list of ${lines}`, async () => (await this.#tab.call("lines")) === lines);
-    // Until then, the chat would stop at its first unread post, and not follow the next ones.
+    // Wait until the first post is marked as read. Otherwise the chat would stay at that post instead of scrolling to
+    // new ones.
     await until("the first post to be read", () => this.#tab.call("hasRead", postText(this.#peers.posts)));
   }
 
-  /** Resolves when the browser has ended all work for `count` new posts. */
+  /** Has the peer send `count` posts, and resolves when the browser has finished all work for them. */
   async receive(count, pauseMs) {
     await this.#peers.post(count, { pauseMs });
     await this.#untilRead();
     await waitUntilQuiet();
   }
 
-  /** Returns the CPU time of one post. */
+  /** Receives `posts` posts and returns the mean CPU time per post, in milliseconds. */
   async time({ posts, pauseMs }, isLast) {
     const title = isLast && `${posts} posts for ${this.name}`;
     const { cpuMs } = await this.#browser.measure(title, () => this.receive(posts, pauseMs));
     return cpuMs / posts;
   }
 
-  /** Receives posts until the conversation has `rows`. A chat must then show them all. */
+  /**
+   * Receives posts until the conversation has `rows` of them, then asserts that the chat, if there is one, shows them
+   * all.
+   */
   async growTo(rows) {
-    // In small steps, because a chat stops following if more posts arrive at once than fit on the screen.
+    // Send small batches, because the chat stops auto-scrolling if more posts arrive at once than fit on the screen.
     while (this.#peers.posts < rows) {
       await this.#peers.post(Math.min(rows - this.#peers.posts, 4));
       await this.#untilRead();
@@ -113,10 +135,14 @@ class Reader {
     return until(`${this.name} to read the post`, () => this.#tab.call("hasRead", postText(this.#peers.posts)));
   }
 
-  /** Returns the calls for each of some posts. A post waits for the end of the one before, so no two share a call. */
+  /**
+   * Receives `COUNTED_POSTS` posts and returns the browser API calls made for each. Each post is sent after the
+   * previous one has been fully processed, so no two posts share a call.
+   */
   async count() {
     await this.receive(2);
-    // Opening makes calls of every kind. So a count of 0 below is no fault of the counter.
+    // Opening the endpoint makes calls of every kind. Checking for them proves that the counter works, so a count of 0
+    // below can be trusted.
     const kinds = (await this.#tab.takeCalls()).map(({ kind }) => kind);
     assert.deepEqual(new Set(kinds), new Set(Object.keys(KINDS)));
     const posts = [];
@@ -143,7 +169,8 @@ class Reader {
 async function fillLists(url, readers, count) {
   const { Endpoint, withContext } = await import("../../../target/client-package/dist/node.js");
   for (let index = 0; index < count; index += 1) {
-    // A store in memory lasts as long as the process, and each part has another deployment.
+    // Use a unique storage name, because an in-memory store lives as long as the process and each benchmark part uses a
+    // different deployment.
     const place = { store: ":memory:", storageName: crypto.randomUUID() };
     const writer = await Endpoint.open({ url, credential: await loginToken(`writer-${index}`), ...place });
     const content = withContext(postText(0), { at: await writer.checkedNow(), after: null });
@@ -155,8 +182,8 @@ async function fillLists(url, readers, count) {
 }
 
 /**
- * Returns `{ bare, chat }` for each build. Each has its own browser, so that it does not pay for another's timers.
- * `stack` closes them.
+ * Opens a `{ bare, chat }` pair of readers for each build. Each build gets its own browser, so that it is not charged
+ * for another build's timers. Disposing of `stack` closes the browsers.
  */
 async function openReaders(stack, machine, { conversations, isCounted }) {
   const sides = [];
@@ -174,7 +201,10 @@ async function openReaders(stack, machine, { conversations, isCounted }) {
 const BARE_TITLE = "a received post in the bare endpoint";
 const chatTitle = (conversations) => `a received post with a login, \`<Chat>\` and a list of ${conversations}`;
 
-/** Measures the CPU time of a post at this `pace`. `goal` is for the ratio of the chat to the bare endpoint. */
+/**
+ * Measures and reports the CPU time per post at the given `pace`. `goal` applies to the ratio of the chat page to the
+ * bare endpoint.
+ */
 async function reportTimes(sides, pace, { chatRow, bareRow, goal }) {
   const turns = await measureAlternately(TURNS, sides, async ({ bare, chat }, isLast) => ({
     bare: await bare.time(pace, isLast),

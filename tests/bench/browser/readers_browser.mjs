@@ -1,5 +1,5 @@
-// The browser of the agents that are measured. Nothing else runs in it meanwhile, so the CPU time of its processes is
-// theirs.
+// The browser that runs the agents being measured. Nothing else runs in it during a measurement, so all of its
+// processes' CPU time can be attributed to them.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -15,10 +15,10 @@ import { waitUntilQuiet } from "../support/quiet.mjs";
 import { withCpuProfile } from "./cpu_profile.mjs";
 import { serveSite } from "./site.mjs";
 
-/** The longest wait for a page. The full check of the largest store takes minutes on a busy machine. */
+/** The timeout for loading or calling a page. Fully verifying the largest store takes minutes on a busy machine. */
 const CALL_TIMEOUT_MS = 20 * 60_000;
 
-/** One tab, which loads a page of `site.mjs`. */
+/** A browser tab that loads one of the pages served by `site.mjs`. */
 class Tab {
   #page;
   #site;
@@ -32,8 +32,8 @@ class Tab {
   }
 
   /**
-   * Loads a build's page for the agent `name`. `options` are further options of `Endpoint.open`; the page's script
-   * explains the others.
+   * Loads a build's page for the agent `name`. `options` contains additional options for `Endpoint.open`. The remaining
+   * parameters are documented in the page's script.
    */
   async load({ page = "views", build = CURRENT, name, options, ...rest }) {
     const app = JSON.stringify({ options: { url: this.#url, name, storageName: name, ...options }, ...rest });
@@ -42,7 +42,7 @@ class Tab {
     });
   }
 
-  /** Calls a function of the page's `app`. */
+  /** Calls the function `name` of the page's `window.app`. */
   call(name, argument) {
     const late = sleep(CALL_TIMEOUT_MS, undefined, { ref: false }).then(() => {
       throw new Error(`the page has not answered \`${name}\``);
@@ -50,7 +50,7 @@ class Tab {
     return Promise.race([late, this.#page.evaluate(([own, value]) => window.app[own](value), [name, argument])]);
   }
 
-  /** Returns the calls that the page and its worker have counted since the last time. */
+  /** Returns and clears the browser API calls that the page and its worker have recorded. */
   async takeCalls() {
     const workers = this.#page.workers();
     if (workers.length === 0) throw new Error("the page has no worker whose calls could be counted");
@@ -71,19 +71,24 @@ export class ReadersBrowser {
   #context;
   #session;
 
-  /** `url` is the deployment's, and `siteOptions` are those of `serveSite`. */
+  /**
+   * Serves the site and launches Chromium. `url` is the deployment's URL, and `siteOptions` is passed to `serveSite`.
+   */
   static async launch(url, siteOptions) {
     const browser = new ReadersBrowser();
     const folder = browser.#folder.path;
     browser.#url = url;
     browser.#site = await serveSite(path.join(folder, "site"), siteOptions);
-    // A profile in memory would make IndexedDB's durable transactions free.
+    // Keep the profile on disk. With an in-memory profile, durable IndexedDB transactions would cost nothing.
     browser.#context = await chromium.launchPersistentContext(path.join(folder, "profile"), LAUNCH_OPTIONS);
     browser.#session = await browser.#context.browser().newBrowserCDPSession();
     return browser;
   }
 
-  /** Gives a new agent `conversations` conversations with `posts` posts in all. Returns their addresses. */
+  /**
+   * Creates an agent with `conversations` conversations and a total of `posts` posts. Returns the conversations'
+   * addresses.
+   */
   async writeHistory(name, { posts, conversations }) {
     const page = await this.#context.newPage();
     await page.goto(`${this.#site.url}/empty.html`);
@@ -102,13 +107,13 @@ export class ReadersBrowser {
   }
 
   /**
-   * Waits until the browser is quiet, and runs `work`. Returns its result, with the CPU time of all processes, and the
-   * peak memory of the page's process, in which its worker runs too. With `CONCLAVE_BENCH_PROFILE`, prints a profile
-   * under the title `what`, if there is one.
+   * Waits until the browser is idle, then runs `work`. Returns its result together with the CPU time of all processes
+   * and the peak memory of the page's process, which also runs the page's worker. If `CONCLAVE_BENCH_PROFILE` is set
+   * and the title `what` is given, also prints a profile.
    */
   async measure(what, work) {
-    // A new tab and a closed one keep the browser busy for a while. That work would make the two sides of a ratio more
-    // alike.
+    // Opening or closing a tab keeps the browser busy for a while. Including that work in both measurements would pull
+    // their ratio towards 1.
     await waitUntilQuiet();
     return withCpuProfile(what, this.#context.browser(), async () => {
       const before = await this.#processes();
@@ -120,7 +125,7 @@ export class ReadersBrowser {
     });
   }
 
-  /** Runs `work`, and returns how many elements the browser has restyled meanwhile. */
+  /** Runs `work` and returns the number of elements that the browser restyled while it ran. */
   countRestyled(work) {
     return countRestyled(this.#context.browser(), work);
   }

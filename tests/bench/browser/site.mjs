@@ -1,6 +1,6 @@
-// Serves the benchmark's pages as an app would: bundled with the client, from an origin of its own, and with files that
-// the browser may cache. Each build has a folder of its name. They share the origin, so that one can open another's
-// store.
+// Serves the benchmark's pages as a real app would: bundled with the client, from a separate origin, and as cacheable
+// files. Each build is served from a folder named after it. The builds share one origin, so that each can open a store
+// written by another.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -16,7 +16,8 @@ const PAGES = { views: "page.mjs", chat: "chat_page.jsx" };
 const HEAD = '<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">';
 
 /**
- * Returns a function that finds the file of a public entry point, such as `./app`. Other files differ between builds.
+ * Returns a function that resolves a public entry point, such as `./app`, to its file. The package's other files differ
+ * between builds.
  */
 function entryPointResolver({ client }) {
   const { exports } = JSON.parse(fs.readFileSync(path.join(client, "package.json"), "utf8"));
@@ -27,15 +28,18 @@ function entryPointResolver({ client }) {
 }
 
 /**
- * A release has no function names. So a profile takes the TypeScript sources, and the module as it is before
- * `wasm-opt`.
+ * Resolves an entry point to its TypeScript source, or to the wasm module as it was before `wasm-opt`. Profiling uses
+ * these files because a release build has no function names.
  */
 function unminifiedEntryPoint(name) {
   if (name.endsWith(MODULE)) return path.join(root, "target/client-module/plain.wasm");
   return path.join(root, "web-client/ts", `${name === "." ? "index" : name}.ts`);
 }
 
-/** Resolves a page's imports of the package. The sources also import the glue, which only a build has. */
+/**
+ * Returns a bundler plugin that resolves a page's imports of the client package. The TypeScript sources also import the
+ * wasm glue code, which exists only in the build output.
+ */
 const clientResolverPlugin = (fileOf) => ({
   name: "client",
   setup({ onResolve }) {
@@ -57,9 +61,9 @@ async function writePages(folder, build, isCounted) {
     target: "esnext",
     jsx: "automatic",
     define: { "process.env.NODE_ENV": '"production"' },
-    // Every build gets this checkout's React, wherever its package lies.
+    // Bundle every build with this checkout's React, wherever the build's package is located.
     alias: { react: "react" },
-    // The package's `sideEffects` names no source file.
+    // Profiling bundles the source files, which the package's `sideEffects` field does not list.
     ignoreAnnotations: isProfiled,
     banner: { js: isCounted ? `(${String(countCalls)})();` : "" },
     outdir: folder,
@@ -70,9 +74,7 @@ async function writePages(folder, build, isCounted) {
     fs.writeFileSync(path.join(folder, `${page}.html`), `${HEAD}<script type="module" src="${page}.js"></script>`);
 }
 
-/**
- * Builds the site into `folder`, and serves it. With `isCounted`, pages and workers count their calls of the browser.
- */
+/** Builds the site into `folder` and serves it. With `isCounted`, pages and workers count their browser API calls. */
 export async function serveSite(folder, { builds = [CURRENT], isCounted = false } = {}) {
   for (const build of builds) await writePages(path.join(folder, build.name), build, isCounted);
   // `writeLongHistory` needs an empty page and the unbundled client.

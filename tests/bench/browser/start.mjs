@@ -1,4 +1,4 @@
-// A page's start with a long history, against one with a short history, or against an earlier build.
+// Measures page startup with a long history, compared with a short history or with an earlier build.
 
 import assert from "node:assert/strict";
 import { POST_TEXT } from "../../support/long_history.mjs";
@@ -15,11 +15,11 @@ const LARGE_POSTS = isQuick ? 5_000 : 100_000;
 const TURNS = isQuick ? 1 : COMPARED_TURNS;
 const LARGE_TURNS = isQuick ? 1 : 3;
 
-/** The most lines in a list's first snapshot, and the most rows in a view's. */
+/** The maximum number of conversations in a list's first snapshot, and of rows in a view's first snapshot. */
 const FIRST_SUMMARIES = 25;
 const FIRST_ROWS = 50;
 
-/** An agent with a written history. */
+/** An agent whose store is prefilled with a generated history. */
 class Reader {
   #browser;
   #app;
@@ -34,8 +34,8 @@ class Reader {
     reader.#app = { name, address };
     reader.#posts = posts;
     reader.#conversations = conversations;
-    // The endpoint has not written these rows, so its first start checks them in full. That start also fills the HTTP
-    // cache.
+    // The endpoint did not write these rows itself, so its first start verifies them in full. That start also warms the
+    // HTTP cache.
     await reader.start();
     return reader;
   }
@@ -46,8 +46,8 @@ class Reader {
   }
 
   /**
-   * Loads the page in a new tab. The last start shows that a post can be sent. No earlier one does, because nobody
-   * certifies that post.
+   * Loads the page in a new tab and measures its startup. With `isLast`, also checks that a post can be sent. Earlier
+   * starts skip that check, because nobody would certify the post.
    */
   async start({ isLast = false, ...page } = {}) {
     await using tab = await this.#browser.newTab();
@@ -105,11 +105,14 @@ export async function measureStart(machine) {
   reportValue(`until list and conversation show with \`verifyAll\`: ${reader}`, Math.round(verified.ms), "ms");
 }
 
-/** The builds open the same store, so the earlier one must be able to read what the current one writes. */
+/**
+ * Compares the startup of two builds. Both open the same store, so the earlier build must be able to read what the
+ * current one writes.
+ */
 export async function compareStarts(machine) {
   await using browser = await ReadersBrowser.launch(machine.url, { builds: BUILDS });
   const reader = await Reader.create(browser, POSTS, CONVERSATIONS);
-  // Only the current build is in the HTTP cache so far.
+  // Load the earlier build once to warm the HTTP cache, which so far holds only the current build.
   await reader.start({ build: BUILDS[0] });
   const turns = await measureAlternately(TURNS, BUILDS, (build) => reader.start({ build }));
   const ended = `until the start has ended and a post can be sent: ${reader}`;

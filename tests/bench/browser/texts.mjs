@@ -1,5 +1,5 @@
-// What a stranger's hostile posts cost a page with the list and `<Chat>`. He announces them while she is away, and
-// leaves.
+// Measures what a stranger's hostile posts cost a page with the conversation list and `<Chat>`. The stranger announces
+// the posts while the reader is offline, and then disconnects.
 
 import { HOSTILE_POSTS } from "../../support/hostile_texts.mjs";
 import { until } from "../../support/until.mjs";
@@ -10,7 +10,9 @@ import { ReadersBrowser } from "./readers_browser.mjs";
 
 const POSTS = 40;
 const GOAL_MS = 50;
-/** The slowest for a browser's layout, for the rules, and for React. */
+/**
+ * The kinds of hostile posts that are slowest for the browser's layout, for the client's text checks, and for React.
+ */
 const KINDS = ["numbers after a mark", "just within the budget", "parts", "files"];
 
 async function announce(url, name, reader, content) {

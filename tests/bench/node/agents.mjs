@@ -1,17 +1,20 @@
-// Agents in child processes, for the parts of `cargo xtask bench node`.
+// Runs agents in child processes for the benchmarks of `cargo xtask bench node`.
 
 const TEXT = "x".repeat(100);
 
 let lastNumber = 0;
-/** Returns `count` names that were not used yet, in order. */
+/** Returns `count` unused agent names in ascending order. */
 export const newNames = (count) =>
   Array.from({ length: count }, () => `agent-${String((lastNumber += 1)).padStart(4, "0")}`);
 
-/** The address at which `own` finds the conversation of `names`. */
+/** Returns the address that the member `own` uses for the conversation between `names`. */
 export const conversationAddress = (names, own) =>
   names.length === 2 ? `agent:${names.find((name) => name !== own)}` : `group:${names}`;
 
-/** Runs in the process. Opens agents that acknowledge every message, and never run out of their quota. */
+/**
+ * Opens agents that acknowledge every message, and that accept a conversation whenever its quota is used up. Runs in
+ * the child process.
+ */
 const open = async (_, { names, url, folder }, { Endpoint }) => {
   for (const name of names) {
     const endpoint = await Endpoint.open({ url, name, store: `${folder}/${name}.db` });
@@ -31,12 +34,15 @@ const open = async (_, { names, url, folder }, { Endpoint }) => {
   }
 };
 
-/** A process with any number of agents. */
+/** A child process that hosts any number of agents. */
 export class Agents {
   #member;
   #place;
 
-  /** `url` is the way to the deployment. An agent must always be opened with the same. */
+  /**
+   * Starts a process and opens the agents `names` in it. They connect to the deployment through `url`, which must be
+   * the same every time an agent is opened.
+   */
   static async start(machine, names, url = machine.url) {
     const agents = new Agents();
     agents.#member = await machine.member(newNames(1)[0]);
@@ -49,12 +55,11 @@ export class Agents {
     return this.#member.run(open, { names, ...this.#place });
   }
 
-  /** Closes agents. The process stays, and so does its compiled code. */
+  /** Closes the named agents. The process keeps running, so its compiled code stays warm. */
   close(names) {
     return this.#member.run((_, all) => Promise.all(all.map((name) => agents[name].close())), names);
   }
 
-  /** The file of an agent's store. */
   file(name) {
     return `${this.#place.folder}/${name}.db`;
   }
@@ -63,7 +68,10 @@ export class Agents {
     return this.#member.run((_, [own, other]) => agents[own].accept(other), [name, address]);
   }
 
-  /** Sends 100 bytes to each of `addresses`, `inFlight` at a time. Returns how many sends ended `delivery-pending`. */
+  /**
+   * Sends a 100-byte post to each of `addresses`, `inFlight` at a time. Returns the number of sends that failed with
+   * `delivery-pending`.
+   */
   post(name, addresses, inFlight = 1) {
     const send = async (_, [own, waiting, lanes, text]) => {
       let pending = 0;
@@ -77,7 +85,10 @@ export class Agents {
     return this.#member.run(send, [name, addresses, inFlight, TEXT]);
   }
 
-  /** Waits until an agent has acknowledged `count` messages in all. Polling would cost the process CPU time. */
+  /**
+   * Waits until an agent has acknowledged a total of `count` messages. It uses a callback because polling would add to
+   * the process's CPU time.
+   */
   waitForAcknowledged(name, count) {
     const wait = async (_, [own, wanted]) => {
       while (taken[own].count < wanted) await new Promise((resolve) => (taken[own].onMore = resolve));
@@ -85,7 +96,7 @@ export class Agents {
     return this.#member.run(wait, [name, count]);
   }
 
-  /** The CPU time of all threads of the process so far, in milliseconds. */
+  /** Returns the CPU time that all threads of the process have used so far, in milliseconds. */
   cpuMs() {
     return this.#member.run(() => (process.cpuUsage().user + process.cpuUsage().system) / 1_000);
   }
@@ -95,7 +106,7 @@ export class Agents {
   }
 }
 
-/** The CPU time that `processes` use during `work`, in milliseconds. */
+/** Runs `work` and returns the CPU time that `processes` used meanwhile, in milliseconds. */
 export async function measureCpuMs(processes, work) {
   const total = async () => (await Promise.all(processes.map((agents) => agents.cpuMs()))).reduce((a, b) => a + b);
   const before = await total();
@@ -103,11 +114,11 @@ export async function measureCpuMs(processes, work) {
   return (await total()) - before;
 }
 
-/** A conversation that all members have accepted. Its first member writes. */
+/** A conversation that all members have accepted. The first member sends all posts. */
 export class Conversation {
   #posts = 0;
 
-  /** `processes[i]` has opened `names[i]`. */
+  /** Starts a conversation between `names`. The agent `names[i]` must be open in `processes[i]`. */
   static async begin(names, processes) {
     const conversation = Object.assign(new Conversation(), { names, processes });
     await conversation.post(1);
@@ -115,13 +126,13 @@ export class Conversation {
     return conversation;
   }
 
-  /** Begins a conversation of `size` members, each in a process of its own. */
+  /** Starts a conversation of `size` members, each in its own process. */
   static async apart(machine, size) {
     const names = newNames(size);
     return Conversation.begin(names, await Promise.all(names.map((name) => Agents.start(machine, [name]))));
   }
 
-  /** Writes `count` posts, one after the other, and waits until the first `present` members have them. */
+  /** Sends `count` posts, one after the other, and waits until the first `present` members have received them. */
   async post(count, present = this.names.length) {
     const [author] = this.names;
     await this.processes[0].post(author, Array(count).fill(conversationAddress(this.names, author)));
@@ -129,7 +140,7 @@ export class Conversation {
     for (let place = 1; place < present; place += 1) await this.reaches(place);
   }
 
-  /** Waits until a member other than the author has every post. */
+  /** Waits until the member at index `place`, who must not be the author, has acknowledged every post. */
   reaches(place) {
     return this.processes[place].waitForAcknowledged(this.names[place], this.#posts);
   }

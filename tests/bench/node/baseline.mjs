@@ -1,11 +1,11 @@
-// The cryptography that the conversation specification demands, done bare with node:crypto: no JSON, no base64, no
-// store and no socket.
+// The baseline for the Node benchmarks: the cryptography that the conversation specification requires, performed
+// directly with node:crypto, without JSON, base64, a store or a socket.
 
 import crypto from "node:crypto";
 
-/** What a statement signs: a signature on an action, or a vote. */
+/** Stand-in bytes for a signed statement, which is either a signature on an action or a vote. */
 const STATEMENT = crypto.randomBytes(1_024);
-/** The mean text of a post's signed messages in KiB, by members. */
+/** The mean size in KiB of the text of a post's signed messages, by number of members. */
 const MESSAGE_KIB = { 2: 7.6, 4: 9.5, 10: 15.1 };
 const WRAP_IV = Buffer.alloc(8, 0xa6);
 
@@ -42,7 +42,7 @@ function signAndVerify(bytes, readers) {
   for (let reader = 0; reader < readers; reader += 1) crypto.verify(null, bytes, signingKeys.publicKey, signature);
 }
 
-/** The CPU time of one of `count` runs of `work`, in milliseconds. */
+/** Runs `work` `count` times and returns the mean CPU time per run, in milliseconds. */
 function meanCpuMs(count, work) {
   const before = process.cpuUsage();
   for (let run = 0; run < count; run += 1) work();
@@ -51,12 +51,13 @@ function meanCpuMs(count, work) {
 }
 
 /**
- * One member's CPU time for a post, in milliseconds. A post has `3n + 2` messages and `2n` statements. Each is signed
- * once, and verified by every other member. A message is also sealed to all members, and opened by the others.
+ * Returns one member's CPU time per post, in milliseconds. A post among `n` members takes `3n + 2` messages and `2n`
+ * statements. Each is signed once and verified by every other member. A message is also encrypted to all members and
+ * decrypted by every member but its sender.
  */
 export function postMs(members, count) {
   const text = crypto.randomBytes(Math.round(MESSAGE_KIB[members] * 1_024));
-  // The text has the plaintext in two layers of base64url.
+  // The text contains the plaintext under two layers of base64url, so the plaintext is 9/16 of its size.
   const plaintext = text.subarray(0, Math.round((text.length * 9) / 16));
   const post = () => {
     for (let message = 0; message < 3 * members + 2; message += 1) {
@@ -69,7 +70,7 @@ export function postMs(members, count) {
   return meanCpuMs(count, post) / members;
 }
 
-/** The CPU time of one Ed25519 verification, in milliseconds. */
+/** Returns the CPU time of one Ed25519 verification, in milliseconds. */
 export function verifyMs() {
   const signature = crypto.sign(null, STATEMENT, signingKeys.privateKey);
   return meanCpuMs(2_000, () => crypto.verify(null, STATEMENT, signingKeys.publicKey, signature));

@@ -1,10 +1,11 @@
-// An author's CPU time for one post to many contacts at once. The contacts share one process, so they answer slowly.
+// Measures an author's CPU time for sending a post to many contacts at once. The contacts share one process, so they
+// respond slowly.
 
 import { checkValue, isQuick, reportTurns } from "../support/figures.mjs";
 import { Agents, measureCpuMs, newNames } from "./agents.mjs";
 
 const CONTACTS = isQuick ? 40 : 200;
-/** How many of them get the posts that are sent one at a time. */
+/** The number of contacts in the baseline, which sends to one contact at a time. */
 const SAMPLE = 30;
 const TURNS = isQuick ? 1 : 3;
 
@@ -15,7 +16,7 @@ export async function measureBroadcast(machine) {
   let pending = 0;
   const cpuMsOfPost = async (to, inFlight) =>
     (await measureCpuMs([author], async () => (pending += await author.post(name, to, inFlight)))) / to.length;
-  // The first post of a conversation costs more than the later ones.
+  // Send one unmeasured post to each contact, because the first post of a conversation costs more than later ones.
   await author.post(name, addresses, 4);
   const turns = [];
   while (turns.length < TURNS)
@@ -26,6 +27,7 @@ export async function measureBroadcast(machine) {
     "ms of CPU",
     1.2,
   );
-  // A send ends like this at a deadline, so the number depends on the machine and has no budget.
+  // A send fails with `delivery-pending` when it times out, so this count depends on the machine's speed and has no
+  // budget.
   checkValue("sends to many contacts that end with `delivery-pending`", pending, "sends", 0);
 }

@@ -1,4 +1,5 @@
-// The start of a new process with a long history: an ordinary one, and one that verifies every signature.
+// Measures the startup of a new process whose store has a long history, both normally and with every signature
+// verified.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,7 +14,9 @@ const POSTS = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 500 : 10_000
 const TURNS = 3;
 const PASSPHRASE = "only a benchmark";
 
-/** Opens an agent as the only one of a new process. */
+/**
+ * Opens a single agent in a new process. Returns the time taken to open it, and the process's CPU time and peak memory.
+ */
 async function start(machine, name, options = {}) {
   const member = await machine.member(name, options);
   const { userCPUTime, systemCPUTime, maxRSS } = await member.run(() => process.resourceUsage());
@@ -21,7 +24,10 @@ async function start(machine, name, options = {}) {
   return { seconds: (await member.opened) / 1_000, cpuMs: (userCPUTime + systemCPUTime) / 1_000, mib: maxRSS / 1_024 };
 }
 
-/** Returns the file of a store with a long history. A browser writes its rows, and the agent then moves to Node. */
+/**
+ * Creates a store with a long history and returns its path. The rows are written in a browser, and the agent is then
+ * transferred to Node.
+ */
 async function createLongHistoryStore(machine, name) {
   const moved = machine.file("moved");
   const store = machine.file("state/long.db");
@@ -58,7 +64,7 @@ async function createLongHistoryStore(machine, name) {
 export async function measureHistory(machine) {
   const [name, newcomer] = newNames(2);
   const store = await createLongHistoryStore(machine, name);
-  // The first start of a store does work that no later one repeats.
+  // Discard each store's first start, because it does one-time work.
   await start(machine, newcomer);
   await start(machine, name, { store });
   await repeatNearGoal(async () => {

@@ -1,4 +1,4 @@
-// Counts the Registry lookups that one post causes after more than a minute of silence, if every member has the
+// Counts the Registry lookups that one post causes after more than a minute of inactivity, while every member has the
 // conversation open.
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,22 +13,23 @@ import { RAISED_LIMITS } from "../support/load.mjs";
 import { isLookup, waitForSilence } from "../support/silence.mjs";
 
 const SIZES = isQuick ? [4, 8] : [4, 8, 32];
-/** The author looks up each reader, and each reader looks up the author. */
+/** The goal for lookups per member: the author looks up each reader, and each reader looks up the author. */
 const GOAL_PER_MEMBER = 2;
-/** A post among 32 members in one process takes a while on a busy machine. */
+/** The timeout for one post. It is long because a post among 32 members in one process is slow on a busy machine. */
 const POST_MS = 5 * 60_000;
-/** A lookup that follows the post's last row within this time still counts. */
+/** How long to keep counting lookups after the last view has shown the post. */
 const AFTERMATH_MS = 2_000;
 
 /**
- * Users with one device each, whose views are open. They have a relay of their own, so that their calls can be counted.
+ * A group of users, each with one device and an open view. The group has its own relay, so that its calls can be
+ * counted.
  */
 class Group {
   #relay;
   #views = [];
   #posts = 0;
 
-  /** `stack` closes the group. */
+  /** Opens a group of `size` users. Disposing of `stack` closes it. */
   static async open(stack, url, size) {
     const group = new Group();
     group.#relay = stack.adopt(await Relay.start(url), (relay) => relay.stop());
@@ -47,7 +48,7 @@ class Group {
     for (const endpoint of endpoints) await endpoint.accept(address);
     await endpoints[0].send(address, "Hello");
     await Promise.all(endpoints.map((endpoint) => endpoint.settled()));
-    // The views open together, so that their periodic lookups coincide and leave a silence between them.
+    // Open the views at the same time, so that their periodic lookups coincide and leave a quiet period in between.
     for (const endpoint of endpoints) {
       const view = conversation(endpoint, address);
       stack.defer(view.subscribe(() => undefined));
@@ -56,7 +57,7 @@ class Group {
     return group;
   }
 
-  /** Resolves when every view shows a new post as certified, and the link is idle. */
+  /** Sends a post, and resolves when every view shows it as certified and the relay is idle. */
   async #post() {
     const text = `Post ${(this.#posts += 1)}`;
     await this.#views[0].send(text);
@@ -66,7 +67,7 @@ class Group {
     await this.#relay.idle();
   }
 
-  /** Returns the number of all members' lookups during one post after a silence. */
+  /** Waits for a period without lookups, sends one post, and returns the number of lookups that all members made. */
   async countLookups() {
     await waitForSilence(this.#relay);
     this.#relay.events = [];
@@ -75,18 +76,24 @@ class Group {
   }
 }
 
-/** The views' periodic lookups can coincide with the post, so a count above `goal` gets a second attempt. */
+/**
+ * Counts the lookups for a post, and retries once if the count exceeds `goal`, because the views' periodic lookups can
+ * coincide with the post.
+ */
 async function countWithoutPolls(group, goal) {
   const count = await group.countLookups();
   return count <= goal ? count : Math.min(count, await group.countLookups());
 }
 
-/** The family's deployment has no logins, so this part starts its own. */
+/**
+ * Measures and reports the lookups for each group size. It starts its own deployment, because the one that the other
+ * Node benchmarks share has no logins.
+ */
 export async function measureLookups() {
   await using stack = new AsyncDisposableStack();
   const variables = { ...RAISED_LIMITS, ...WITH_USERS };
   const { url } = stack.adopt(await Deployment.start({ shards: 1, variables }), (deployment) => deployment.stop());
-  // The groups wait side by side, because each silence takes minutes.
+  // Measure the groups concurrently, because waiting for each quiet period takes minutes.
   const counts = [];
   for (const size of SIZES) {
     console.error(`opening the views of ${size} members`);

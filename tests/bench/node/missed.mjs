@@ -1,4 +1,4 @@
-// The CPU time of a member of four who returns, for each post that it has missed.
+// Measures the CPU time per missed post when a member of a group of four comes back online.
 
 import { isQuick, reportTurns } from "../support/figures.mjs";
 import { Conversation, measureCpuMs } from "./agents.mjs";
@@ -19,12 +19,13 @@ export async function measureMissedPosts(machine) {
       await conversation.reaches(3);
     });
   };
-  // WebAssembly starts unoptimised.
+  // Warm up first, because WebAssembly code starts out unoptimised.
   await conversation.post(POSTS / 2);
   const turns = [];
   while (turns.length < TURNS) {
     const presentMs = await measureCpuMs([agents], () => conversation.post(PRESENT_POSTS));
-    // A start verifies the records that are new to it. The next two starts have none, so they cost the same.
+    // Discard one start, because it also verifies the records added since the previous start. The next two starts have
+    // no new records to verify, so their startup cost is the same.
     await returnAfter(0);
     const startMs = await returnAfter(0);
     turns.push([presentMs / PRESENT_POSTS, ((await returnAfter(POSTS)) - startMs) / POSTS]);

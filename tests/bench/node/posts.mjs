@@ -1,4 +1,4 @@
-// A member's CPU time for a post, over the bare cryptography.
+// Measures a member's CPU time per post, relative to the cost of the cryptography alone.
 
 import { isQuick, repeatNearGoal, reportTurns } from "../support/figures.mjs";
 import { Conversation, measureCpuMs } from "./agents.mjs";
@@ -13,7 +13,7 @@ export async function measurePosts(machine) {
     [10, 30, 3, 2.7],
   ]) {
     const conversation = await Conversation.apart(machine, members);
-    // WebAssembly starts unoptimised.
+    // Warm up first, because WebAssembly code starts out unoptimised.
     await conversation.post(isQuick ? count : warmUp);
     await repeatNearGoal(async () => {
       const turns = [];

@@ -1,4 +1,4 @@
-// The bytes that a member receives and stores for a post.
+// Measures how many bytes a member receives and stores per post.
 
 import fs from "node:fs";
 import { Relay } from "../../support/relay.mjs";
@@ -8,7 +8,7 @@ import { Agents, Conversation, newNames } from "./agents.mjs";
 export async function measureSizes(machine) {
   const relay = await Relay.start(machine.url);
   try {
-    // A store's file grows in steps, so its growth needs many posts.
+    // A store's file grows in steps, so measuring its growth takes many posts.
     for (const [members, count, receivedGoal, storedLimits] of [
       [2, 200, 8, { goal: 1, budget: 1.25 }],
       [4, 200, 16, { goal: 2 }],
@@ -19,7 +19,7 @@ export async function measureSizes(machine) {
       const agents = await Agents.start(machine, names, relay.url);
       const conversation = await Conversation.begin(names, Array(members).fill(agents));
       await conversation.post(1);
-      // A closed store has no write-ahead log.
+      // Close the store before measuring its file, because a closed store has no write-ahead log.
       const storedKib = async () => {
         await relay.idle();
         await agents.close([names[1]]);

@@ -1,4 +1,4 @@
-// Fills the conversations of devices that are away, and then measures their return.
+// Sends many posts to offline devices, then measures how long the newest post takes to appear when they reconnect.
 
 import { conversation } from "../../../target/client-package/dist/app.js";
 import { checkCount, repeatNearGoal, reportTurns } from "../support/figures.mjs";
@@ -6,13 +6,13 @@ import { eventually, repeat } from "./fixture.mjs";
 
 const DAY_MS = 86_400_000;
 
-/** The most posts that an agent in an object keeps for a device that is away. */
+/** The maximum number of posts that an `AgentObject` keeps for an offline device. */
 const WAITING_MAX = 256;
 
 export async function measure(stage, scaled) {
   const missed = scaled(WAITING_MAX);
   await stage.start("assistant");
-  // A return can be timed only once, so each of the three runs has its own users.
+  // A device's reconnection can be timed only once, so each of the three runs has its own users.
   const open = (name) => Promise.all([0, 1, 2].map((run) => stage.device(`${name}-${run}`)));
   const longAway = await open("long");
   const brieflyAway = await open("brief");
@@ -21,11 +21,12 @@ export async function measure(stage, scaled) {
   await Promise.all(devices.map((device) => device.settled().then(device.close)));
   await stage.asleep("assistant");
 
-  // `timeReturn` adds the last post.
+  // Send one post fewer than `missed`, because `timeReturn` sends the last one.
   const postToAll = () => Promise.all(longAway.map((device) => stage.post("assistant", device)));
   const { openings } = await stage.cost("assistant", () => repeat(missed - 1, postToAll));
   const { alarm, sweptAt } = await stage.objects.call("assistant", "stored");
-  // The posts follow each other without a pause, so they need one opening. The next one is that of the daily sweep.
+  // The posts are sent back to back, so the agent should open only once. Its next scheduled wake should be the daily
+  // sweep.
   const extra = openings - 1 + Number(alarm < sweptAt + DAY_MS);
   checkCount("extra wakes, past or scheduled, for posts to three devices that are away", extra, "wakes", { goal: 0 });
 
@@ -40,7 +41,10 @@ export async function measure(stage, scaled) {
   });
 }
 
-/** Writes to a closed device. Returns the time from its next opening until its view has that post. */
+/**
+ * Sends a post to a closed device and reopens the device. Returns the milliseconds from reopening until its view shows
+ * that post.
+ */
 async function timeReturn(stage, closed) {
   const text = await stage.post("assistant", closed);
   await stage.asleep("assistant");

@@ -1,4 +1,4 @@
-// Measures how much of an object's storage posts take for ever, and what each device adds.
+// Measures how much of a Durable Object's storage posts occupy permanently, and how much each device adds.
 
 import { reportCount } from "../support/figures.mjs";
 import { repeat } from "./fixture.mjs";
@@ -7,7 +7,7 @@ const USERS = 10;
 const KB_MAX = 18;
 
 export async function measure(stage, scaled) {
-  // With fewer, the figure is mostly that of pages that are not full yet.
+  // Use at least ten rounds. With fewer, partly filled database pages dominate the result.
   const rounds = Math.max(scaled(30), 10);
   await stage.start("assistant");
   const { objects } = stage;
@@ -15,7 +15,7 @@ export async function measure(stage, scaled) {
   let bytes = 0;
 
   /**
-   * Gives each of `senders` `count` rounds of two exchanges. Returns the growth of the storage for one round, in KB.
+   * Runs `count` rounds of two exchanges for each of `senders`. Returns the storage growth per sender and round, in KB.
    */
   const growth = async (senders, count) => {
     await Promise.all(senders.map((device) => repeat(2 * count, () => stage.exchange("assistant", device))));
@@ -25,7 +25,7 @@ export async function measure(stage, scaled) {
     return (bytes - before) / (senders.length * count) / 1_000;
   };
 
-  // The first round also counts the empty store.
+  // Discard the first round, because its result includes the size of the empty store.
   await growth(devices.slice(0, 1), 1);
   const first = await growth(devices.slice(1), 1);
   const one = await growth(devices, rounds);

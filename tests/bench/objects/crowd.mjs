@@ -1,5 +1,5 @@
-// Makes an agent talk with many users, a third of whom never return. Then it scrubs that store, and restarts the
-// Router.
+// Has an agent exchange posts with many users, a third of whom stay offline. It then measures verifying that agent's
+// old records (the scrub), and recovering after the backend is restored from a backup.
 
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { operate } from "../../support/operator.mjs";
@@ -8,17 +8,20 @@ import { formatCount, eventually, countPostsWith } from "./fixture.mjs";
 
 const AT_ONCE = 8;
 
-/** The goal for the scrub is that of an agent with this many certified posts. */
+/** The number of certified posts to which the scrub's cost is extrapolated before it is compared with its goal. */
 const LARGE = 400_000;
 
-/** The goal for each cost of the last turns, over that of the early ones. */
+/** The goal for the ratio of each cost in the last turns to the same cost in the early turns. */
 const SLOWDOWN_MAX = 1.25;
-/** The budget for the counts among them. Timers decide how often a conversation is evicted and loaded again. */
+/**
+ * The budget for the ratio of late to early cost, for the costs that are counts. It exceeds the goal because timers
+ * determine how often a conversation is evicted and reloaded.
+ */
 const GROWTH_MAX = 1.5;
 
 /**
- * The budget for each user. A longer wake has more retries, so this leaves room for a request to catch up and all eight
- * of them.
+ * The budget for publishes per user after a restore. The agent retries more often the longer it stays awake, so this
+ * allows for a catch-up request and all eight of its retries.
  */
 const RESTORE_PUBLISHES_MAX = 10;
 
@@ -30,7 +33,7 @@ const CHECKS = [
   ["publishes", "publishes", "calls"],
 ];
 
-/** Calls `work` with the numbers from `first` to below `end`, a few at once. */
+/** Calls `work` with each number from `first` up to but excluding `end`, with at most `atOnce` calls in flight. */
 async function forEachConcurrently(first, end, atOnce, work) {
   let next = first;
   const worker = async () => {
@@ -49,7 +52,7 @@ export async function measure(stage, scaled) {
     devices[user] = await stage.device(`user-${user}`);
     if (isAway(user)) await devices[user].close();
   });
-  // A turn is an exchange, or one post to a user who is away. Each user has one turn at a time.
+  // A turn is either an exchange or one post to an offline user. Each user's turns run sequentially.
   const turns = [];
   const talk = (first, end) =>
     forEachConcurrently(first, end, AT_ONCE, (number) => {
@@ -59,7 +62,7 @@ export async function measure(stage, scaled) {
       return (turns[user] = (turns[user] ?? Promise.resolve()).then(work));
     });
   await stage.asleep("assistant");
-  // A user's first turn also begins the conversation, and the process is still cold then.
+  // Discard each user's first turn, because it also starts the conversation and runs while the process is still cold.
   await stage.cost("assistant", () => talk(0, users));
   const first = await stage.cost("assistant", () => talk(users, users + batch));
   await stage.cost("assistant", () => talk(users + batch, total - batch));
@@ -87,7 +90,7 @@ export async function measure(stage, scaled) {
     const scrub = await maintain(true);
     checkCount("publishes while old records are verified", scrub.publishes, "calls", { goal: 0 });
     checkValue("the longest event while old records are verified", scrub.eventMs, "ms of CPU", 30_000);
-    // The opening and the sweep are in both.
+    // Both runs include opening the agent and the sweep, so their difference is the cost of the scrub.
     const dailyMs = ((scrub.cpuMs - sweep.cpuMs) * LARGE) / certified / 7;
     reportValue(`verifying old records, scaled to ${formatCount(LARGE)} posts`, dailyMs / 1_000, "s of CPU a day", 40);
   });

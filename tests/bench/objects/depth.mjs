@@ -1,4 +1,5 @@
-// Measures the longest chain of invocations while two agents in the Worker of their backend answer each other.
+// Measures the longest chain of nested invocations while two agents, hosted in the same Worker as their backend, reply
+// to each other.
 
 import { reportCount } from "../support/figures.mjs";
 import { eventually } from "./fixture.mjs";
@@ -8,7 +9,8 @@ export async function measure({ objects }, scaled) {
   const variables = { CONCLAVE_IDENTIFIER: "depth", CONCLAVE_ALLOW_ANONYMOUS: "true", CONCLAVE_LIMITS_FACTOR: "100" };
   await objects.start(variables, "tests/support/agent_objects/with_backend.js");
   for (const name of ["ping", "pong"]) await objects.call(name, "start");
-  // Each answers a number with the next lower one. So after an even number, `ping` gets the last message.
+  // Each agent replies to a number with the next lower one, so starting from an even number, `ping` receives the last
+  // message.
   const messages = 2 * scaled(100);
   await objects.limits.take();
   await objects.call("ping", "say", "agent:pong", String(messages));

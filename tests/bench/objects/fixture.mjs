@@ -1,4 +1,5 @@
-// A deployment, a Worker with agents, and users' devices. Start at `BenchFixture.cost`.
+// The fixture for the `AgentObject` benchmarks: a deployment, a Worker that hosts agents, and users' devices. Start
+// reading at `BenchFixture.cost`.
 
 import { Endpoint } from "../../../target/client-package/dist/node.js";
 import { AgentObjects } from "../../support/agent_objects.mjs";
@@ -19,7 +20,7 @@ export async function repeat(count, work) {
   for (let done = 0; done < count; done += 1) await work();
 }
 
-/** The number of certified posts in a device's conversation with an agent. */
+/** Returns the number of certified posts in a device's conversation with an agent. */
 export const countPostsWith = async (agent, device) =>
   (await device.conversations()).find(({ address }) => address === `agent:${agent}`)?.posts ?? 0;
 
@@ -40,7 +41,7 @@ export class BenchFixture {
     for (const agent of agents) await this.objects.call(agent, "start");
   }
 
-  /** Opens a user's one device, for the first time or again. */
+  /** Opens the single device of `user`, creating it on the first call. */
   async device(user) {
     const credential = await loginToken(user);
     const quotaBytes = { known: 1e9 };
@@ -49,13 +50,14 @@ export class BenchFixture {
     return device;
   }
 
-  /** Opens a user's device in a process of its own. */
+  /** Opens a device of `user` in a separate process. */
   async member(user) {
     return this.#machine.member(undefined, { store: ":memory:", credential: await loginToken(user) });
   }
 
   /**
-   * Makes an agent write to a device, which may be away. Resolves with the post's text when the agent has stored it.
+   * Has an agent send a post to a device, which may be offline. Resolves with the post's text once the agent has stored
+   * it.
    */
   async post(agent, { address }) {
     const text = `post ${(this.#posts += 1)}`;
@@ -63,14 +65,17 @@ export class BenchFixture {
     return text;
   }
 
-  /** An *exchange* is a device's post and the agent's answer. Resolves when both are certified. */
+  /** Runs one exchange: the device sends a post and the agent replies. Resolves when both posts are certified. */
   async exchange(agent, device) {
     const before = await countPostsWith(agent, device);
     await device.send(`agent:${agent}`, "hello");
     await eventually("the answer", async () => (await countPostsWith(agent, device)) >= before + 2, 50);
   }
 
-  /** Resolves when an agent has closed, and nothing is due in it for a minute. */
+  /**
+   * Waits until an agent has been opened more than `openings` times, has closed again, and has no alarm due within a
+   * minute.
+   */
   async asleep(agent, openings = 0) {
     await eventually(`an opening of ${agent}`, async () => (await this.objects.call(agent, "log")).openings > openings);
     const isAsleep = async () => {
@@ -81,9 +86,10 @@ export class BenchFixture {
   }
 
   /**
-   * What a sleeping agent spends from the start of `work` until it sleeps again. No other agent may be awake.
+   * Measures the resources that a sleeping agent uses from the start of `work` until it is asleep again. No other agent
+   * may be awake.
    *
-   * `pausesProbe` leaves the probe's own work out of `cpuMs`, and makes `eventMs` and `isolateMiB` meaningless.
+   * `pausesProbe` excludes the probe's own work from `cpuMs`, but makes `eventMs` and `isolateMiB` meaningless.
    */
   async cost(agent, work, { pausesProbe = false } = {}) {
     const { objects } = this;

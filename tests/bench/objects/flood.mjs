@@ -1,22 +1,22 @@
-// Measures how much later one user's message is handled while another user floods the agent.
+// Measures how much one user's message is delayed while another user floods the agent.
 
 import { checkCount, reportCount, reportValue } from "../support/figures.mjs";
 import { eventually, MIB } from "./fixture.mjs";
 
-/** What the Worker's handler takes for the text `slow`. */
+/** How long the Worker's message handler takes for the text `slow`. */
 const HANDLER_MS = 1_000;
 
 /** The goal for the isolate's memory: half of Cloudflare's limit. */
 const MIB_MAX = 64;
 
-/** 60 of these are about 2 MiB. Parsed, each is several thousand objects. */
+/** Deeply nested post content, which parses into several thousand objects. Sixty such posts total about 2 MiB. */
 export const NESTED = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{"":'.repeat(58)}0${"}".repeat(58)}`)) }];
 
 const send = (endpoint, [content, options]) => endpoint.send("agent:assistant", content, options);
 
 /**
- * How many steps of each flood come before the honest message, and one step. The flooder has its own process, so it
- * cannot slow the sender.
+ * The kinds of flood. Each entry has the number of steps to run before the honest user sends a message, and a function
+ * that runs one step. The flooder runs in its own process, so that it cannot slow down the honest sender.
  */
 const FLOODS = {
   nudges: [50, (flooder) => flooder.run((endpoint) => endpoint.nudge()).then(() => flooder.run(send, ["quiet"]))],
@@ -26,8 +26,8 @@ const FLOODS = {
 };
 
 /**
- * Reports the isolate's memory since the last `limits.take`. Its samples can miss a short peak, so this also checks the
- * peak of wasm memory.
+ * Reports the isolate's memory use since the last `limits.take`. Sampling can miss a short spike, so this also checks
+ * the peak size of wasm memory.
  */
 export async function reportMemory(objects, situation) {
   reportCount(`memory ${situation}`, (await objects.limits.take()).memoryBytes / MIB, "MiB", { goal: MIB_MAX });
@@ -52,7 +52,7 @@ export async function measure(stage) {
   const delaysMs = {};
   for (const [name, [steps, step]] of Object.entries(FLOODS)) {
     const flooder = await stage.member(name);
-    // The agent's answer makes the flooder a known user.
+    // Exchange one message first, so that the agent treats the flooder as a known user.
     await flooder.run(send, ["hello"]);
     await flooder.run((endpoint) => endpoint.messages().next().then(Boolean));
     let done = 0;

@@ -1,11 +1,13 @@
-// Measures the isolate's memory while the posts of several users wait.
+// Measures the isolate's memory use while posts from several users are waiting to be processed.
 
 import { NESTED, reportMemory } from "./flood.mjs";
 import { eventually } from "./fixture.mjs";
 
-/** The large messages of three users. */
+/** The number of large messages that each of three users sends. */
 const MESSAGES = 207;
-/** The nested notices that fill the room of each of eight users. */
+/**
+ * The number of deeply nested posts that each of eight users announces. This many fill the space allowed for one user.
+ */
 const NOTICES = 32;
 
 export async function measure(stage) {
@@ -24,7 +26,7 @@ export async function measure(stage) {
   await objects.call("assistant", "release");
   await stage.asleep("assistant");
 
-  // The agent must not certify them, so the users leave before it runs.
+  // Suspend the agent until the users have disconnected, so that it cannot certify their posts.
   process.kill(objects.pid, "SIGSTOP");
   for (const device of devices) {
     await sendAll(device, NOTICES, [{ type: "text", text: "quiet" }, ...NESTED], { until: "stored" });
@@ -32,7 +34,7 @@ export async function measure(stage) {
   }
   process.kill(objects.pid, "SIGCONT");
   await objects.limits.take();
-  // `keys` finds one for each conversation that has notices.
+  // `keys` returns one key for each conversation that has announced posts.
   const begun = async () => (await objects.call("assistant", "keys", "notices", "")).length;
   await eventually("the notices", async () => (await begun()) === devices.length, 1_000);
   await stage.asleep("assistant");

@@ -1,4 +1,4 @@
-// Runs the part of the benchmark that its first argument names.
+// Runs one part of the `AgentObject` benchmark, named by the first command-line argument.
 
 import { isQuick } from "../support/figures.mjs";
 import { BenchFixture } from "./fixture.mjs";
@@ -14,5 +14,5 @@ try {
   process.exitCode = 1;
 }
 await stage.stop();
-// A part that has failed may still be waiting for something.
+// Exit explicitly, because a failed part may have left pending work that keeps the process alive.
 process.exit();

@@ -1,6 +1,6 @@
-// Makes an agent's store large, by copying the rows of a real user under new names. Start at `StoreInflater.copyUser`.
+// Inflates an agent's store by copying a real user's rows under new names. Start reading at `StoreInflater.copyUser`.
 //
-// The copies do not verify. So a wake that touches one reports an error, and the benchmark fails.
+// The copied rows fail verification, so a wake that touches one reports an error and fails the benchmark.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -9,18 +9,21 @@ import { writeTable } from "../../../target/client-package/dist/hosts/sql_tables
 
 const PREFIX = "conclave/agent/";
 
-/** Bytes as a text of the same length, in which names can be replaced. */
+/** Decodes bytes into a string with one character per byte, so that names can be found and replaced in it. */
 const toLatin1 = (bytes) => Buffer.from(bytes).toString("latin1");
 const keyParts = (key) => key.slice(1, -1).split("\0\x02");
 
 /**
- * A copy's name differs in six letters, which begin this far before its end. The first and last characters of an id may
- * have a meaning.
+ * The offset, from the end of a name, of the six letters that are replaced in a copy. The first and last characters of
+ * an id are kept, because they may be significant.
  */
 const LETTERS_FROM_END = 10;
 const nameLetters = (number) => Buffer.from([...String(number).padStart(6, "0")].map((digit) => 97 + Number(digit)));
 
-/** Returns a function that gives the bytes of `text` with other letters in each name. It reuses its buffer. */
+/**
+ * Returns a function that produces the bytes of `text` with the given letters substituted into each name. The function
+ * reuses one buffer for all calls.
+ */
 function makeRowTemplate(text, names) {
   const bytes = Buffer.from(text, "latin1");
   const places = [...text.matchAll(names)].map(({ 0: name, index }) => index + name.length - LETTERS_FROM_END);
@@ -30,7 +33,7 @@ function makeRowTemplate(text, names) {
   };
 }
 
-/** A closed store still has changes in its journal that are not in their tables. This moves them there. */
+/** Applies the changes in the store's journal to their tables. Even a closed store has such unapplied changes. */
 function flushJournal(database) {
   const run = (statement, ...values) => database.prepare(statement).all(...values);
   for (const { value } of run(`SELECT value FROM "${PREFIX}recent_changes"`))
@@ -45,10 +48,10 @@ function flushJournal(database) {
 
 export class StoreInflater {
   #database;
-  /** The real rows, as `[table, key, value]`. */
+  /** The store's original rows, as `[table, key, value]`. */
   #rows;
 
-  /** Opens the store in which an agent knows `address`. Its runtime must not be running. */
+  /** Opens the agent store in `stateFolder` that has rows for `address`. The agent's runtime must not be running. */
   constructor(stateFolder, address) {
     for (const file of fs.globSync("**/*.sqlite", { cwd: stateFolder })) {
       const database = new DatabaseSync(path.join(stateFolder, file));
@@ -68,7 +71,7 @@ export class StoreInflater {
     this.#database.exec("PRAGMA journal_mode = DELETE; PRAGMA synchronous = OFF; PRAGMA cache_size = -500000");
   }
 
-  /** Adds `count` users like the one with this device. Its id ends with ten characters of padding. */
+  /** Adds `count` copies of the given device's user. The user's id must end with ten characters of padding. */
   copyUser({ address, user }, count) {
     const names = this.#namesOf(address, user);
     const pattern = new RegExp(names.join("|"), "g");
@@ -90,7 +93,7 @@ export class StoreInflater {
     this.#database.close();
   }
 
-  /** The names and ids by which the rows of a device and its user are found. */
+  /** Returns the names and ids that identify the rows of a device and its user. */
   #namesOf(address, user) {
     const keys = this.#rows.map(([, key]) => keyParts(key));
     const [, , conversation] = keys.find(([index, found]) => index === "address" && found === address);

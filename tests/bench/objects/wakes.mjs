@@ -1,5 +1,5 @@
-// Compares the wakes of a new agent with those of a large one. The large one has three real users, and copies of two as
-// ballast.
+// Compares the cost of waking a new agent with that of waking a large one. The large agent has three real users, and
+// its store is padded with copies of two of them.
 
 import { checkCount, reportCount, reportTurns, reportValue } from "../support/figures.mjs";
 import { StoreInflater } from "./store_inflater.mjs";
@@ -8,12 +8,12 @@ import { formatCount, eventually, countPostsWith, repeat } from "./fixture.mjs";
 const POSTS_EACH = 40;
 
 /**
- * The posts of the longest conversation, which are real. `CONCLAVE_BENCH_LONG=20000` measures the history that the
- * goals are meant for.
+ * The number of posts in the longest conversation. These posts are actually sent, not copied into the store. Set
+ * `CONCLAVE_BENCH_LONG=20000` to measure the history length that the goals are meant for.
  */
 const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 800);
 
-/** What else a wake of the large agent costs, and the goal for its ratio to a new agent's. */
+/** The costs of a wake other than CPU time, each with the goal for the ratio of the large agent to a new agent. */
 const CHECKS = [
   ["wasm memory", "wasmMiB", "MiB", 2],
   ["rows read", "rowsRead", "rows", 2],
@@ -21,7 +21,9 @@ const CHECKS = [
   ["publishes", "publishes", "calls", 1],
 ];
 
-/** The budget for those ratios. On a busy machine, the same exchange takes four publishes or five. */
+/**
+ * The budget for the ratios in `CHECKS`. On a busy machine, the same exchange can take either four or five publishes.
+ */
 const RATIO_MAX = 2;
 
 export async function measure(stage, scaled) {
@@ -38,7 +40,7 @@ export async function measure(stage, scaled) {
   await Promise.all([
     stage.exchange("new", first),
     repeat(POSTS_EACH / 2, () => stage.exchange("large", active)),
-    // The budget of one day would not last for 10,000 answers.
+    // Reset the user's usage after each exchange, because the daily budget does not cover 10,000 replies.
     repeat(longCount / 2, () =>
       stage.exchange("large", long).then(() => objects.call("large", "setUsage", long.user, 0)),
     ),
@@ -52,7 +54,7 @@ export async function measure(stage, scaled) {
     ballast.close();
   });
 
-  // The worst case: each side is away whenever the other writes. It also warms the new process up.
+  // Measure the worst case, in which each side is offline whenever the other sends. This also warms up the new process.
   const visit = async (work, options) => {
     active = await stage.device(names[1]);
     await work();
@@ -86,7 +88,7 @@ export async function measure(stage, scaled) {
     ["large", active],
     ["large", long],
   ];
-  // The first wake in a process costs more.
+  // Discard each agent's first wake, because the first wake in a process costs more.
   await Promise.all(cases.map((one) => stage.exchange(...one)));
   await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));
   const costs = [];
@@ -102,7 +104,8 @@ export async function measure(stage, scaled) {
   reportValue(`extra work in ${history}`, longest.cpuMs - large.cpuMs, "ms of CPU", 150);
   checkCount(`extra wasm memory in ${history}`, longest.wasmMiB - large.wasmMiB, "MiB", { goal: 12 });
 
-  // docs/capacity.md prices these two. The agent answers no text that begins with "quiet".
+  // docs/capacity.md calculates prices from the next two results. The agent does not reply to a text that starts with
+  // "quiet".
   const answered = await stage.cost("large", () => stage.exchange("large", active));
   reportCount("rows written for a post and its answer", answered.rowsWritten, "rows");
   const group = `group:large,${[first, active, long].map(({ name }) => name)}`;

@@ -12,8 +12,8 @@ const workerd = path.join(root, "node_modules/workerd/bin/workerd");
 const config = path.join(root, "tests/bench/baseline/baseline.capnp");
 
 /**
- * Starts workerd with the baselines and waits until it listens. `socket` chooses one: "http" is baseline.js, "relay" is
- * relay.js.
+ * Starts workerd with the baseline Workers and waits until it is listening. `socket` selects the baseline: "http" for
+ * baseline.js, or "relay" for relay.js.
  */
 export async function startBaseline(socket = "http") {
   const state = temporaryFolder();
@@ -37,7 +37,6 @@ export async function startBaseline(socket = "http") {
   return {
     port,
     pid: runtime.pid,
-    /** Builds a request to the object called `name`. */
     request: (name, method, body = Buffer.alloc(0)) => encodePost(`/${name}/${method}`, {}, body),
     async stop() {
       runtime.kill("SIGKILL");

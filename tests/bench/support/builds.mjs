@@ -1,5 +1,5 @@
-// The builds that a benchmark runs: this checkout's, and with `--against FOLDER` an earlier one. Like `target`, the
-// folder has `worker` and `client-package`. `cargo xtask bench --against COMMIT` makes it.
+// Defines the builds that a benchmark runs: the current checkout and, with `--against FOLDER`, an earlier build. Like
+// `target`, that folder contains `worker` and `client-package`. `cargo xtask bench --against COMMIT` creates it.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -24,8 +24,8 @@ if (isComparison && ![BUILDS[0].client, BUILDS[0].worker].every(fs.existsSync))
   throw new Error(`${against} lacks the built client or Worker`);
 
 /**
- * Runs `measure(side, isLast)` for each of `sides`, `count` times. Returns each turn's results, in the order of
- * `sides`. Every second turn runs backwards, so that a machine that is slowing down favours no side.
+ * Runs `measure(side, isLast)` for each of `sides`, `count` times. Returns each turn's results in the order of `sides`.
+ * Every other turn runs in reverse order, so that no side is favoured if the machine gradually slows down.
  */
 export async function measureAlternately(count, sides, measure) {
   const turns = [];
@@ -40,8 +40,8 @@ export async function measureAlternately(count, sides, measure) {
 }
 
 /**
- * Reports the figure that `pick` takes from a result. Each turn has a result for each of `BUILDS`.
- * Only a count may have limits, and a comparison judges no `goal`.
+ * Reports the value that `pick` extracts from each result. Each turn has one result for each of `BUILDS`. Only counts
+ * may have a `goal` or a `budget`, and `goal` is not evaluated when two builds are compared.
  */
 export function reportBuilds(what, turns, pick, unit, { goal, budget = goal } = {}) {
   const values = turns.map((turn) => turn.map(pick));

@@ -1,31 +1,37 @@
-// Counts the calls and rows of a deployment's objects, which do not depend on the machine's speed. Start at
-// `CountedDeployment.count`.
+// Counts the calls and SQL rows of a deployment's Durable Objects. Unlike timings, these counts do not depend on the
+// machine's speed. The entry point is `CountedDeployment.count`.
 
 import fs from "node:fs";
 import path from "node:path";
 import { Deployment, temporaryFolder } from "../../support/deployment.mjs";
 import { root } from "../../support/project.mjs";
 
-/** What can wake an object: a method's call, a Worker's new WebSocket, a message on it, its end, and an alarm. */
+/**
+ * The events that can wake a Durable Object: a method call, a new WebSocket from a Worker, a message on that WebSocket,
+ * its closing, and an alarm.
+ */
 const EVENTS = ["calls", "connections", "messages", "closes", "alarms"];
 /**
- * The rows are those that Cloudflare bills, with index rows. The transactions are the explicit ones. A load is a
- * statement that reads envelopes' bodies.
+ * The SQL counters. Rows are counted as Cloudflare bills them, including index rows. `transactions` counts explicit
+ * transactions, and `loads` counts statements that read envelope bodies.
  */
 const SQL = ["statements", "loads", "transactions", "rowsRead", "rowsWritten"];
 
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 
-/** Adds up how much each count grew in the objects whose name begins with `prefix`. */
+/** Returns the increase of each counter, summed over the objects whose name starts with `prefix`. */
 function countIncrease(before, after, prefix) {
   const names = Object.keys(after).filter((name) => name.startsWith(prefix));
   const of = (what) => sum(names.map((name) => (after[name][what] ?? 0) - (before[name]?.[what] ?? 0)));
   return { ...Object.fromEntries([...EVENTS, ...SQL].map((what) => [what, of(what)])), events: sum(EVENTS.map(of)) };
 }
 
-/** The built Worker inside `counting_entry.js`. Counting costs CPU time, so take no times from it. */
+/**
+ * A deployment that runs the built Worker wrapped in `counting_entry.js`. Counting costs CPU time, so do not use it for
+ * timings.
+ */
 export class CountedDeployment extends Deployment {
-  /** Takes the options of a `Deployment`. */
+  /** Starts the deployment. Accepts the same options as `Deployment.start`. */
   static async start(options) {
     const folder = temporaryFolder();
     const entry = path.join(folder.path, "entry.js");
@@ -35,14 +41,14 @@ export class CountedDeployment extends Deployment {
       fs.copyFileSync(new URL("counting_entry.js", import.meta.url), entry);
       return await super.start({ ...options, worker: folder.path });
     } finally {
-      // The server has its own copy.
+      // The folder is no longer needed, because the server has made its own copy.
       folder.remove();
     }
   }
 
   /**
-   * Returns what the `shards`, the `sequencer` and the `registry` did while `work` ran. Each has a number for every
-   * name in `EVENTS` and `SQL`, and `events`, the sum of the former.
+   * Runs `work` and returns the resulting counts for the `shards`, the `sequencer` and the `registry`. Each has one
+   * count for every name in `EVENTS` and `SQL`, plus `events`, the total of the `EVENTS` counts.
    */
   async count(work) {
     const before = await this.#read();

@@ -1,13 +1,13 @@
-// The entry module of a `CountedDeployment`. It wraps the built Worker, counts what each object does, and serves the
-// counts at `/counts`. Local workerd runs the Worker and all objects in one isolate. So the counts outlive an object's
-// sleep, and reading them wakes no object.
+// The entry module of a `CountedDeployment`. It wraps the built Worker, counts each Durable Object's activity, and
+// serves the counts at `/counts`. Local workerd runs the Worker and all objects in one isolate, so the counts survive
+// hibernation and reading them does not wake any object.
 
 import * as built from "./built.js";
 
-/** For each object's name, the counts that are not 0. */
+/** The non-zero counts of each object, keyed by the object's name. */
 const counts = {};
 
-/** A statement that selects bodies, and not only their `length(envelope.body)`. */
+/** Matches statements that select envelope bodies, as opposed to just `length(envelope.body)`. */
 const LOADS_BODIES = /^SELECT .* envelope\.body\b/s;
 
 function countSql(storage, add) {
@@ -16,7 +16,7 @@ function countSql(storage, add) {
     const cursor = exec(...statement);
     add("statements");
     if (LOADS_BODIES.test(statement[0])) add("loads");
-    // By then the caller has read the rows.
+    // Defer counting to a microtask, by which time the caller has read the cursor's rows.
     queueMicrotask(() => {
       add("rowsRead", cursor.rowsRead);
       add("rowsWritten", cursor.rowsWritten);

@@ -1,18 +1,24 @@
-// Watches a process's use of the disk, to tell its own work from a disk that stalls. Linux only.
+// Monitors a process's disk usage, to distinguish time spent working from time stalled on the disk. Linux only.
 
 import fs from "node:fs";
 import { readProcStat } from "../../support/stat.mjs";
 
-/** No divisor of a benchmark's intervals, so that the samples do not keep step with its requests. */
+/**
+ * The sampling interval. It does not divide any benchmark's interval, so that samples do not stay in phase with the
+ * requests.
+ */
 const SAMPLE_MS = 13;
 
 export class DiskWatch {
   #pid;
   #timer;
-  /** The periods at whose end the main thread waited for the disk, as pairs of `performance.now()`. */
+  /**
+   * The sampling periods that ended with the main thread blocked on the disk, as `[start, end]` pairs of
+   * `performance.now()` values.
+   */
   #waits = [];
 
-  /** Samples the process until `stop`. */
+  /** Starts sampling the process, and continues until `stop` is called. */
   constructor(pid) {
     this.#pid = pid;
     let previousMs = performance.now();
@@ -24,14 +30,14 @@ export class DiskWatch {
   }
 
   /**
-   * Estimates how many milliseconds the main thread has waited for the disk, between two values of `performance.now()`.
+   * Estimates how many milliseconds the main thread was blocked on the disk between two `performance.now()` timestamps.
    */
   waitedMs(fromMs, toMs) {
     const overlap = ([startMs, endMs]) => Math.max(Math.min(endMs, toMs) - Math.max(startMs, fromMs), 0);
     return this.#waits.reduce((sum, wait) => sum + overlap(wait), 0);
   }
 
-  /** What the process has written since its start, to files and to sockets. */
+  /** Returns the number of bytes that the process has written to files and sockets since it started. */
   writtenBytes() {
     return Number(/^wchar: (\d+)/m.exec(fs.readFileSync(`/proc/${this.#pid}/io`, "latin1"))[1]);
   }

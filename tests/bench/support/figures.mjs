@@ -1,8 +1,9 @@
-// Compares Conclave with a baseline; start at `compare`. The two run in short alternating turns, so other load on the
-// machine affects both. The medians go to standard output for `cargo xtask bench`, one JSON object per line.
+// Compares Conclave with a baseline; the entry point is `compare`. The two run in short alternating turns, so other
+// load on the machine affects both. The medians are printed to standard output for `cargo xtask bench`, one JSON object
+// per line.
 //
-// Any result may have a goal, and only a count may have a budget: see `limits.mjs`. Both apply to the ratio, or to the
-// value if there is no baseline.
+// Any result may have a goal, but only counts may have a budget (see `limits.mjs`). Both limits apply to the ratio, or
+// to the value itself if there is no baseline.
 
 import { isSlowdown, evaluateGoal, evaluateBudget, meetsGoal } from "./limits.mjs";
 import { LoadGenerator, median } from "./load.mjs";
@@ -12,8 +13,8 @@ import { profile } from "./profile.mjs";
 export const isQuick = process.argv.includes("--quick");
 
 /**
- * Returns those of a family's `parts` that `CONCLAVE_BENCH_PARTS` names, such as `posts,wakes`, or all of them if it is
- * not set.
+ * Returns the `parts` of a benchmark family that are listed in `CONCLAVE_BENCH_PARTS` (for example `posts,wakes`), or
+ * all parts if the variable is not set.
  */
 export function chosenParts(parts) {
   const named = process.env.CONCLAVE_BENCH_PARTS?.split(",") ?? parts;
@@ -33,17 +34,23 @@ export const METRICS = {
   latency: { of: (run) => run.latencyMs, unit: "ms, p50", digits: 2, isMoreBetter: false },
 };
 
-/** A result that misses its goal, or meets it by less than this share, is measured `RUNS_NEAR_GOAL` times. */
+/**
+ * The fraction by which a result must beat its goal to be measured just once. A result that is closer to its goal, or
+ * misses it, is measured `RUNS_NEAR_GOAL` times.
+ */
 const MARGIN = 0.15;
 const RUNS_NEAR_GOAL = 3;
 
-/** Takes each result. `repeatNearGoal` replaces it while it collects a run. */
+/** Handles each reported result. `repeatNearGoal` temporarily replaces this handler to collect the results of a run. */
 let onResult = (result) => print([result]);
 
-/** A count is not worth repeating, and one with a goal always has a budget. */
+/**
+ * Whether `result` should be measured again because it misses its goal or is close to it. Counts are not worth
+ * repeating. They are recognised by their budget, because every count with a goal also has a budget.
+ */
 const needsRepeating = (result) => result.budget === undefined && !meetsGoal(result, MARGIN);
 
-/** Prints one row from the runs of one result. Where they differ, it shows their range. */
+/** Prints one table row for all `runs` of a result. Values that differ between runs are shown as a range. */
 function print(runs) {
   const [{ what, unit, digits }] = runs;
   const range = (field, places) => {
@@ -65,8 +72,8 @@ function print(runs) {
 }
 
 /**
- * Runs `measure`, which reports some results. If a time is close to its goal or misses it, runs `measure` twice more,
- * and prints the range of each result. `measure` gets the number of its run, from 0.
+ * Runs `measure`, which reports one or more results. If a timing misses its goal or is close to it, runs `measure`
+ * twice more and prints the range of each result. `measure` receives the zero-based index of the run.
  */
 export async function repeatNearGoal(measure) {
   const runs = [];
@@ -90,7 +97,8 @@ export function report(result) {
 }
 
 /**
- * Prints the medians of `turns`, which are pairs of a baseline and a cost. `goal` is an upper limit for their ratio.
+ * Prints the medians of `turns`, each of which is a pair of the baseline's cost and Conclave's cost. `goal` is an upper
+ * limit for their ratio.
  */
 export function reportTurns(what, turns, unit, goal) {
   const [baseline, conclave] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
@@ -99,8 +107,9 @@ export function reportTurns(what, turns, unit, goal) {
 }
 
 /**
- * Prints the medians of `turns`, which are pairs of an earlier build's cost and the current one's, each with its lowest
- * and highest value. A baseline of 0 gives no ratio. `budget` is an upper limit for the current build's median count.
+ * Prints the median, minimum and maximum of `turns`, each of which is a pair of the earlier build's cost and the
+ * current build's cost. The ratio is omitted if a baseline is 0. `budget` is an upper limit for the current build's
+ * median count.
  */
 export function reportSpread(what, turns, unit, budget) {
   const spread = (values, text) => {
@@ -126,7 +135,10 @@ export function reportValue(what, value, unit, goal) {
   report({ what, unit, conclave: value, goal });
 }
 
-/** As `reportValue`, for a goal that would tell a user little while it is met. It gets a row only if it is missed. */
+/**
+ * Like `reportValue`, but prints a row only if the goal is missed. Use it for values that are of little interest while
+ * they meet their goal.
+ */
 export function checkValue(what, value, unit, goal) {
   if (!meetsGoal({ conclave: value, goal })) reportValue(what, value, unit, goal);
 }
@@ -144,14 +156,14 @@ function countResult(what, count, unit, { baseline, goal, budget = goal } = {}) 
 }
 
 /**
- * Prints a count. `options` may have a `baseline`, and the upper limits `goal` and `budget`. The budget is the goal by
- * default. Throws if it has a budget, and `unit` is no count.
+ * Prints a count. `options` may contain a `baseline` and the upper limits `goal` and `budget`; the budget defaults to
+ * the goal. Throws if there is a budget but `unit` is not a countable unit.
  */
 export function reportCount(what, count, unit, options) {
   report(countResult(what, count, unit, options));
 }
 
-/** As `reportCount`, but the count gets a row only if it is above a limit. */
+/** Like `reportCount`, but prints a row only if the count exceeds its goal or budget. */
 export function checkCount(what, count, unit, options) {
   const result = countResult(what, count, unit, options);
   if (evaluateBudget([result]).isExceeded || !meetsGoal(result)) report(result);

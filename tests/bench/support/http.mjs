@@ -7,7 +7,6 @@ const HEAD_END = Buffer.from("\r\n\r\n");
 const LINE_END = Buffer.from("\r\n");
 const EMPTY = Buffer.alloc(0);
 
-/** Encodes a POST request. */
 export function encodePost(path, headers, body) {
   const lines = Object.entries({ host: "localhost", "content-length": body.length, ...headers }).map(
     ([name, value]) => `${name}: ${value}\r\n`,
@@ -86,7 +85,7 @@ class ResponseParser {
   }
 }
 
-/** One connection. */
+/** A persistent HTTP/1.1 connection that sends one request at a time. */
 export class Connection {
   #socket;
   #response;
@@ -118,7 +117,7 @@ export class Connection {
     resolve(this.#response);
   }
 
-  /** Sends a request and resolves with the answer: `status`, and `body` as a list of buffers. */
+  /** Sends a request and resolves with the response, which has a `status` and a `body` (a list of buffers). */
   send(request) {
     return new Promise((resolve, reject) => {
       this.#response = new ResponseParser();

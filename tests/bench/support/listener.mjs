@@ -29,9 +29,9 @@ export class Listener {
   #skip = 0;
   #isCounted = false;
   #fail = () => {};
-  /** Messages so far. */
+  /** The number of messages received so far. */
   count = 0;
-  /** The bytes of all frames so far. */
+  /** The total size in bytes of the frames received so far. */
   bytes = 0;
   /** Called after each message. */
   onMessage = () => {};

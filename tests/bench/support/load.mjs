@@ -2,17 +2,18 @@
 
 import { Connection } from "./http.mjs";
 
-/** Variables under which every limit is counted and none is reached. */
+/** Deployment variables that raise the limits high enough that none is reached, while usage is still tracked. */
 export const RAISED_LIMITS = { CONCLAVE_LIMITS_FACTOR: 10_000 };
 
-/** The middle value of a list. */
 export function median(values) {
   const sorted = [...values].sort((one, other) => one - other);
   const middle = sorted.length >> 1;
   return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
 }
 
-/** One side of a comparison: connections to a port, and what to send on them. */
+/**
+ * The load generator for one side of a comparison: a set of connections to a port, and the requests to send on them.
+ */
 export class LoadGenerator {
   #connections;
   #next;
@@ -63,7 +64,6 @@ export class LoadGenerator {
   }
 }
 
-/** Returns a deployment's port and process id. */
 export function portAndPid(deployment) {
   return { port: Number(new URL(deployment.url).port), pid: deployment.runtimes()[0].pid };
 }

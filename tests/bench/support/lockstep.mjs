@@ -1,6 +1,6 @@
-// Counts network trips. A time divided by a link's delay would include work, which differs between machines. So the
-// links run in lockstep: they hold what the clients send until every process is quiet, and then let it all pass, with
-// its answers. That is one trip.
+// Counts network round trips. Dividing the elapsed time by the link's latency would include processing time, which
+// varies between machines. Instead, the links run in lockstep: they buffer what the clients send until every process is
+// idle, then release it all and let the responses through. Each such step is one round trip.
 
 import { until } from "../../support/until.mjs";
 import { waitUntilQuiet } from "./quiet.mjs";
@@ -11,11 +11,17 @@ const ATTEMPTS = 3;
 export class Lockstep {
   #relays;
   #releases;
-  /** The new connections that wait for TCP and TLS, each with the trip on which its first bytes pass. */
+  /**
+   * New connections that are waiting for their TCP and TLS handshakes, each with the round trip on which its first
+   * bytes are released.
+   */
   #connecting = [];
   #trips = 0;
 
-  /** Holds `relays` until this is disposed of. A new connection first waits for its relay's `connectionTrips`. */
+  /**
+   * Buffers the outgoing traffic of `relays` until this object is disposed. A new connection is first delayed by its
+   * relay's `connectionTrips`.
+   */
   constructor(...relays) {
     this.#relays = relays;
     for (const relay of relays)
@@ -25,7 +31,8 @@ export class Lockstep {
   }
 
   /**
-   * Makes trips until `isDone`, and prints the calls that were sent for each. Returns the number of all trips so far.
+   * Advances one round trip at a time until `isDone` returns true, printing the calls sent in each. Returns the total
+   * number of round trips so far.
    */
   async stepUntil(isDone) {
     while (this.#trips <= TRIPS_MAX) {
@@ -73,8 +80,9 @@ export class Lockstep {
 }
 
 /**
- * Returns the trips that `count` finds. Above `budget` it counts again, and takes the fewest. On a very slow machine, a
- * client can give up on a call that is held, and repeat it. A trip that the code needs shows in every attempt.
+ * Returns the number of round trips measured by `count`. If it exceeds `budget`, measures again and keeps the minimum,
+ * because on a very slow machine a client can time out on a buffered call and retry it. A round trip that the code
+ * really needs appears in every attempt.
  */
 export async function fewestTrips(budget, count) {
   let fewest = Infinity;

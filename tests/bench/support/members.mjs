@@ -1,5 +1,5 @@
-// Real endpoints that reach a `CountedDeployment` through a relay, so that both ends of a post are counted. Start at
-// `Members.countPosts`.
+// Runs real endpoints that connect to a `CountedDeployment` through a relay, so that a post's cost is counted on both
+// the client and the server. The entry point is `Members.countPosts`.
 
 import { Endpoint } from "../../../target/client-package/dist/node.js";
 import { temporaryFolder } from "../../support/deployment.mjs";
@@ -16,7 +16,9 @@ export class Members {
   /** The open endpoints, by name. */
   #endpoints = new Map();
 
-  /** Returns what `use(members)` returns, and closes the members. */
+  /**
+   * Calls `use` with a new `Members` on `deployment`, closes its endpoints afterwards, and returns the result of `use`.
+   */
   static async on(deployment, use) {
     const members = new Members(deployment, await Relay.start(deployment.url));
     try {
@@ -33,14 +35,14 @@ export class Members {
     this.#relay = relay;
   }
 
-  /** Begins a group of `names`, in alphabetical order and with the author first. */
+  /** Starts a group conversation between `names`, which must be in alphabetical order with the author first. */
   async begin(names) {
     for (const name of names) if (!this.#endpoints.has(name)) await this.#open(name);
     await this.#post(names);
     for (const name of names.slice(1)) await this.#endpoints.get(name).accept(`group:${names}`);
   }
 
-  /** Begins a group of four, and returns the sums for `posts` later posts, as `#count` does. */
+  /** Starts a group of four, then sends `posts` more posts and returns their total counts in the format of `#count`. */
   async countPosts(posts) {
     await this.begin(FOUR);
     await this.#post(FOUR);
@@ -50,7 +52,8 @@ export class Members {
   }
 
   /**
-   * Closes every endpoint, and counts the author's next start. The counts may include the end of the old connections.
+   * Closes every endpoint, then returns the counts for reopening the author's endpoint. They may include the closing of
+   * the old connections.
    */
   async countStart() {
     await this.#closeEndpoints();
@@ -62,8 +65,8 @@ export class Members {
   }
 
   /**
-   * Returns the deployment's counts, and as `clients` the list of the endpoints' calls and the number of connections
-   * that they sent on.
+   * Runs `work` and returns the deployment's counts plus `clients`, which has the list of calls that the endpoints made
+   * and the number of connections that they used.
    */
   async #count(work) {
     this.#relay.events = [];

@@ -1,4 +1,5 @@
-// Counts what Cloudflare bills for the posts of four real endpoints, and prices it. Start at `reportPrice`.
+// Counts the operations that Cloudflare bills for posts between four real endpoints, and computes their price. The
+// entry point is `reportPrice`.
 
 import { CountedDeployment } from "./counted_deployment.mjs";
 import { isQuick, reportValue } from "./figures.mjs";
@@ -6,10 +7,16 @@ import { Members } from "./members.mjs";
 
 const POSTS = isQuick ? 10 : 40;
 
-/** Cloudflare's list prices, in dollars for a million. Twenty WebSocket messages to an object count as one request. */
+/**
+ * Cloudflare's list prices, in dollars per million. Twenty WebSocket messages to a Durable Object are billed as one
+ * request.
+ */
 const PRICES = { workerRequest: 0.3, cpuMs: 0.02, objectRequest: 0.15, objectMessage: 0.15 / 20, row: 1 };
 
-/** Reports the price of a post that takes `cpuMs`, on one shard with these `variables`. */
+/**
+ * Reports the price of a million posts that each use `cpuMs` of CPU time, on a single-shard deployment configured with
+ * `variables`.
+ */
 export async function reportPrice(way, cpuMs, variables) {
   const deployment = await CountedDeployment.start({ shards: 1, direct: true, variables });
   try {

@@ -10,10 +10,16 @@ const PROFILE_MS = 4_000;
 const SAMPLES_PER_SECOND = 997;
 const FUNCTIONS_SHOWN = 8;
 
-/** Compiled JavaScript and WebAssembly have no file, so `perf` names a map in its place. */
+/**
+ * Matches JavaScript and WebAssembly stack frames. JIT-compiled code has no file, so `perf` shows the name of a map
+ * file instead.
+ */
 const OUR_CODE = /\.map\)$|^Builtins_/;
 
-/** A sample counts for the first part that matches, searching its stack from the innermost frame. */
+/**
+ * The categories of CPU time. A sample is attributed to the first category that matches, searching its stack outwards
+ * from the innermost frame.
+ */
 const PARTS = [
   ["disk writes", /^(fsync|fdatasync|__libc_pwrite|vdbeCommit)/],
   ["network", /^(tcp_sendmsg|tcp_recvmsg|epoll_wait)/],
@@ -28,7 +34,7 @@ const PARTS = [
 function classifyStack(stack) {
   if (OUR_CODE.test(stack[0])) return "JavaScript and WebAssembly";
   for (const frame of stack) {
-    // The frames further out only show which event ran our code.
+    // Stop at our own code, because the frames beyond it only show which event invoked it.
     if (OUR_CODE.test(frame)) break;
     const part = PARTS.find(([, pattern]) => pattern.test(frame));
     if (part) return part[0];
@@ -36,7 +42,7 @@ function classifyStack(stack) {
   return "the rest of the runtime";
 }
 
-/** One line for each name with its share of the samples, largest first. */
+/** Groups `stacks` by `nameOf` and returns one line per group with its percentage of the samples, largest first. */
 function formatShares(stacks, nameOf) {
   return [...Map.groupBy(stacks, nameOf)]
     .sort(([, one], [, other]) => other.length - one.length)

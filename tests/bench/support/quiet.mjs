@@ -1,4 +1,4 @@
-// Finds out when the processes of a benchmark have nothing left to do, however slow or busy the machine is. Linux only.
+// Detects when all of a benchmark's processes are idle, regardless of how slow or busy the machine is. Linux only.
 
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -6,7 +6,10 @@ import { until } from "../../support/until.mjs";
 import { cpuMs } from "./cpu.mjs";
 import { readProcStat } from "../../support/stat.mjs";
 
-/** Quiet processes use at most `QUIET_CPU_MS` in `QUIET_MS`. */
+/**
+ * The observation window. The processes count as idle if together they use at most `QUIET_CPU_MS` of CPU time during
+ * it.
+ */
 const QUIET_MS = 150;
 const QUIET_CPU_MS = 10;
 const DEADLINE_MS = 120_000;
@@ -26,7 +29,10 @@ function descendantsOf(pid, all = listTasks("/proc")) {
   return all.filter(({ parent }) => parent === pid).flatMap(({ id }) => [id, ...descendantsOf(id, all)]);
 }
 
-/** A thread that waits for a core (R) or for the disk (D) uses no CPU time, but has work. */
+/**
+ * Whether any thread of the process is runnable (R) or blocked on the disk (D). Such a thread may use no CPU time even
+ * though it has work to do.
+ */
 const hasWork = (pid) => listTasks(`/proc/${pid}/task`).some(({ state }) => state === "R" || state === "D");
 
 async function isQuiet() {
@@ -38,7 +44,7 @@ async function isQuiet() {
   return hasSameProcesses && !pids.some(hasWork) && usedMs() - beforeMs <= QUIET_CPU_MS;
 }
 
-/** Resolves when all processes that this one has started are quiet. Rejects after two minutes. */
+/** Resolves when all descendants of this process are idle. Rejects after two minutes. */
 export function waitUntilQuiet() {
   return until("every process to be quiet", isQuiet, DEADLINE_MS, 0);
 }

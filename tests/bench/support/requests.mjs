@@ -11,7 +11,7 @@ const HEADERS = { "content-type": "application/grpc-web+proto" };
 const MARK = Buffer.from("\u{1f511}number:");
 const NUMBER_BYTES = 8;
 
-/** Ends the body of a call that succeeded. */
+/** The gRPC trailer that ends the response body of a successful call. */
 const SUCCESS = "grpc-status:0\r\n";
 
 /** Builds a payload of the given size, with room for the counter. */
@@ -44,7 +44,6 @@ export class RequestTemplate {
   }
 }
 
-/** Encodes a unary call. */
 function unary(path, type, fields) {
   return encodePost(path, HEADERS, frame(Buffer.from(encode(type, fields))));
 }
@@ -61,7 +60,6 @@ export function query(positions, limit) {
   return unary("/xmtp.backend.v1.QueryService/Query", "xmtp.backend.v1.QueryRequest", { queries, limit });
 }
 
-/** Returns `count` new group ids. */
 export function groups(count) {
   return Array.from({ length: count }, () => envelopes.groupId());
 }

@@ -1,12 +1,14 @@
-// Counts what a timed request costs the shard. These counts have the budgets of the families `publish`, `query` and
-// `streams`.
+// Counts the work that a shard does for a benchmarked request. The budgets of the `publish`, `query` and `streams`
+// benchmarks apply to these counts.
 
 import { reportCount } from "./figures.mjs";
 import { Connection } from "./http.mjs";
 import { portAndPid, median } from "./load.mjs";
 import { expectSuccess } from "./requests.mjs";
 
-/** The median of these leaves out a round in which the shard woke, or its alarm rang. */
+/**
+ * The number of rounds to measure. Taking the median discards a round in which the shard woke up or its alarm fired.
+ */
 const ROUNDS = 9;
 
 const UNITS = {
@@ -18,7 +20,7 @@ const UNITS = {
   rowsWritten: "rows written",
 };
 
-/** Runs `work` on a `CountedDeployment`, and reports each count that `budgets` names. */
+/** Runs `work` repeatedly on a `CountedDeployment`, and reports the median of each count listed in `budgets`. */
 export async function reportShardCosts(what, deployment, work, budgets) {
   const rounds = [];
   while (rounds.length < ROUNDS) rounds.push((await deployment.count(work)).shards);
@@ -30,7 +32,10 @@ export async function reportShardCosts(what, deployment, work, budgets) {
   }
 }
 
-/** As `reportShardCosts`, for the sum of `inFlight` requests that arrive together. `next` returns the bytes of each. */
+/**
+ * Like `reportShardCosts`, but reports the total for `inFlight` requests that arrive simultaneously. `next` returns the
+ * bytes of each request.
+ */
 export async function reportRequestCosts(what, deployment, { next, inFlight = 1 }, budgets) {
   const { port, pid } = portAndPid(deployment);
   const send = async (connection) => {
@@ -38,7 +43,7 @@ export async function reportRequestCosts(what, deployment, { next, inFlight = 1 
   };
   const work = async () => {
     const connections = await Promise.all(Array.from({ length: inFlight }, () => Connection.open(port)));
-    // The runtime must find them all waiting, however slowly this process sends.
+    // Pause the runtime while sending, so that it sees all requests at once however slowly this process sends them.
     process.kill(pid, "SIGSTOP");
     const answers = connections.map(send);
     process.kill(pid, "SIGCONT");

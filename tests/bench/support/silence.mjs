@@ -1,20 +1,20 @@
-// Waits until the members of a conversation no longer trust their device lists. The wait is real, so the views' timers
-// run as they do for a user.
+// Waits until the cached device lists of a conversation's members have expired. The wait uses real time, so the views'
+// timers run as they do for a user.
 
 import { until } from "../../support/until.mjs";
 
-/** A view trusts a device list for a minute. */
+/** Slightly longer than the one minute for which a view caches a device list. */
 const SILENCE_MS = 65_000;
-/** An open view repeats its lookups after a minute, and then after longer and longer pauses. */
+/** The timeout is long because an open view repeats its lookups after a minute, and then at increasing intervals. */
 const DEADLINE_MS = 20 * 60_000;
 const POLL_MS = 500;
 
-/** Whether one of a relay's `calls` asks the Registry for a user's devices. */
+/** Whether `call`, an entry in a relay's `calls`, is a Registry lookup of a user's devices. */
 export const isLookup = (call) => /^(POST|socket) LookupUser$/.test(call);
 
 /**
- * Resolves after more than a minute in which no lookup has passed `relay`. For a view that has just opened, that takes
- * three minutes.
+ * Resolves once no lookup has passed through `relay` for more than a minute. For a view that has just opened, this
+ * takes three minutes.
  */
 export function waitForSilence(relay) {
   const startMs = performance.now();

@@ -22,7 +22,7 @@ fn fuzz_folder() -> PathBuf {
 
 // API-230
 #[test]
-fn every_decoder_holds_for_its_whole_corpus() {
+fn every_fuzz_target_passes_on_its_saved_corpus() {
     for target in TARGETS {
         let folder = fuzz_folder().join("corpus").join(target.name);
         let mut replayed = 0;
@@ -35,10 +35,10 @@ fn every_decoder_holds_for_its_whole_corpus() {
     }
 }
 
-// A seed in an outdated wire format is refused early, and the fuzzer then never reaches the rest of the
+// A seed in an outdated wire format is rejected early, so the fuzzer would never reach the rest of the
 // decoder.
 #[test]
-fn the_signed_seeds_are_in_the_current_wire_format() {
+fn signed_corpus_seeds_use_the_current_wire_format() {
     let seed = |name: &str| fs::read(fuzz_folder().join("corpus").join(name)).expect("a seed");
     EncodedAgentCard::from_canonical_bytes(&seed("agent_artifacts/card_a")).expect("a card");
     KEYS.open(&seed("outer_message/frame")).expect("an envelope");
@@ -74,7 +74,7 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
 }
 
 #[test]
-fn every_file_of_a_target_is_listed() {
+fn every_fuzz_target_file_is_listed_in_targets() {
     let mut files: Vec<String> = fs::read_dir(fuzz_folder().join("src/targets"))
         .expect("the targets")
         .map(|entry| entry.expect("a file").path())
@@ -92,7 +92,7 @@ fn every_file_of_a_target_is_listed() {
 }
 
 #[test]
-fn every_decoder_holds_for_every_prefix_and_for_no_bytes() {
+fn every_fuzz_target_passes_on_empty_all_zero_and_all_ff_inputs() {
     for target in TARGETS {
         (target.run)(&[]);
         for length in 1..=64 {

@@ -13,7 +13,7 @@ const P256_ORDER = BigInt("0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b
 const SECP256K1_ORDER = BigInt("0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141");
 
 let sampled = 0;
-/** The next 32 bytes of a hash chain over the seed. */
+/** Returns the next 32 pseudorandom bytes, computed by hashing the seed with a counter. */
 const draw = () => createHash("sha256").update(`${SEED} ${sampled++}`).digest();
 const below = (count) => draw().readUInt32BE(0) % count;
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
@@ -25,7 +25,7 @@ for (let index = 0; index < 20; index++) {
   const inbox = hex(draw());
   texts.push(`XMTP : Authenticate to inbox\n\nInbox ID: ${inbox}\n\n- Create inbox\n  (Owner: 0x${inbox.slice(24)})\n`);
 }
-/** Each text is stored once and referenced by index. */
+/** Returns the index of `text` in `texts`, adding it if necessary, so that each text is stored once. */
 const indexOf = (text) => {
   const known = texts.indexOf(text);
   return known >= 0 ? known : texts.push(text) - 1;
@@ -33,7 +33,7 @@ const indexOf = (text) => {
 const FIXED_TEXTS = texts.length;
 const aText = () => texts[below(FIXED_TEXTS)];
 
-/** Changes one to three bytes. */
+/** Returns a copy of `bytes` with one to three random bytes corrupted. */
 function damaged(bytes) {
   const copy = Buffer.from(bytes);
   for (let edits = 1 + below(3); edits > 0; edits--) copy[below(copy.length)] ^= 1 + below(255);
@@ -45,7 +45,7 @@ async function ethereum() {
   const add = async (what, text, signature) => {
     const v = signature.length === 65 ? signature[64] : -1;
     let signer = null;
-    // IDENT rejects other values of v and other lengths, even if a library accepts them.
+    // The IDENT specification rejects other values of `v` and other signature lengths, even if a library accepts them.
     if ([0, 1, 27, 28].includes(v)) {
       try {
         signer = (await recoverMessageAddress({ message: text, signature: `0x${hex(signature)}` })).toLowerCase();
@@ -119,7 +119,7 @@ function installations() {
   return cases;
 }
 
-/** An independent implementation of passkey signature verification. */
+/** Verifies a passkey signature, independently of the implementation under test. */
 function passkeyVerifies(text, { public_key, signature, authenticator_data, client_data_json }) {
   try {
     const data = JSON.parse(new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(client_data_json));
@@ -225,7 +225,7 @@ function times() {
   while (cases.length < 200) cases.push(draw().readBigUInt64BE(0));
   return cases.map((ns) => {
     const signed = BigInt.asIntN(64, ns);
-    // Rounds down, unlike division of negative numbers.
+    // Round towards negative infinity, because BigInt division truncates towards zero.
     const seconds = (signed - (((signed % 1000000000n) + 1000000000n) % 1000000000n)) / 1000000000n;
     return { ns: ns.toString(), text: new Date(Number(seconds) * 1000).toISOString().replace(".000Z", "Z") };
   });

@@ -1,6 +1,6 @@
 // @ts-nocheck
-// A Worker whose objects open a recorded store, and are reset while they do. It runs from a copy in a release's `dist`
-// folder.
+// A Worker whose Durable Objects open a recorded store and are reset partway through. It runs from a copy placed in a
+// release's `dist` folder.
 
 import { DurableObject } from "cloudflare:workers";
 import wasm from "./conclave_web_client_bg.wasm";
@@ -8,13 +8,13 @@ import { ObjectDatabase } from "./hosts/durable_object/database.js";
 import { openInDurableObject } from "./endpoint/open_variants.js";
 
 export class Agent extends DurableObject {
-  /** `rows` have their values as arrays of bytes. */
+  /** Writes a recorded store into the object's storage. The values in `rows` are arrays of bytes. */
   plant(version, tables, rows) {
     const changes = rows.map(([table, key, bytes]) => [table, key, Uint8Array.from(bytes)]);
     ObjectDatabase.upgrade(this.ctx.storage, "agent", { version, tables }, changes);
   }
 
-  /** The texts of a table's rows, or `null` if the table does not exist. */
+  /** Returns the values of a table's rows as text, or `null` if the table does not exist. */
   rows(table, name = "agent") {
     const database = ObjectDatabase.existing(this.ctx.storage, name);
     if (!database?.tables.includes(table)) return null;
@@ -22,8 +22,8 @@ export class Agent extends DurableObject {
   }
 
   /**
-   * Opens the agent offline, with a reset inside the commit of that number. Returns the tables that it read before its
-   * first commit.
+   * Opens the agent offline, and resets the object during commit number `fatalCommit`. Returns the names of the tables
+   * that were read before the first commit.
    */
   async open(fatalCommit) {
     const { storage } = this.ctx;

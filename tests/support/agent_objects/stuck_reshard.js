@@ -1,7 +1,7 @@
 // @ts-nocheck
-// A Worker with the backend, in which a test can hold one step of a reshard. `/hold?shard=shard-2&step=Switch` keeps
-// that step from running until the runtime ends. With `&times=1`, a repeat of the step runs. `/hold` tells whether the
-// step has arrived.
+// A Worker that includes the backend and lets a test block one step of a reshard. `/hold?shard=shard-2&step=Switch`
+// blocks that step until the runtime exits. With `&times=1`, only the first attempt is blocked. `/hold` without
+// parameters returns whether the step has been reached.
 
 import { DurableObject } from "cloudflare:workers";
 import { routeConclave, ConclaveShard as Shard } from "conclave/worker";
@@ -21,7 +21,7 @@ export class ConclaveShard extends Shard {
   }
 }
 
-/** The harness binds this class. */
+/** An empty class, needed because the test harness creates a binding for `Agent`. */
 export class Agent extends DurableObject {}
 
 export default {

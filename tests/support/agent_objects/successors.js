@@ -1,5 +1,5 @@
 // @ts-nocheck
-// The Worker of `worker.js`, whose agents can be renamed.
+// Extends the Worker in `worker.js` so that its agents can be renamed.
 
 import { Agent as Plain } from "./worker.js";
 
@@ -10,21 +10,21 @@ export class Agent extends Plain {
     return { ...super.options(objectName), ...this.ctx.storage.kv.get("deployed") };
   }
 
-  /** Stands for a deploy with other options. Returns the agent's address. */
+  /** Simulates a deploy with different options, and returns the agent's address. */
   async deploy(options) {
     await this.pause();
     this.ctx.storage.kv.put("deployed", options);
     return this.start();
   }
 
-  /** Whether a table of the object's first agent is left. */
+  /** Returns whether any table of the object's first agent still exists. */
   hasFirstStore() {
     return (
       this.ctx.storage.sql.exec("SELECT 1 FROM sqlite_master WHERE name GLOB 'conclave/agent*'").toArray().length > 0
     );
   }
 
-  /** Makes the former stores 30 days older, and wakes the agent. */
+  /** Backdates the stores of the object's former agents by 30 days, and wakes the agent. */
   async ageFormerStores() {
     const { kv } = this.ctx.storage;
     const lineage = kv.get("conclave.lineage");

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// The Worker of `worker.js` with the backend in it, and with methods that strain each limit of Cloudflare.
+// Extends the Worker in `worker.js` with the backend, and with methods that stress each of Cloudflare's limits.
 
 import { contentText, readFiles } from "@conclave/client";
 import { ConclaveShard as Shard, routeConclave } from "conclave/worker";
@@ -7,7 +7,10 @@ import router, { Agent as Plain } from "./worker.js";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer } from "conclave/worker";
 
-/** `ctx.abort` ends an invocation as the CPU limit does: no `catch` and no `finally` runs. */
+/**
+ * The planned and completed aborts. Like the CPU limit, `ctx.abort` ends an invocation without running `catch` or
+ * `finally` blocks.
+ */
 const aborts = { planned: undefined, done: [] };
 
 function abortIfPlanned(who, ctx) {
@@ -30,7 +33,10 @@ export class ConclaveShard extends Shard {
   }
 }
 
-/** The object that is opening its agent. Each call out of that agent's module may be its last. */
+/**
+ * The object that is currently opening its agent. Any call from that agent's wasm module to a `__wbg_new` import can
+ * trigger a planned abort.
+ */
 let opening;
 const { instantiate } = WebAssembly;
 WebAssembly.instantiate = (module, imports) => {
@@ -50,7 +56,7 @@ export class Agent extends Plain {
     return { name };
   }
 
-  /** Answers a number above 1 with the next lower one. */
+  /** Replies to a number greater than 1 with that number minus one. */
   onMessage(message) {
     const number = Number(contentText(message.content));
     const reply = super.onMessage(message);
@@ -58,7 +64,7 @@ export class Agent extends Plain {
     return number > 1 ? String(number - 1) : undefined;
   }
 
-  /** Attaches files all at once, and downloads them again. Returns their sizes. */
+  /** Attaches files of the given sizes concurrently, downloads them again, and returns the downloaded sizes. */
   transfer(sizes) {
     return this.withEndpoint((endpoint) => {
       const one = async (blob) => (await endpoint.download(readFiles([await endpoint.attach(blob)])[0])).size;
@@ -85,12 +91,12 @@ export class Agent extends Plain {
     for (let left = bytes; left > 0; left -= 1e6) this.#held[isKept ? this.#held.length : 0] = new Uint8Array(1e6);
   }
 
-  /** Has `bytes` in the JavaScript heap for one turn, which no sample sees. */
+  /** Allocates `bytes` on the JavaScript heap for a single event loop turn, so that memory sampling misses the peak. */
   spike(bytes) {
     return Array.from({ length: bytes / 1e6 }, () => new Array(1e6 / 8).fill(0.5)).length;
   }
 
-  /** Makes a chain of `count` more invocations. */
+  /** Makes a chain of `count` further nested Durable Object calls. */
   async descend(count) {
     if (count > 0) await this.env.AGENT.getByName(`level ${count}`).descend(count - 1);
   }

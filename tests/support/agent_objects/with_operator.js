@@ -1,5 +1,6 @@
 // @ts-nocheck
-// An app with its backend, an `AgentObject` and the operator's route. `POST /NAME/METHOD` calls a method.
+// An app that includes the backend, an `AgentObject` and the operator route. `POST /NAME/METHOD` calls a method on the
+// object NAME.
 
 import { contentText } from "@conclave/client";
 import { AgentObject, authenticateWithSecret, routeOperator } from "@conclave/client/cloudflare";
@@ -26,7 +27,7 @@ export class Agent extends AgentObject {
     this.ctx.storage.kv.put(key, value);
   }
 
-  /** Stands for a deploy with other options. It takes effect at the next opening. */
+  /** Simulates a deploy with different options, which take effect the next time the agent opens. */
   deploy(options) {
     this.ctx.storage.kv.put("deployed", options);
   }
@@ -39,7 +40,7 @@ export class Agent extends AgentObject {
     return this.withEndpoint(({ values }) => values.delete(key));
   }
 
-  /** Whether a table or `kv` contains a text. Does not open the agent. */
+  /** Returns whether any of Conclave's tables or `storage.kv` contains `text`. Does not open the agent. */
   isStored(text) {
     const { sql, kv } = this.ctx.storage;
     const has = (cell) => (cell instanceof ArrayBuffer ? new TextDecoder().decode(cell) : String(cell)).includes(text);
@@ -48,7 +49,7 @@ export class Agent extends AgentObject {
     return [...cells, JSON.stringify([...kv.list()])].some(has);
   }
 
-  /** Whether the runtime lets an object make SQLite overwrite deleted rows. */
+  /** Returns whether the runtime allows `PRAGMA secure_delete`, which makes SQLite overwrite deleted rows. */
   allowsSecureDelete() {
     try {
       this.ctx.storage.sql.exec("PRAGMA secure_delete = ON");

@@ -1,15 +1,15 @@
 // @ts-nocheck
-// A Worker whose agents answer each text with "re: " and the text. `POST /NAME/METHOD` calls a method of the object
-// NAME.
+// A Worker whose agents reply to each message with "re: " followed by its text. `POST /NAME/METHOD` calls a method on
+// the object NAME.
 
 import { contentText, Endpoint } from "@conclave/client";
 import { acceptDevice, listDevices } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { nextTask } from "../../../target/client-package/dist/time/yield.js";
 
-/** The memory of the latest wasm instance. */
+/** A weak reference to the memory of the most recent wasm instance. */
 let memory;
-/** The largest such memory so far, in bytes. */
+/** The size of the largest wasm memory so far, in bytes. */
 let wasmBytesMax = 0;
 const updateWasmPeak = () => (wasmBytesMax = Math.max(wasmBytesMax, memory?.deref()?.buffer.byteLength ?? 0));
 const { instantiate } = WebAssembly;
@@ -19,14 +19,20 @@ WebAssembly.instantiate = async (...args) => {
   return instance;
 };
 
-/** `otherWrites` are those of `storage.kv` and of the alarm. Cloudflare bills each as a row. */
+/**
+ * The initial counters of an object. `otherWrites` counts writes to `storage.kv` and to the alarm, each of which
+ * Cloudflare bills as a row.
+ */
 const NO_COUNTS = { instances: 0, openings: 0, resets: 0, publishes: 0, otherWrites: 0 };
 
-/** What each object did, by name. It outlives a reset of the object, but not of the process. */
+/** The activity log of each object, by name. A log survives a reset of its object, but not a restart of the process. */
 const logs = new Map();
 const logOf = (name) => logs.get(name) ?? logs.set(name, { ...NO_COUNTS, handled: [], errors: [] }).get(name);
 
-/** Counts the publishes of each opening at its end. Wasm memory never shrinks, so it then has its peak. */
+/**
+ * The original `close`, which is wrapped below to record an endpoint's publish count and wasm memory size. Wasm memory
+ * never shrinks, so its size at close is its peak.
+ */
 const { close } = Endpoint.prototype;
 Endpoint.prototype.close = async function () {
   const log = logOf(this.name);
@@ -91,17 +97,17 @@ export class Agent extends AgentObject {
     while (!this.#log.isReleased) await scheduler.wait(50);
   }
 
-  /** The most wasm memory that one opening of an agent has had, in bytes. */
+  /** Returns the peak wasm memory of any agent instance so far, in bytes. */
   wasmPeak() {
     return updateWasmPeak();
   }
 
-  /** Ends the handlers of the texts `stuck` and `late`. */
+  /** Unblocks the handlers of the messages `stuck` and `late`. */
   release() {
     this.#log.isReleased = true;
   }
 
-  /** Sets the bytes that a party has caused today. Returns the earlier number. */
+  /** Sets the number of bytes counted against today's reply budget for `party`, and returns the previous value. */
   setUsage(party, bytes) {
     const { kv } = this.ctx.storage;
     const key = `conclave.replies.${party}`;
@@ -116,8 +122,8 @@ export class Agent extends AgentObject {
   }
 
   /**
-   * Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the
-   * second's opened.
+   * Simulates a hot reload by Vite's plugin, which creates a second instance of the object. Returns whether the first
+   * instance's endpoint had closed by the time the second instance's endpoint opened.
    */
   async reload() {
     let hasClosed = false;
@@ -126,8 +132,8 @@ export class Agent extends AgentObject {
   }
 
   /**
-   * Like `reload`, but the second instance opens nothing. Resolves when the first one's endpoint, which is in use, has
-   * closed.
+   * Like `reload`, but the second instance does not open an endpoint. Resolves once the first instance's endpoint,
+   * which is still in use, has closed.
    */
   reloadWhileBusy() {
     return this.withEndpoint(async (endpoint) => {
@@ -141,7 +147,7 @@ export class Agent extends AgentObject {
     void this.pause();
   }
 
-  /** Whether a timer fires while a loop yields. */
+  /** Returns whether a timer can fire while a loop yields with `nextTask`. */
   async yields() {
     let hasFired = false;
     setTimeout(() => (hasFired = true));
@@ -149,7 +155,7 @@ export class Agent extends AgentObject {
     return hasFired;
   }
 
-  /** Keeps the agent open until the object ends. */
+  /** Keeps the agent open for the rest of the object's lifetime. */
   hold() {
     void this.withEndpoint(() => new Promise(() => {}));
   }
@@ -162,7 +168,7 @@ export class Agent extends AgentObject {
     this.ctx.storage.kv.put("isMended", true);
   }
 
-  /** Resolves when the post is in the store. */
+  /** Sends `text` to the address `to`, and resolves once the post is stored. */
   say(to, text) {
     return this.withEndpoint(async (endpoint) => void (await endpoint.sendOnce(to, text, text, { until: "stored" })));
   }
@@ -197,7 +203,10 @@ export class Agent extends AgentObject {
     );
   }
 
-  /** The keys of one of the store's tables that contain a text, each as its parts of text. Does not open the agent. */
+  /**
+   * Returns the keys in the store's `table` that contain `text`, each split into its string components. Does not open
+   * the agent.
+   */
   keys(table, text) {
     const found = this.ctx.storage.sql.exec(
       `SELECT key FROM ${tableOf(table)} WHERE instr(key, CAST(? AS BLOB))`,
@@ -205,7 +214,8 @@ export class Agent extends AgentObject {
     );
     const parts = found.toArray().map(({ key }) => new TextDecoder().decode(key).slice(1, -1).split("\0\x02"));
     const places = new Set(parts.map((key) => JSON.stringify([table, ...key])));
-    // A closed store still has changes in its journal that are not in their tables. A line without a row is a deletion.
+    // Apply the journal, because even in a closed store it holds changes that have not been written to the tables. A
+    // journal line without a row is a deletion.
     for (const { value } of this.ctx.storage.sql.exec(`SELECT value FROM ${tableOf("recent_changes")}`))
       for (const [place, row] of new TextDecoder()
         .decode(value)
@@ -217,8 +227,8 @@ export class Agent extends AgentObject {
   }
 
   /**
-   * The store's tables that have one of these texts in a key or a row, even in an outdated one. Does not open the
-   * agent.
+   * Returns the names of the store's tables that contain any of `texts` in a key or value, including in outdated rows.
+   * Does not open the agent.
    */
   tablesWith(texts) {
     const { sql } = this.ctx.storage;
@@ -231,7 +241,7 @@ export class Agent extends AgentObject {
       .map(({ name }) => name.split("/").at(-1));
   }
 
-  /** Overwrites the certified records of a sleeping agent's conversation. */
+  /** Corrupts the certified records of the conversation with `address`. Call it while the agent is asleep. */
   damage(address) {
     const id = this.keys("summaries", address)
       .find(([index]) => index === "address")
@@ -240,7 +250,7 @@ export class Agent extends AgentObject {
     this.ctx.storage.sql.exec(statement, id);
   }
 
-  /** Reads the storage without opening the agent. */
+  /** Returns a summary of the object's alarm and key-value storage, without opening the agent. */
   async stored() {
     const { kv } = this.ctx.storage;
     const alarm = await this.ctx.storage.getAlarm();
@@ -258,7 +268,10 @@ export class Agent extends AgentObject {
     return this.ctx.storage.sql.databaseSize;
   }
 
-  /** Makes a sleeping agent's sweep due, and with `scrubs` also its scrub. */
+  /**
+   * Makes a sleeping agent's periodic sweep (the check for lost webhooks) due now. If `scrubs` is true, its scrub (the
+   * verification of its store) becomes due as well.
+   */
   async maintain(scrubs) {
     const { storage } = this.ctx;
     const due = { sweptAt: 0, scrubbedAt: scrubs ? 0 : Date.now() };
@@ -272,8 +285,8 @@ export default {
     const [, name, method] = new URL(request.url).pathname.split("/");
     if (method === "log") return Response.json({ result: logOf(name) });
     if (method === "resetAfter") {
-      // Plants a reset, in the turn of a later commit or just after it. Not through the object: the reset could lose
-      // the answer.
+      // Schedule a reset of the object after a later commit, either in the same event loop turn or just after it. The
+      // Worker handles this request itself, because the reset could discard a response from the object.
       const [commits, isInTurn] = await request.json();
       logOf(name).fault = { commits, isInTurn };
       return Response.json({});

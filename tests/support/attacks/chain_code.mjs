@@ -1,11 +1,11 @@
-// Makes the operator's chain node run an endless loop, as the creation code of a wallet that does not exist yet.
+// Makes the operator's blockchain node run an infinite loop, passed as the creation code of an undeployed wallet.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { CHAIN_ID, FACTORY, bytes, randomHash, erc6492Signature } from "../evm.mjs";
 import { encodeBody, flood } from "../flood.mjs";
 
 const VERIFY = "/xmtp.backend.v1.IdentityService/VerifySmartContractWalletSignatures";
-/** JUMPDEST, PUSH1 0, JUMP. */
+/** EVM bytecode for an infinite loop: JUMPDEST, PUSH1 0, JUMP. */
 const ENDLESS_LOOP = "5b600056";
 
 /** @param {Attacker} target */

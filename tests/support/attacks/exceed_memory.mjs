@@ -1,5 +1,5 @@
-// Keeps the largest allowed publishes and reads under way, beside uploads that never end and responses that are not
-// read.
+// Tries to exhaust memory by keeping the largest allowed publishes and queries in flight, along with uploads that never
+// finish and responses that are never read.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { setMaxListeners } from "node:events";
@@ -24,7 +24,8 @@ export async function attack({ counts = {}, ...rest }) {
     flood(target, { connections: 4, path: PUBLISH, body: () => publish }),
   ];
   for (let number = 0; number < AT_ONCE; number += 1) {
-    // An upload that never ends gets an answer only if it is refused or evicted. The floods may then always find room.
+    // An unfinished upload gets a response only if it is rejected or evicted. Count those responses too, because the
+    // floods may never hit the memory limit once the uploads have been evicted.
     startRequest(target, PUBLISH, publish.length)
       .on("response", ({ headers }) => {
         if (String(headers["grpc-message"]).includes("memory")) counts.memory = (counts.memory ?? 0) + 1;

@@ -1,4 +1,4 @@
-// Strangers register many names, and invite one agent to more groups than it has places for.
+// Registers many strangers, which invite one agent to more groups than it can keep invitations for.
 
 /** @import { Agent } from "../agents.mjs" */
 /** @import { Member } from "../private_topics.mjs" */
@@ -6,8 +6,8 @@ import { registerAgent } from "../agents.mjs";
 import { makeInvitationSealer, publishAs } from "../private_topics.mjs";
 
 /**
- * Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of
- * invitations.
+ * Registers `names` new agents, each of which sends `each` valid invitations, all to different groups. Returns the
+ * total number of invitations.
  * @param {{ url: string, victim: Member, names: number, each: number }} options
  */
 export async function attack({ url, victim, names, each }) {
@@ -17,7 +17,7 @@ export async function attack({ url, victim, names, each }) {
     strangers.push(await registerAgent(url, `${victim.name}-filler-${number}`));
   const invite = makeInvitationSealer(victim);
   for (const [at, signer] of strangers.entries()) {
-    // The bits of a group's number select its other members from the strangers that follow the signer.
+    // Treat the group's number as a bit mask that selects its other members from the five strangers after the signer.
     /** @param {number} number */
     const others = (number) =>
       [0, 1, 2, 3, 4].filter((bit) => number & (1 << bit)).map((bit) => strangers[(at + bit + 1) % names]);

@@ -1,14 +1,14 @@
-// Publishes large MLS commits, which are kept for ever, to one shard. Each goes to a new group.
+// Fills one shard's storage by publishing large MLS commits, which never expire. Each commit goes to a new group.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { createHash } from "node:crypto";
 import * as envelopes from "../envelopes.mjs";
 import { PUBLISH, encodeBody, flood, randomVariant } from "../flood.mjs";
 
-/** An eighth of the default, so that the attack reaches the budget within seconds. */
+/** Lowers the permanent storage budget to an eighth of the default, so that the attack reaches it within seconds. */
 export const variables = { CONCLAVE_BUDGET_PERMANENT_MIB: "16" };
 
-/** A new group on shard 0, in a deployment of 1, 2, 4, 8 or 16 shards. */
+/** Returns a new group id that maps to shard 0 in a deployment of 1, 2, 4, 8 or 16 shards. */
 function groupOnFirstShard() {
   for (;;) {
     const group = envelopes.groupId();

@@ -1,4 +1,4 @@
-// A stranger who has every card looks for conversations and invitations.
+// A stranger who has every agent card tries to discover other agents' conversations and invitations.
 
 /** @import { Agent } from "../agents.mjs" */
 /** @import { Topic } from "../messages.js" */
@@ -9,7 +9,8 @@ import { groupTopic, welcomeTopic } from "../envelopes.mjs";
 import { conversationId, deriveSecret, agentSeed, topicKeys } from "../private_topics.mjs";
 
 /**
- * The group ids that follow from public data and the stranger's own key, for every set of two or more of `members`.
+ * Returns the group ids that can be derived from public data and the stranger's own key, for every set of two or more
+ * `members`.
  * @param {Agent} stranger @param {Member[]} members
  */
 export function guessGroups(stranger, members) {
@@ -27,7 +28,8 @@ export function guessGroups(stranger, members) {
 }
 
 /**
- * Returns the number of topics that showed an envelope, and the number of reads that were denied.
+ * Queries every topic that the stranger can guess. Returns the number of topics that returned an envelope, and the
+ * number of reads that were denied.
  * @param {{ url: string, stranger: Agent, members: Member[] }} options
  */
 export async function attack({ url, stranger, members }) {

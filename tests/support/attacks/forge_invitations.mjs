@@ -1,4 +1,4 @@
-// A stranger sends invitations in the name of another agent.
+// A stranger sends invitations that impersonate another agent.
 
 /** @import { Agent } from "../agents.mjs" */
 /** @import { Invitation, Member } from "../private_topics.mjs" */
@@ -8,7 +8,8 @@ import { makeInvitationSealer, publishAs } from "../private_topics.mjs";
 /** @typedef {{ stranger: Agent, victim: Member, impersonated: Member }} Roles */
 
 /**
- * The card of `agent` with the key of `stranger` in it. The Registry's signature no longer fits.
+ * Returns `agent` with the stranger's public key substituted into its agent card, which invalidates the Registry's
+ * signature.
  * @param {Agent} stranger @param {Member} agent
  */
 function forgeCard(stranger, agent) {
@@ -18,7 +19,7 @@ function forgeCard(stranger, agent) {
 }
 
 /**
- * Each forgery fails another check of the receiver.
+ * The kinds of forged invitation. Each one fails a different check at the recipient.
  * @type {Record<string, (roles: Roles) => Omit<Invitation, "signer">>}
  */
 export const FORGERIES = {
@@ -28,7 +29,7 @@ export const FORGERIES = {
 };
 
 /**
- * Sends `count` invitations of one of the {@link FORGERIES}, and returns their number.
+ * Sends `count` invitations forged with one of the {@link FORGERIES}, and returns the number sent.
  * @param {Roles & { url: string, forgery: string, count: number }} options
  */
 export function attack({ url, stranger, victim, impersonated, forgery, count }) {

@@ -1,4 +1,4 @@
-// Sends the forgery that costs most to refuse: a real card in a proof that another key has signed.
+// Sends the forged proof that is most expensive to reject: one with a genuine agent card, signed by a different key.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { generateKeyPairSync, randomBytes } from "node:crypto";
@@ -8,7 +8,8 @@ import { QUERY, encodeBody, repeatCall } from "../flood.mjs";
 export const title = "make the Worker verify forged agent proofs";
 
 /**
- * `status 16` counts the forgeries that were verified before they were refused.
+ * Repeatedly sends a forged proof. In the returned counts, `status 16` is the number of forgeries that were rejected
+ * only after signature verification.
  * @param {Attacker} target
  */
 export async function attack(target) {

@@ -18,7 +18,8 @@ const DEADLINE_EXCEEDED = "4";
 const HALF_FRAME = frame(Buffer.alloc(100)).subarray(0, 50);
 
 /**
- * `admitted` counts the calls that are still open, and `expired` those that timed out.
+ * Keeps half-sent calls open until `signal` aborts. In the returned counts, `admitted` is the number of calls that are
+ * still open, and `expired` is the number that timed out.
  * @param {Attacker} target
  */
 export async function attack({ url, address, signal, counts = {} }) {

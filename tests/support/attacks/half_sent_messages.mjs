@@ -1,4 +1,4 @@
-// Sends all but the last byte of large WebSocket messages, which the runtime would keep where no limit counts them.
+// Sends all but the last byte of large WebSocket messages, which the runtime would buffer outside any of our limits.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { once } from "node:events";
@@ -10,7 +10,8 @@ const MIB = 1 << 20;
 const LENGTHS = [...Array(12).fill(31 * MIB), ...Array(40).fill(4 * MIB)];
 
 /**
- * `sent` counts the sockets that have written all they can, and `closed` those that the deployment has closed.
+ * Keeps half-sent messages pending until `signal` aborts. In the returned counts, `sent` is the number of sockets that
+ * have finished writing, and `closed` is the number that the deployment has closed.
  * @param {Attacker} target
  */
 export async function attack({ url, address, signal, counts = {} }) {
@@ -18,7 +19,7 @@ export async function attack({ url, address, signal, counts = {} }) {
   const zeros = Buffer.alloc(31 * MIB);
   const open = async (/** @type {number} */ length) => {
     const { connection } = await NonReadingSocket.open(url, { address });
-    // A final binary frame with a length of eight bytes, masked with zeros.
+    // The header of a final binary frame, with an eight-byte length field and an all-zero mask.
     const head = Buffer.concat([Buffer.of(0x82, 0xff), Buffer.alloc(12)]);
     head.writeBigUInt64BE(BigInt(length), 2);
     connection.resume().on("close", () => (counts.closed += Number(!signal.aborted)));

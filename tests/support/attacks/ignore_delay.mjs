@@ -1,10 +1,10 @@
-// Publishes without a pause, and ignores every delay that it is told.
+// Publishes continuously, ignoring the retry delays that the server returns.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { groupId, groupMessage } from "../envelopes.mjs";
 import { PUBLISH, encodeBody, repeatCall } from "../flood.mjs";
 
-export const title = "publish without a pause and ignore the delay";
+export const title = "publish continuously and ignore the retry delay";
 
 /** @param {Attacker} target */
 export function attack(target) {

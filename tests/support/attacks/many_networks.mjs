@@ -1,4 +1,5 @@
-// Publishes without a pause from ten IPv6 /64 networks of one /56. A trusted proxy's header names them.
+// Publishes continuously from ten IPv6 /64 networks within one /56. The addresses are passed in a trusted proxy's
+// `x-forwarded-for` header.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { groupId, groupMessage } from "../envelopes.mjs";
@@ -8,7 +9,10 @@ import { initiator } from "../victims.mjs";
 export const variables = { CONCLAVE_ALLOW_ANONYMOUS: true };
 export const trustedProxies = "127.0.0.0/8";
 
-/** A caller in the next /48 network. @param {string} url */
+/**
+ * Creates the victim, a caller in the neighbouring /48 network.
+ * @param {string} url
+ */
 export const victim = (url) => initiator(url, { "x-forwarded-for": "[2001:db8:2::1]:50000" });
 
 /** @param {Attacker} options */

@@ -1,4 +1,4 @@
-// Subscribes to its own topic on many WebSockets, so that the deployment delivers each publish many times.
+// Subscribes to the attacker's own topic on many WebSockets, so that the deployment delivers each publish many times.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { setTimeout as pause } from "node:timers/promises";
@@ -13,7 +13,8 @@ const ENVELOPE_BYTES = 50_000;
 const PUBLISH_EVERY_MS = 33;
 
 /**
- * `published` and `delivered` count bytes, and `ended` the streams that met the limit on transfer.
+ * Publishes until `signal` aborts. In the returned counts, `published` and `delivered` are in bytes, and `ended` is the
+ * number of streams that hit the transfer limit.
  * @param {Attacker} options
  */
 export async function attack({ counts = {}, ...target }) {

@@ -1,4 +1,4 @@
-// Tries to use every connection that the gateway allows.
+// Tries to exhaust the gateway's connection limit with connections that each send a single byte.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { holdConnections } from "../idle_connections.mjs";

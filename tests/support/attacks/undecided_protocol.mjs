@@ -1,4 +1,4 @@
-// Keeps the gateway guessing: `P` may begin HTTP/2 (`PRI`) or HTTP/1.1 (`POST`).
+// Stalls the gateway's protocol detection by sending only `P`, which could start HTTP/2 (`PRI`) or HTTP/1.1 (`POST`).
 
 /** @import { Attacker } from "../flood.mjs" */
 import { holdConnections } from "../idle_connections.mjs";

@@ -1,4 +1,5 @@
-// Opens health Watch streams, which need no login, from one address after the other until each is refused.
+// Opens health `Watch` streams, which need no login, from a series of addresses. Moves on to the next address when a
+// stream is rejected.
 
 /** @import { Target } from "../flood.mjs" */
 import { once, setMaxListeners } from "node:events";
@@ -8,18 +9,21 @@ import { frame } from "../raw_http.mjs";
 const ADDRESSES = 22;
 const STREAMS_MAX = 3_500;
 const AT_ONCE = 4;
-/** Names the service "x". A stream for an unknown service stays open too, and calls no object, so it opens fastest. */
+/**
+ * A request to watch the unknown service "x". Such a stream stays open like any other, but is the fastest to open
+ * because it calls no Durable Object.
+ */
 const BODY = frame(Buffer.from("\n\x01x"));
 
 /**
- * Resolves with the number of streams that are open. They stay open until `cut` aborts.
+ * Opens as many streams as possible, and resolves with their number. They stay open until `cut` aborts.
  * @param {Target & { cut: AbortSignal }} target
  */
 export async function attack({ url, cut }) {
   setMaxListeners(0, cut);
   let open = 0;
   const fill = async (/** @type {string} */ address) => {
-    // wrangler's proxy hides the address of the connection, but passes this header on.
+    // wrangler's proxy hides the connection's source address, but forwards this header.
     const target = { url, cut, address, headers: { "cf-connecting-ip": address } };
     for (; open < STREAMS_MAX; open += 1) {
       const [response] = await once(

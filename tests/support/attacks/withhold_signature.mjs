@@ -1,7 +1,8 @@
-// A member of a direct conversation does not sign the other's last post, and exports with the other's confirmation.
+// A member of a direct conversation withholds its signature from the victim's last post, and then creates an export
+// that includes the victim's confirmation.
 //
-// An endpoint signs every valid post, so this takes the attacker's key from its store and writes the last lines as
-// docs/evidence.md describes them. The victim is a real endpoint.
+// A real endpoint signs every valid post, so this module reads the attacker's key from its store and writes the
+// export's last lines by hand, as described in docs/evidence.md. The victim is a real endpoint.
 
 /** @import { Agent } from "../agents.mjs" */
 /** @import { GroupMessage } from "../messages.js" */
@@ -31,7 +32,8 @@ function readPrivateKey(store) {
 }
 
 /**
- * `claim` is the signed bytes after the membership's hash.
+ * Builds an export line for a member's signed claim about the head of the conversation. `claim` is the part of the
+ * signed bytes that follows the membership hash.
  * @param {string} kind @param {Uint8Array} member @param {Buffer} claim @param {Uint8Array} signature
  */
 function headLine(kind, member, claim, signature) {
@@ -48,7 +50,8 @@ function headLine(kind, member, claim, signature) {
 }
 
 /**
- * Returns the file. `earlier` is a dated export of the attacker `name`, whose endpoint has been closed since.
+ * Builds and returns the attacker's export file. `earlier` is a timestamped export made by the attacker `name`, whose
+ * endpoint has been closed since then.
  * @param {{ url: string, name: string, store: string, earlier: string, dropsConfirmation?: boolean }} options
  */
 export async function attack({ url, name, store, earlier, dropsConfirmation = false }) {

@@ -11,7 +11,7 @@ import { guessGroups } from "./find_conversations.mjs";
 const MARK = "junk from a stranger";
 
 /**
- * Returns the number of envelopes written.
+ * Publishes junk to every topic that the stranger can derive, and returns the number of envelopes written.
  * @param {{ url: string, stranger: Agent, members: Member[] }} options
  */
 export function attack({ url, stranger, members }) {
@@ -24,7 +24,8 @@ export function attack({ url, stranger, members }) {
 }
 
 /**
- * The same by an agent that `victim` has accepted: its junk is sealed correctly, so the victim must open all of it.
+ * Publishes junk as an agent that `victim` has accepted. The junk is correctly encrypted, so the victim has to decrypt
+ * all of it.
  * @param {{ url: string, agent: Agent, victim: Member, count: number }} options
  */
 export function attackAsMember({ url, agent, victim, count }) {
@@ -34,7 +35,8 @@ export function attackAsMember({ url, agent, victim, count }) {
 }
 
 /**
- * Counts the frames on the WebSockets that a page opens from now on, and those with junk of `attack`.
+ * Counts the frames received on WebSockets that the page opens from now on, and how many of them contain junk from
+ * `attack`.
  * @param {Page} page
  */
 export function countFrames(page) {

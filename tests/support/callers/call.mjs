@@ -1,4 +1,4 @@
-// A common interface to one call by any client library, for tests/clients/four_clients.test.mjs.
+// A common interface for making a gRPC call with any client library, used by tests/clients/four_clients.test.mjs.
 
 import { until } from "../until.mjs";
 
@@ -10,17 +10,17 @@ import { until } from "../until.mjs";
  * @property {(headers: Record<string, string>) => void} headers
  * @property {(bytes: Uint8Array) => void} message
  * @property {(end: End) => void} end
- * @property {(error: Error) => void} fail The caller itself has failed.
+ * @property {(error: Error) => void} fail Called when the client itself fails, rather than the call.
  */
 /**
- * A client library.
+ * An adapter for one gRPC client library.
  * @typedef {object} Caller
  * @property {string} name
  * @property {(path: string, options: Options, listener: Listener) => Handle} begin
  */
 
 export class Call {
-  /** @type {Record<string, string> | undefined} The response's headers, once they are here. */
+  /** @type {Record<string, string> | undefined} The response headers, once they have arrived. */
   headers;
   /** @type {End | undefined} */
   ended;
@@ -59,7 +59,7 @@ export class Call {
     this.#handle.cancel();
   }
 
-  /** The next message; fails if the call ends without one. */
+  /** Waits for the next message and returns it. Throws if the call ends without one. */
   async next() {
     await this.#until("a message", () => this.#messages.length > 0 || this.ended);
     if (this.#messages.length === 0) throw new Error(`the call ended: ${JSON.stringify(this.ended)}`);
@@ -78,7 +78,7 @@ export class Call {
     if (this.#failure) throw this.#failure;
   }
 
-  /** The only message of a unary call, or how it failed. */
+  /** Waits for a unary call to end, and returns its status, its headers and its response message, if any. */
   async unary() {
     const end = await this.end();
     if (end.code === 0 && this.#messages.length !== 1) throw new Error(`${this.#messages.length} messages`);

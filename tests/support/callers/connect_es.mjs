@@ -1,4 +1,4 @@
-// Adapts connect-es as a caller. Its transport selects native gRPC over HTTP/2 or gRPC-Web.
+// Adapts connect-es to the `Caller` interface. The transport selects native gRPC over HTTP/2 or gRPC-Web.
 
 /** @import { DescMethod, DescMethodStreaming, DescMethodUnary, Message } from "@bufbuild/protobuf" */
 /** @import { Transport } from "@connectrpc/connect" */

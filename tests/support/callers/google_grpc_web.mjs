@@ -1,5 +1,5 @@
-// Adapts Google's grpc-web as a caller. Uses text mode, the only mode in which it streams. A call has one request
-// message, and starts when that is sent.
+// Adapts Google's grpc-web to the `Caller` interface. It uses text mode, the only mode in which the library supports
+// streaming. Each call has one request message, and starts when that message is sent.
 
 /** @import { Handle, Listener, Options } from "./call.mjs" */
 import grpcWeb from "grpc-web";

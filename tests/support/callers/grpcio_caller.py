@@ -1,6 +1,6 @@
-"""Python's grpcio, told what to call by lines of JSON: see process.mjs.
+"""A grpcio client that is controlled by JSON lines on standard input (see process.mjs).
 
-Messages are bytes to it, as they are to every caller here; what they mean is for the test to say.
+Like the other callers, it treats messages as opaque bytes, which the test encodes and decodes.
 """
 
 import base64
@@ -32,7 +32,7 @@ def headers(metadata):
 
 
 def end(number, call):
-    """Says how a call ended."""
+    """Reports a call's final status."""
     trailing = dict(call.trailing_metadata() or ())
     say({
         "call": number,
@@ -51,7 +51,7 @@ class Caller:
         self.calls = {}
 
     def begin(self, number, command):
-        """Begins a call of any kind as a bidirectional one: on the wire they are the same."""
+        """Starts a call as a bidirectional stream, because all call types look the same on the wire."""
         requests = SimpleQueue()
         seconds = command["timeoutMs"] / 1000 if "timeoutMs" in command else None
         method = self.channel.stream_stream(command["path"])

@@ -1,4 +1,4 @@
-// A caller in a child process, controlled through lines of JSON.
+// A `Caller` that runs in a child process and is controlled through newline-delimited JSON.
 //
 //     Input:  {"call": 1, "begin": {"path", "timeoutMs"?, "headers"?},
 //              "send"?: base64, "halfClose"?: true, "cancel"?: true}
@@ -38,7 +38,7 @@ export class ProcessCaller {
   }
 
   /**
-   * Fails every call because the process has failed.
+   * Fails every call after the child process has exited or reported an error.
    * @param {string} reason
    */
   #fail(reason) {

@@ -1,4 +1,4 @@
-// A minimal XMLHttpRequest for Google's grpc-web, built on Node's HTTP client. Its text is readable as it arrives.
+// A minimal XMLHttpRequest for Google's grpc-web, built on Node's HTTP client. `responseText` grows as data arrives.
 
 import http from "node:http";
 

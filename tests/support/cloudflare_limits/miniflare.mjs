@@ -1,12 +1,12 @@
-// Importing this adds the probe to every Worker with our backend that Miniflare starts in this process. wrangler and
-// Vite both use Miniflare. It has no hook for that, so two of its statements are patched, and loading it fails if they
-// have changed.
+// Importing this module adds the limits probe to every Worker with our backend that Miniflare starts in this process.
+// Both wrangler and Vite use Miniflare. Miniflare has no hook for this, so two statements in its source are patched,
+// and loading it fails if they have changed.
 
 import Module from "node:module";
 import path from "node:path";
 import { ENTRYPOINT, probedModules, V8_FLAGS } from "./probe_config.mjs";
 
-/** They delay the making of workerd's configuration until its process id is known. */
+/** Patches that make Miniflare delay building workerd's configuration until the process id is known. */
 const PATCHES = /** @type {const} */ ([
   [
     /const configBuffer = serializeConfig\((\w+)\);/,

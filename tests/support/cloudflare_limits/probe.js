@@ -1,22 +1,29 @@
 // @ts-nocheck
-// Runs in a Worker's isolate, and counts what `../cloudflare_limits.mjs` describes. Start at `watchedObject`.
+// Runs inside a Worker's isolate, and measures the resources described in `../cloudflare_limits.mjs`. Start reading at
+// `watchedObject`.
 
 import { WorkerEntrypoint } from "cloudflare:workers";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Buffer } from "node:buffer";
 
-/** Carries the caller's depth, as a header of a request or as the key in one more argument of an RPC call. */
+/**
+ * The name under which the call depth is passed on: as a request header, or as a key in an extra argument of an RPC
+ * call.
+ */
 const DEPTH = "limits-depth";
 const REPORT_MS = 100;
 const BEAT_MS = 10;
-/** While nothing runs. At the full rate, an idle Worker would take a twentieth of a core. */
+/** The heartbeat interval while nothing is running. At the full rate, an idle Worker would use 5% of a core. */
 const IDLE_BEAT_MS = 50;
 const MIB = 1 << 20;
-/** Memory may grow by this much before garbage is collected, to see what is really used. */
+/** How much memory may grow before the probe forces a garbage collection to measure the live size. */
 const SLACK_BYTES = 8 * MIB;
 
 const now = performance.now.bind(performance);
-/** Its store is `{ event }`. An object has one store for its whole life, with its newest event. */
+/**
+ * The async context of the current invocation, with the value `{ event }`. A Durable Object keeps one such value for
+ * its whole lifetime, and updates it to its most recent event.
+ */
 const invocation = new AsyncLocalStorage();
 const current = () => invocation.getStore()?.event;
 
@@ -28,29 +35,35 @@ function recordPeak(limit, count, event) {
 }
 
 /**
- * Finds out which event uses the thread. No hook shows the end of a turn, so an event runs from each of its signs to
- * the next sign or beat.
+ * Tracks which event is using the thread. The runtime has no hook for the end of an event loop turn, so an event is
+ * assumed to run from each of its calls to `sign` until the next such call or heartbeat.
  */
 class CpuTracker {
   #event;
   #isRunning = false;
   #since = 0;
-  /** How long each event has run, in milliseconds on the clock: since the last report, and before it. */
+  /**
+   * How long each event has run, in wall-clock milliseconds. `#open` covers the period since the last report, and
+   * `#closed` covers the previous period.
+   */
   #open = new Map();
   #closed = new Map();
   #threadMs;
   #spareMs = 0;
   #beatMs = BEAT_MS;
 
-  /** The pause before the next beat. */
+  /** The delay before the next heartbeat, in milliseconds. */
   get beatMs() {
     return this.#beatMs;
   }
 
-  /** Called with the event that runs, or without one for a beat. Returns whether anything has run. */
+  /**
+   * Records that `event` is running, or records a heartbeat if `event` is omitted. Returns whether anything has run
+   * since the previous call.
+   */
   sign(event) {
     const time = now();
-    // A late beat shows that something ran which gave no sign.
+    // A late heartbeat means that something ran without calling `sign`.
     const hasRun = this.#event !== undefined && (this.#isRunning || time - this.#since > this.#beatMs + BEAT_MS);
     if (hasRun) this.#open.set(this.#event, (this.#open.get(this.#event) ?? 0) + time - this.#since);
     [this.#event, this.#isRunning, this.#since] = [event ?? this.#event, event !== undefined, time];
@@ -58,7 +71,7 @@ class CpuTracker {
     return hasRun;
   }
 
-  /** Leaves out the time since the last sign, which was the probe's own. */
+  /** Discards the time since the last call to `sign`, because the probe itself used it. */
   skip() {
     this.#since = now();
   }
@@ -68,8 +81,8 @@ class CpuTracker {
   }
 
   /**
-   * Divides the thread's new CPU time among the events before the last report. `threadMs` may be read late, so a rest
-   * waits for one report.
+   * Divides the thread's new CPU time among the events that ran before the last report. `threadMs` may have been read
+   * late, so any remainder is carried over to the next report.
    */
   divide(threadMs) {
     const newMs = Math.max(0, threadMs - (this.#threadMs ?? threadMs));
@@ -87,7 +100,9 @@ class MemorySampler {
   #usedBytes = 0;
   #nextAt = 0;
 
-  /** Reading the size walks the heap. So it gets a tenth of the time at most. */
+  /**
+   * Measures memory if a sample is due. Reading the size walks the heap, so sampling is limited to a tenth of the time.
+   */
   sample() {
     if (now() >= this.#nextAt) this.measure();
   }
@@ -95,7 +110,7 @@ class MemorySampler {
   measure(mustCollect = false) {
     const start = now();
     if (mustCollect || MemorySampler.#bytes() > this.#usedBytes + SLACK_BYTES) {
-      // The second collection frees the buffers of what the first one found.
+      // The second collection frees the buffers of the objects that the first one collected.
       gc();
       gc();
       recordPeak("memoryBytes", (this.#usedBytes = MemorySampler.#bytes()));
@@ -121,8 +136,8 @@ function startEvent(name, depth) {
 }
 
 /**
- * Stands for all events that the probe has lost track of. Its calls are too deep, so that no chain is cut short
- * unnoticed.
+ * A placeholder for any event that the probe has lost track of. Its depth is over the limit, so losing track of a call
+ * chain fails the test instead of going unnoticed.
  */
 const UNKNOWN = { name: "an unknown event", depth: 1_000, subrequests: 0, cpuMs: 0 };
 
@@ -139,8 +154,8 @@ const requestDepth = (request) => Number(request.headers.get(DEPTH) ?? 1);
 const wrapped = new WeakSet();
 
 /**
- * Replaces the method `name`, in the prototype that has it, with `around(original, ...arguments)`. Does nothing the
- * second time.
+ * Replaces the method `name` with `around(original, ...arguments)`, on the prototype that defines it. Does nothing if
+ * the method is already wrapped.
  */
 function wrap(instance, name, around) {
   let owner = instance;
@@ -153,15 +168,19 @@ function wrap(instance, name, around) {
   wrapped.add(owner[name]);
 }
 
-// Both WebAssembly modules read the clock in nearly every step.
+// Both WebAssembly modules read the clock in nearly every step, so `Date.now` shows which event is running.
 wrap(Date, "now", (read) => (current() && cpu.sign(current()), read()));
 wrap(globalThis, "fetch", (fetch, ...args) => (countSubrequest(), fetch(...args)));
-// The runtime would call a listener outside the invocation that added it.
+// Bind each listener to the current async context, because the runtime would otherwise call it outside the invocation
+// that added it.
 WebSocket.prototype.addEventListener = function (type, listener, options) {
   EventTarget.prototype.addEventListener.call(this, type, AsyncLocalStorage.bind(listener), options);
 };
 
-/** The runtime's classes are not global, so they are found through the first bindings. */
+/**
+ * Instruments calls through bindings. The runtime's classes are not global, so their prototypes are found through the
+ * first bindings that the probe sees.
+ */
 function watchBindings(env, ctx) {
   wrap(Object.getPrototypeOf(ctx.exports.LimitsProbe), "fetch", (fetch, ...args) => {
     const request = new Request(...args);
@@ -190,10 +209,10 @@ function countStatement(exec, statement, ...values) {
   const bytes = hasSeveralRows ? Math.max(...sizes) : sizes.reduce((sum, size) => sum + size, 0);
   if (current()) cpu.sign(current());
   if (/^\s*(INSERT|REPLACE|UPDATE)/i.test(statement)) recordPeak("rowBytes", bytes, current());
-  // A file is written in one turn, which no beat would see.
+  // Measure now, because a file is written within one event loop turn, so heartbeat sampling would miss the peak.
   if (bytes >= MIB) memory.measure();
   const cursor = exec(statement, ...values);
-  // By then the caller has read the rows.
+  // Read the cursor's counters in a microtask, by which time the caller has consumed the rows.
   Promise.resolve().then(() => {
     report.sums.rowsRead += cursor.rowsRead;
     report.sums.rowsWritten += cursor.rowsWritten;
@@ -202,14 +221,14 @@ function countStatement(exec, statement, ...values) {
 }
 
 /**
- * Returns a class whose every call from the runtime begins an event. The object's calls of its own methods do not pass
- * the proxy.
+ * Returns a subclass of the Durable Object class `Base` in which every call from the runtime starts an event. Calls
+ * that the object makes to its own methods bypass the proxy.
  */
 export function watchedObject(className, Base) {
   return class extends Base {
     constructor(ctx, env) {
       watchBindings(env, ctx);
-      // Vite adds an object without storage.
+      // `storage` can be missing, because Vite adds a Durable Object that has none.
       wrap(ctx.storage?.sql, "exec", countStatement);
       const name = `${className} ${ctx.id.name ?? ""}`.trim();
       const store = { event: startEvent(`the constructor of ${name}`, 1) };
@@ -234,7 +253,7 @@ export function watchedObject(className, Base) {
   };
 }
 
-/** Makes each request to the default export or to a named entrypoint an event. */
+/** Wraps the default export and each named entrypoint so that every request starts an event. */
 export function watchEntrypoints(exports) {
   for (const [name, value] of Object.entries(exports)) {
     const isClass = value?.prototype instanceof WorkerEntrypoint;
@@ -250,7 +269,10 @@ export function watchEntrypoints(exports) {
   }
 }
 
-/** Answers at the first beat after `REPORT_MS`, with the counts since its last answer. */
+/**
+ * The entrypoint that serves reports. It responds at the first heartbeat after `REPORT_MS`, with the counts since its
+ * previous response.
+ */
 export class LimitsProbe extends WorkerEntrypoint {
   async fetch(request) {
     const { searchParams } = new URL(request.url);

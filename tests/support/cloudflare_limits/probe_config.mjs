@@ -1,18 +1,19 @@
-// What a workerd needs to run a Worker under `probe.js`.
+// The modules and V8 flags that workerd needs to run a Worker instrumented with `probe.js`.
 
 import fs from "node:fs";
 
-/** The entrypoint that answers on the probe's socket. */
+/** The name of the entrypoint that serves requests on the probe's socket. */
 export const ENTRYPOINT = "LimitsProbe";
 
 export const V8_FLAGS = ["--expose-gc", "--expose-statistics"];
 
 /**
- * The modules to add to a Worker. The first is its new entry point.
- * @param {string} main The name of the old one. @param {string[]} classes The classes of its objects.
+ * Returns the modules that add the probe to a Worker. The first module becomes the Worker's new entry point.
+ * @param {string} main The name of the Worker's original entry module.
+ * @param {string[]} classes The names of the Worker's Durable Object classes.
  */
 export function probedModules(main, classes) {
-  // The probe comes first, so that the Worker's own modules find its globals.
+  // Import the probe first, so that its globals are installed before the Worker's own modules load.
   const entry = `import { watchEntrypoints, watchedObject } from "./limits_probe.js";
     import * as worker from "./${main}";
     export { ${ENTRYPOINT} } from "./limits_probe.js";

@@ -1,4 +1,4 @@
-// What the tests of `suite.mjs` need from a browser.
+// The browser interface that the tests in `suite.mjs` depend on.
 
 export interface Engine {
   /** Opens a tab. All tabs share one profile. */
@@ -7,12 +7,10 @@ export interface Engine {
 }
 
 export interface Tab {
-  /** Runs a function in the page, from its source text. The argument and the result must be JSON. */
+  /** Serializes a function and runs it in the page. The argument and the result must be JSON-serializable. */
   evaluate<A, R>(run: (argument: A) => R, argument?: A): Promise<Awaited<R>>;
   reload(): Promise<unknown>;
   close(): Promise<unknown>;
-  /**
-   * Freezes or resumes the page, as a browser does with a tab in the background. Only Chromium has a command for that.
-   */
+  /** Freezes or resumes the page, as a browser does with a background tab. Only Chromium supports this. */
   setFrozen?(isFrozen: boolean): Promise<unknown>;
 }

@@ -1,5 +1,5 @@
-// Starts Firefox and Chromium with Puppeteer. Playwright needs its own build of Firefox. In Chromium it keeps every
-// page visible, so that none can be frozen.
+// Launches Firefox and Chromium with Puppeteer. Playwright is unsuitable here, because it requires its own build of
+// Firefox and keeps every Chromium page visible, which prevents pages from being frozen.
 
 /** @import { Engine } from "./engine.js" */
 import { createRequire } from "node:module";
@@ -12,9 +12,9 @@ import { DEFAULT_DEADLINE_MS } from "../until.mjs";
  * @returns {Promise<Engine>}
  */
 async function start(options) {
-  // Not imported, because types are checked before the packages of `tests/tools` are installed.
+  // Loaded with `require` because type checking runs before the packages in `tests/tools` are installed.
   const puppeteer = createRequire(import.meta.url)("puppeteer-core");
-  // No test looks at requests, and reporting each one took a third of the time in Firefox.
+  // Network events are disabled because no test uses them, and they accounted for a third of the run time in Firefox.
   const browser = await puppeteer.launch({ ...options, networkEnabled: false, timeout: 4 * DEFAULT_DEADLINE_MS });
   return {
     async tab(url) {
@@ -36,7 +36,7 @@ async function start(options) {
 export const startChromium = () =>
   start({ browser: "chrome", executablePath: LAUNCH_OPTIONS.executablePath, args: LAUNCH_OPTIONS.args });
 
-/** Turns off work that no page can observe. */
+/** Preferences that disable background work in Firefox that pages cannot observe. */
 const FIREFOX_PREFERENCES = {
   "browser.cache.disk.enable": false,
   "browser.newtab.preload": false,

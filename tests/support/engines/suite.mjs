@@ -1,5 +1,5 @@
-// The setup and the tests that Firefox, WebKit and a Chromium that can freeze pages share. Their events are real:
-// a dispatched `pagehide` or `freeze` would let the page go on running.
+// The setup and tests shared by Firefox, WebKit and a Chromium instance that can freeze pages. The tests trigger real
+// lifecycle events, because a synthetic `pagehide` or `freeze` event would leave the page running.
 
 /** @import { Engine, Tab } from "./engine.js" */
 /** @import * as client from "@conclave/client" */
@@ -15,7 +15,10 @@ const DIST = "node_modules/@conclave/client/dist";
 
 const PAGE = `<!doctype html><script type="importmap">{ "imports": { "/client/": "/${DIST}/" } }</script><body>`;
 
-/** Waits longer than `until`, because three browsers start slowly on a busy machine. @type {typeof until} */
+/**
+ * Like `until`, but with a longer timeout, because three browsers start slowly on a busy machine.
+ * @type {typeof until}
+ */
 export const eventually = (what, probe) => until(what, probe, 2 * DEFAULT_DEADLINE_MS, 50);
 
 /**
@@ -31,7 +34,7 @@ export function followLink(tab, pathname) {
 
 /** @param {Tab} tab @param {string} pathname @param {(pathname: string) => void} how */
 async function leave(tab, pathname, how) {
-  // The navigation can overtake the answer.
+  // Ignore errors, because the page may navigate away before `evaluate` returns.
   await tab.evaluate(how, pathname).catch(() => undefined);
   await eventually(`the page ${pathname}`, () =>
     tab.evaluate((to) => location.pathname === to && document.readyState === "complete", pathname),
@@ -42,8 +45,8 @@ async function leave(tab, pathname, how) {
 export const goBack = (tab, pathname) => leave(tab, pathname, () => void setTimeout(() => history.back()));
 
 /**
- * Starts a deployment, a browser and the agent `peer` in this process, before the calling suite. Returns
- * functions that define the shared tests, and the helpers for more.
+ * Registers hooks that start a deployment, a browser and an in-process agent named `peer` before the calling suite
+ * runs. Returns functions that define the shared tests, along with helpers for writing additional tests.
  * @param {() => Promise<Engine>} start
  */
 export function setUpEngineSuite(start) {
@@ -56,7 +59,7 @@ export function setUpEngineSuite(start) {
 
   before(async () => {
     deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
-    // Each page and worker imports up to 90 scripts.
+    // Allow caching, because each page and worker imports up to 90 scripts.
     site = await serve(project.path, { "cache-control": "max-age=3600" });
     /** @type {typeof client} */
     const { Endpoint } = await import(path.join(project.path, DIST, "node.js"));
@@ -81,8 +84,8 @@ export function setUpEngineSuite(start) {
   const close = (/** @type {Tab} */ tab) => tabs.delete(tab) && tab.close();
 
   /**
-   * Opens an agent as `window.endpoint`. Returns "open", or describes the error. The worker `"own"` is one that the app
-   * starts.
+   * Opens an agent as `window.endpoint`, and returns "open" or a description of the error. Pass `"own"` as `worker` to
+   * use a worker that the app starts itself.
    * @param {Tab} tab @param {string} name @param {false | "shared" | "own"} [worker]
    */
   const tryOpen = (tab, name, worker) =>
@@ -102,14 +105,20 @@ export function setUpEngineSuite(start) {
   /** @type {(...args: Parameters<typeof tryOpen>) => Promise<void>} */
   const open = async (...args) => assert.equal(await tryOpen(...args), "open");
 
-  /** Sends a post to the peer, and waits until the tab has it in its history. @param {Tab} tab @param {string} text */
+  /**
+   * Sends a post to the peer, and waits until it appears in the tab's history.
+   * @param {Tab} tab @param {string} text
+   */
   const post = async (tab, text) => {
-    // A navigation can break the connection. `send` then stops waiting, while the post still goes out.
+    // Ignore the result: if a navigation breaks the connection, `send` stops waiting but the post is still sent.
     await tab.evaluate((body) => void window.endpoint.send("agent:peer", body).catch(() => undefined), text);
     await eventually(`"${text}" to be certified`, async () => (await texts(tab)).includes(text));
   };
 
-  /** The conversation with the peer. It is empty while the endpoint does not answer. @param {Tab} tab */
+  /**
+   * Returns the texts in the conversation with the peer, or an empty array if the read fails or times out.
+   * @param {Tab} tab
+   */
   const texts = (tab) =>
     tab.evaluate(async () => {
       const reading = window.endpoint.history("agent:peer", { signal: AbortSignal.timeout(10_000) });
@@ -118,7 +127,7 @@ export function setUpEngineSuite(start) {
     });
 
   function testMainPaths() {
-    test("an agent opens, posts, reloads, receives in a second tab that then takes over, and its export verifies", async () => {
+    test("an agent keeps working after a reload and a takeover by a second tab, and its export verifies", async () => {
       const first = await newTab();
       await open(first, "tourist");
       await post(first, "before the reload");
@@ -150,7 +159,7 @@ export function setUpEngineSuite(start) {
       assert.deepEqual([signaturesValid, posts.length], [true, 4]);
     });
 
-    test("a user who is logged in answers a program", async (context) => {
+    test("a logged-in user can reply to an agent that runs in Node", async (context) => {
       const variables = { ...WITH_USERS, CONCLAVE_ALLOWED_ORIGINS: "*" };
       const app = await Deployment.start({ shards: 1, variables, ...DELAYED_LINK });
       /** @type {client.Endpoint | undefined} */ let shop;
@@ -180,7 +189,7 @@ export function setUpEngineSuite(start) {
       assert.deepEqual(value?.message.content[0], { type: "text", text: "Yes" });
     });
 
-    test('the worker "shared" creates an agent, and opens it again', async () => {
+    test("an agent created in a shared worker can be reopened after a reload", async () => {
       const tab = await newTab();
       await open(tab, "sharer", "shared");
       await tab.reload();
@@ -194,7 +203,7 @@ export function setUpEngineSuite(start) {
       ["a worker", "linked-worker", undefined],
       ["the page", "linked-page", false],
     ])) {
-      test(`an agent in ${where} opens again behind a link, and works after going back`, async () => {
+      test(`an agent running in ${where} keeps working after following a link and navigating back`, async () => {
         const tab = await newTab();
         await open(tab, name, worker);
         await post(tab, "one");
@@ -202,7 +211,7 @@ export function setUpEngineSuite(start) {
         await open(tab, name, worker);
         await post(tab, "two");
         await goBack(tab, "/one.html");
-        // A browser may or may not have kept the page.
+        // The browser may or may not have restored the page from its back/forward cache.
         if (await tab.evaluate(() => window.endpoint === undefined)) await open(tab, name, worker);
         await post(tab, "three");
         assert.deepEqual(await texts(tab), ["one", "two", "three"]);

@@ -10,7 +10,7 @@ import { DEFAULT_DEADLINE_MS, until } from "../until.mjs";
 
 const DRIVER = process.env.CONCLAVE_WEBKIT_DRIVER ?? "/usr/bin/WebKitWebDriver";
 
-/** Containers do not allow WebKit's sandbox, and have no graphics card. */
+/** Environment variables for running WebKit in a container, which has no GPU and does not allow WebKit's sandbox. */
 const VARIABLES = {
   WEBKIT_DISABLE_SANDBOX_THIS_IS_DANGEROUS: "1",
   WEBKIT_DISABLE_COMPOSITING_MODE: "1",
@@ -18,7 +18,7 @@ const VARIABLES = {
   no_proxy: "*",
 };
 
-/** The driver cannot choose a port itself. */
+/** Returns a free port for the driver, which cannot choose one itself. */
 async function freePort() {
   const server = http.createServer();
   const { port } = new URL(await listen(server));
@@ -26,11 +26,11 @@ async function freePort() {
   return port;
 }
 
-/** Starts the driver with a display and a home folder of its own. */
+/** Starts WebKit's driver with its own virtual display and home folder. */
 async function startDriver() {
   const home = temporaryFolder();
   const port = await freePort();
-  // With `-displayfd`, Xvfb takes a free display and prints its number.
+  // With `-displayfd`, Xvfb picks a free display and prints its number.
   const display = spawn("Xvfb", ["-displayfd", "1", "-noreset", "-nolisten", "tcp"], {
     stdio: ["ignore", "pipe", "ignore"],
   });
@@ -42,7 +42,7 @@ async function startDriver() {
   return {
     url: `http://127.0.0.1:${port}`,
     async stop() {
-      // The browser ends when it loses its display.
+      // The browser exits when its display is killed.
       for (const child of [driver, display]) child.kill();
       await ended;
       home.remove();
@@ -75,7 +75,8 @@ export async function startWebKit() {
   /** @type {Promise<unknown>} */
   let last = Promise.resolve();
   /**
-   * A session has one current tab, so commands take turns.
+   * Sends a WebDriver command to the tab `handle`. Commands run one at a time, because a WebDriver session has a single
+   * current tab.
    * @param {string} handle @param {string} method @param {string} path @param {object} [body]
    */
   const inTab = (handle, method, path, body) => {

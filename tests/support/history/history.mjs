@@ -1,5 +1,5 @@
-// Records the requests of clients and the answers they got. Each event has its own moment, a number from one counter.
-// The checkers of tests/sim judge the recording; tests/sim/src/backend/recorded.rs reads it.
+// Records client requests and their responses. Each event gets a unique logical timestamp (a "moment") from a single
+// counter. The checkers in tests/sim validate the recording, which is parsed by tests/sim/src/backend/recorded.rs.
 
 /** @import { EnvelopeMeta } from "../messages.js" */
 import assert from "node:assert/strict";
@@ -9,7 +9,10 @@ import { fileURLToPath } from "node:url";
 /** @typedef {ReturnType<typeof plainMeta>} Meta */
 /** @typedef {[topic: string, after: bigint][]} Positions */
 /** @typedef {{ invoked: number, returned?: number, metas?: Meta[] }} Attempt */
-/** @typedef {{ keys: string[][], attempts: Attempt[] }} Publish The same bytes, sent once for each attempt. */
+/**
+ * A publish request. Every attempt sends the same bytes.
+ * @typedef {{ keys: string[][], attempts: Attempt[] }} Publish
+ */
 /**
  * A query that was answered.
  * @typedef {{
@@ -66,7 +69,7 @@ export class History {
   /** @type {Map<string, Meta[]>} The final log of each topic. */
   logs = new Map();
 
-  /** The next moment. */
+  /** Advances the logical clock, resolves any `after` promises that are due, and returns the new timestamp. */
   tick() {
     this.#moment += 1;
     while (this.#alarms[0]?.at <= this.#moment) this.#alarms.shift()?.ring();
@@ -74,7 +77,7 @@ export class History {
   }
 
   /**
-   * Resolves `events` events from now.
+   * Resolves once `events` more events have been recorded.
    * @param {number} events @returns {Promise<void>}
    */
   after(events) {
@@ -86,7 +89,7 @@ export class History {
 }
 
 /**
- * Runs every checker. Returns the violations, each as "checker: what it found".
+ * Runs every checker on a history, and returns the violations, each formatted as "checker: description".
  * @param {History} history
  */
 export function check({ publishes, queries, streams, statuses, logs }) {

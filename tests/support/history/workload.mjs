@@ -1,6 +1,6 @@
-// A concurrent workload that records its history. It publishes to a few hot topics, across shards, in batches and with
-// duplicates, and reads pages, newest ids, boundaries and streams. Clients retry the same bytes until they get an
-// answer (API-224, API-284).
+// A concurrent workload that records its history. It publishes to a few hot topics across shards, including batches and
+// duplicates, and reads pages, newest ids, boundaries and streams. Clients retry with the same bytes until they get a
+// response (API-224, API-284).
 
 /** @import { Envelope } from "../messages.js" */
 /** @import { Attempt, History, Meta, Publish, Stream } from "./history.mjs" */
@@ -15,10 +15,10 @@ import { envelopeKey, plainMeta } from "./history.mjs";
 /** @typedef {{ topic: Uint8Array, envelope: Envelope }} Content */
 /** @typedef {Publish & { request: { envelopes: Envelope[] } }} Sent */
 
-/** How long one attempt may take. */
+/** The timeout for a single attempt. */
 const ATTEMPT_MS = 10_000;
 
-/** Permanent rejections. This workload must never get one. */
+/** The status codes that indicate a permanent rejection, which this workload must never receive. */
 const REJECTIONS = [Code.InvalidArgument, Code.Unimplemented, Code.FailedPrecondition, Code.OutOfRange, Code.DataLoss];
 
 const MESSAGES_MAX = 6;
@@ -81,7 +81,7 @@ export class Workload {
   }
 
   #message() {
-    // The first groups are hot.
+    // Taking the minimum of two random indexes sends most of the traffic to the first few groups.
     const group = this.#groups[Math.min(this.#draw(8), this.#draw(8))];
     return { topic: envelopes.groupTopic(group).topic, envelope: envelopes.groupMessage(group, this.#text()) };
   }
@@ -103,7 +103,7 @@ export class Workload {
     if (percent < 60) return Array.from({ length: 2 + this.#draw(MESSAGES_MAX) }, () => this.#message());
     if (percent < 75) return [this.#commit(), ...Array.from({ length: 1 + this.#draw(4) }, () => this.#welcome())];
     if (this.#sent.length === 0 || percent < 85) return [this.#welcome()];
-    // Repeat a recent publish, which may still be running, together with a new envelope.
+    // Repeat a recent publish, which may still be in flight, together with a new envelope.
     return [...this.#pickOne(this.#sent.slice(-8)), this.#message()];
   }
 
@@ -221,7 +221,7 @@ export class Workload {
       if (percent < 12) await this.#status();
       else if (percent < 40) await this.#queryRandomPage();
       else if (percent < 55) {
-        // The same bytes twice at once, through different connections.
+        // Publish the same bytes twice concurrently, through different connections.
         const publish = this.#publish();
         await Promise.all([this.#retryPublish(publish), this.#retryPublish(publish)]);
       } else await this.#retryPublish(this.#publish());
@@ -269,7 +269,8 @@ export class Workload {
   #heads;
 
   /**
-   * Runs until `disturbances` resolves, then until everything is answered, read and delivered.
+   * Runs the workload until `disturbances` resolves. Then waits for the pending calls to finish, reads each topic's
+   * final log, and waits for the streams to deliver every envelope.
    * @param {Promise<void>} disturbances
    */
   async run(disturbances) {
@@ -302,7 +303,7 @@ export class Workload {
     if (this.#failure) throw this.#failure;
   }
 
-  /** Reads each topic from its beginning to its end. */
+  /** Reads each topic in full and records it in `history.logs`. */
   async #readLogs() {
     for (const topic of this.#topics) {
       /** @type {Meta[]} */

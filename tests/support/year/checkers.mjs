@@ -1,38 +1,45 @@
 // @ts-nocheck
-// One checker for each invariant of the simulated year. Each gets the `World`, and returns a generator of the problems
-// that it has now.
+// The invariant checkers for the year-long simulation. Each checker takes the `World`, and returns a generator function
+// that yields the current violations of its invariant.
 //
-// A promise about time holds `SOON_MS` after the last thing that could delay it. So a checker can look at any moment.
+// A liveness property must hold within `SOON_MS` of the last event that could delay it, so checkers can run at any
+// time.
 
 import { DAY, MINUTE, SECOND } from "./scheduler.mjs";
 
 export const SOON_MS = 30 * SECOND;
 
-/** This long after an event, every fault is over, and every backoff is long. */
+/**
+ * How long after an event the simulation is considered quiet: every fault has cleared, and every retry has backed off
+ * to a long interval.
+ */
 export const QUIET_MS = 7 * DAY;
 
-/** `serve` promises to learn of a retirement within this time, if the Registry answers. */
+/** The time within which `serve` guarantees to detect a retired device, provided that the Registry is reachable. */
 const RETIREMENT_MS = MINUTE;
 
 /**
- * The shop's calls of its engine, for each conversation whose messages wait. Polling every five minutes would take far
- * more.
+ * The maximum number of engine calls that the shop may make per day for each conversation with pending messages.
+ * Polling every five minutes would far exceed it.
  */
 const CALLS_A_DAY = 50;
 const TIMERS_MAX = 20;
 
-/** The warnings about a post of a device that may not speak, or about a reply that its conversation does not take. */
+/** Warnings that concern a single post: its sender is not authorized, or the conversation does not accept the reply. */
 const SINGLE_POST_WARNINGS = ["delivery dropped", "delivery held"];
 
 export const isOverdue = ({ time }, ...since) => time.now > Math.max(...since) + SOON_MS;
 
-/** Yields the posts that the shop must have answered by now. Full values are no excuse. */
+/**
+ * Yields the posts that the shop should have answered by now. The deadline applies even while the shop's `values` store
+ * is full.
+ */
 function* postsDueForReply(world) {
   const { shop } = world;
   for (const post of world.posts) {
     const { topic, engine, others } = post.side;
     const device = world.deviceAt(engine.address);
-    // The messages of a suspended device are dropped.
+    // Messages from a suspended device are dropped, so no reply is due.
     if (!others.includes(shop.address) || device.wasBarred) continue;
     const since = topic.sides.flatMap(({ engine, readSince }) => [engine.onlineSince, readSince]);
     const recoveredAt = world.recoveredAt(["handler", "registry"], [device.user]);
@@ -42,8 +49,8 @@ function* postsDueForReply(world) {
 }
 
 /**
- * Yields the texts that do not follow the earlier ones of their series. A text is the name of a series, and a growing
- * number.
+ * Yields the texts that are duplicated or out of order within their series. Each text consists of a series name and an
+ * increasing number.
  */
 function* findOutOfOrder(texts) {
   const last = new Map();
@@ -55,7 +62,7 @@ function* findOutOfOrder(texts) {
 }
 
 export const CHECKERS = {
-  "each call settles": (world) =>
+  "every call eventually settles": (world) =>
     function* () {
       for (const call of world.calls) {
         if (call.process.phase === "crashed") world.calls.delete(call);
@@ -63,7 +70,7 @@ export const CHECKERS = {
       }
     },
 
-  "the handler gets nothing from a retired or unaccepted device": (world) => {
+  "the handler never receives a message from a retired or unaccepted device": (world) => {
     let seen = 0;
     return function* () {
       const { handled } = world.shop;
@@ -75,7 +82,7 @@ export const CHECKERS = {
     };
   },
 
-  "a message arrives at most once, and in order": (world) =>
+  "messages are delivered at most once and in order": (world) =>
     function* () {
       for (const names of world.messages.values())
         for (const name of findOutOfOrder(names)) yield `"${name}" is posted`;
@@ -83,7 +90,7 @@ export const CHECKERS = {
       for (const name of findOutOfOrder(handled)) yield `the handler gets "${name}"`;
     },
 
-  "a message is answered": (world) =>
+  "every message is eventually answered": (world) =>
     function* () {
       const unacknowledged = new Set(world.shop.engine.inbox.values().map(({ post }) => post.hash));
       for (const { name, side, hash } of postsDueForReply(world)) {
@@ -92,15 +99,15 @@ export const CHECKERS = {
       }
     },
 
-  "reports do not grow with an absence": (world) => {
-    /** The process that has last made each report. */
+  "warnings are not repeated or logged without a cause": (world) => {
+    /** The process that most recently logged each line, keyed by the line's text. */
     const reporters = new Map();
     return function* () {
       for (const { process, message, fields, line, at } of world.reports.splice(0)) {
         if (at <= world.recoveredAt(["outage", "handler", "registry", "full"]) + SOON_MS) continue;
-        // A process that ends reports the work that was cut off.
+        // A process that is shutting down is expected to report its interrupted work.
         if (fields.code === "device-retired" || fields.code === "closed") continue;
-        // So does a lookup that an erasure has overtaken.
+        // A lookup that loses a race with an erasure is also expected to report an error.
         if (world.shop.engine.forgotten.has(fields.conversation)) continue;
         if (!SINGLE_POST_WARNINGS.includes(message)) yield `a report without a fault: ${line}`;
         if (reporters.get(line) === process) yield `a second report: ${line}`;
@@ -109,7 +116,7 @@ export const CHECKERS = {
     };
   },
 
-  "work does not grow with an absence": (world) => {
+  "the rate of engine calls stays bounded while users are offline": (world) => {
     let before;
     return function* () {
       const { shop, time } = world;
@@ -125,7 +132,7 @@ export const CHECKERS = {
     };
   },
 
-  "memory does not grow with an absence": (world) =>
+  "the number of timers stays bounded while users are offline": (world) =>
     function* () {
       for (const { timers } of world.shop.running)
         if (timers.size > TIMERS_MAX + world.calls.size && isOverdue(world, world.lastEventAt))

@@ -1,23 +1,24 @@
 // @ts-nocheck
-// Stands in for an engine's standings and storage quotas (decision 0024), which decide whether it reads a conversation.
-// Start at `verdictOn`.
+// Simulates an engine's contact statuses and storage quotas (decision 0024), which determine whether it reads a
+// conversation. The entry point is `verdictOn`.
 //
-// As in `crates/conversation/src/engine/contacts/`, they hold for a party: a user with all her devices, or a program.
+// As in `crates/conversation/src/engine/contacts/`, both apply per party: either a user with all their devices, or a
+// standalone agent.
 
 import { DAY } from "./scheduler.mjs";
 
-/** A known party's quota doubles in this many days. */
+/** The number of days it takes for a known party's quota to grow to twice its initial size. */
 const GROWTH_DAYS = 32;
 
 export class Contacts {
-  /** By agent: `known` or `blocked`. */
+  /** The status chosen for each agent, `known` or `blocked`, keyed by address. */
   choices = new Map();
-  /** When it last decided about all conversations. */
+  /** The time at which the verdicts of all conversations were last re-evaluated. */
   changedAt = 0;
   #engine;
   /**
-   * By party: the `bytes` of its certified posts, those that the owner has `agreed` to, and the day `since` which it is
-   * known.
+   * Storage usage per party. `bytes` is the size of the party's certified posts, `agreed` is the part of that size that
+   * the endpoint's owner has exempted from the quota, and `since` is the day on which the party became known.
    */
   #usage = new Map();
   #isReviewDue = false;
@@ -35,8 +36,8 @@ export class Contacts {
   }
 
   /**
-   * Whether a stranger or a blocked agent has begun the conversation, and the owner has neither accepted nor answered
-   * it.
+   * Returns whether a stranger or a blocked agent started the conversation, and this member has neither accepted it nor
+   * replied.
    */
   isFromStranger(side) {
     const isUnanswered = (side.phase === "invited" || side.phase === "stored") && !side.isAccepted;
@@ -47,14 +48,18 @@ export class Contacts {
     return this.isFromStranger(side) && this.contactStatusOf(side.topic.beginner.engine.address) !== "blocked";
   }
 
-  /** A group that has begun outlasts a block. */
+  /**
+   * Returns whether the conversation is stopped because one of its members is blocked. Blocking a member does not stop
+   * a group conversation that is already under way.
+   */
   blocks(side) {
     const mayStop = side.isDirect || side.phase !== "stored";
     return mayStop && side.others.some((member) => this.contactStatusOf(member) === "blocked");
   }
 
   /**
-   * Returns the `verdict`, and with `used-up` the agent that it is `usedUpBy`. A quota is checked between two posts.
+   * Decides whether the engine reads the conversation, and returns the `verdict`. If it is `used-up`, `usedUpBy` is the
+   * agent whose quota is exhausted. Quotas are checked between posts.
    */
   verdictOn(side) {
     if (this.blocks(side)) return { verdict: "blocked" };
@@ -75,14 +80,14 @@ export class Contacts {
     return [post, ...others].reduce((sum, { json }) => sum + json.length, 0) <= this.#remainingQuota(post.author);
   }
 
-  /** Counts a certified post. */
+  /** Charges a certified post to its author's quota. */
   charge({ author, json }, side) {
     this.#usageOf(author).bytes += json.length;
     if (this.#remainingQuota(author) > 0) side.review();
     else this.#review();
   }
 
-  /** Makes all members known, as a post or `Endpoint.accept` does. */
+  /** Accepts the conversation and marks its members as known, as posting to it or calling `Endpoint.accept` does. */
   accept(side) {
     const strangers = side.others.filter((one) => !this.choices.has(one) && this.contactStatusOf(one) !== "blocked");
     if (side.isAccepted && strangers.length === 0) return;
@@ -92,7 +97,10 @@ export class Contacts {
     this.#review();
   }
 
-  /** Applies `accept`, `block` or `unblock`. The last two name an agent, and so its direct conversation. */
+  /**
+   * Applies the choice `accept`, `block` or `unblock`. The last two target an agent, so for them `side` is the direct
+   * conversation with that agent.
+   */
   choose(choice, side) {
     const party = this.#partyOf(side.others[0]);
     if (choice === "block" && party !== this.#partyOf(this.#engine.address)) this.#set(side.others[0], "blocked");
@@ -132,7 +140,7 @@ export class Contacts {
     });
   }
 
-  /** The bytes that are left of an agent's quota. */
+  /** Returns the number of bytes left in an agent's quota. */
   #remainingQuota(agent) {
     if (agent === this.#engine.address) return Infinity;
     const { knownBytes, strangerBytes } = this.#engine.world.limits;

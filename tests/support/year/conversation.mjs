@@ -1,9 +1,9 @@
 // @ts-nocheck
-// Stands in for a conversation of two or three members. Start at `MemberState.#sync`.
+// Simulates a conversation with two or three members. The core logic is in `MemberState.#sync`.
 //
-// A post can be read as soon as it is published (decision 0060). Posts are certified one at a time, and every member
-// must sign and store each. So a member that is away, or does not read, stops the conversation, and the others' posts
-// pile up.
+// A post is readable as soon as it is published (decision 0060). Posts are certified one at a time, and every member
+// must sign and store each one. A member that is offline or has stopped reading therefore stalls the conversation, and
+// the other members' posts queue up.
 
 import { readContent } from "../../../web-client/ts/rules/content/read.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
@@ -13,7 +13,7 @@ import { SECOND } from "./scheduler.mjs";
 /** The engine's `STALL_WAIT_MS`. */
 const STALL_MS = 30 * SECOND;
 
-/** A post that nobody has signed yet. */
+/** Creates a post that has no signatures yet. */
 export function unsignedPost(author, postId, content) {
   const json = JSON.stringify(content);
   const hash = `pit_${digestOf(postId + json)}`;
@@ -21,20 +21,26 @@ export function unsignedPost(author, postId, content) {
   return { postId, hash, author, at, content, json, signedBy: [], storedBy: [] };
 }
 
-/** What the deployment has of a conversation. */
+/** The state of a conversation as stored by the deployment. */
 export class Topic {
-  /** The announced posts, in the order in which the deployment has stored their notices. */
+  /** The announced posts, in the order in which the deployment stored their notices. */
   notices = [];
-  /** Whether a member had no room for a notice. It may then have shown a later post in that one's place. */
+  /**
+   * Whether any member dropped a post's notice because its author was blocked or over quota. That member may have
+   * displayed a later post in place of the dropped one.
+   */
   hasDroppedNotice = false;
-  /** The posts, in the order in which they are certified. Only a liar makes them differ from the notices. */
+  /** The posts in certification order. This differs from `notices` only if a member is dishonest. */
   published = [];
-  /** A post that its author does not propose yet. Those behind it wait. */
+  /** A post whose author is withholding its proposal, which blocks the posts after it. */
   unproposed;
   hasLiar = false;
-  /** The `MemberState` that has invited the others. */
+  /** The `MemberState` of the member that started the conversation and invited the others. */
   beginner;
-  /** Only the first two members can make the secret, and no post leaves without it. */
+  /**
+   * Whether the conversation's secret exists yet. Only the first two members can derive it, and no post can be
+   * published without it.
+   */
   hasSecret = false;
 
   constructor(engines) {
@@ -45,38 +51,44 @@ export class Topic {
   }
 }
 
-/** One member's part of a conversation. */
+/** One member's local state for a conversation. */
 class MemberState {
   /**
-   * `unknown`; `invited` when it has read the invitation; `stored` when it has signed or written a post; `forgotten`.
+   * Starts as `unknown`, then becomes `invited` once the member has read the invitation, and `stored` once it has
+   * signed or written a post. It is `forgotten` after the member forgets the conversation.
    */
   phase = "unknown";
-  /** Whether the owner has accepted it, or posted to it. */
+  /** Whether this member has accepted the conversation or posted to it. */
   isAccepted = false;
-  /** `read`, or why the engine does not read it: `blocked`, `waits` or `used-up`. */
+  /** `read` if the engine is reading the conversation, or else the reason why not: `blocked`, `waits` or `used-up`. */
   verdict = "read";
-  /** When the verdict last became `read`. It is `Infinity` during any other. */
+  /** The time at which the verdict last became `read`, or `Infinity` while the verdict is anything else. */
   readSince = 0;
-  /** When the member last learned anything about the conversation. */
+  /** The time at which this member's view of the conversation last changed. */
   changedAt = 0;
-  /** How many posts are in this member's history. */
+  /** The number of certified posts in this member's history. */
   certified = 0;
-  /** This member's posts that are not certified here. */
+  /** This member's own posts that it has not yet seen certified. */
   unfinished = new Set();
   byKey = new Map();
-  /** The uncertified posts that this member has met, in that order, each with its last reported progress. */
+  /**
+   * The uncertified posts that this member has seen, in order of arrival, each mapped to its last reported progress.
+   */
   open = new Map();
   #isForcedOverQuota = false;
   #usedUpBy = null;
-  /** The members that this one knows to have a used-up quota. */
+  /** The other members that are known to have stopped reading because a quota is exhausted. */
   #fullMembers = new Set();
   #unpublished = [];
-  /** How many of the notices this member has read. */
+  /** The number of entries in `topic.notices` that this member has read. */
   #readNoticeCount = 0;
-  /** The ids of the open and the certified posts. */
+  /** The ids of all posts that this member has seen, whether pending or certified. */
   #knownPostIds = new Set();
   #isSyncDue = false;
-  /** The post that this member has waited for `since` a time, and the `waits` that it has reported. */
+  /**
+   * The current wait for certification, if any: the post's `position`, the time at which the wait started (`since`),
+   * and the last reported `waitingFor`.
+   */
   #stall;
 
   constructor(engine, topic) {
@@ -91,7 +103,7 @@ class MemberState {
     return this.topic.published.slice(0, this.certified);
   }
 
-  /** Whether this member has signed the next post. That post is finished whatever the quotas say. */
+  /** Whether this member has signed the next post, in which case it completes that post regardless of quotas. */
   get isLocked() {
     return this.topic.published[this.certified]?.signedBy.includes(this.engine.address) === true;
   }
@@ -118,18 +130,18 @@ class MemberState {
     return post;
   }
 
-  /** This member's posts that the deployment lacks. */
+  /** This member's posts that have not been published to the deployment yet. */
   get unsent() {
     return [...this.#unpublished];
   }
 
-  /** Stops or resumes the reading at a chosen moment, as if the other member's quota were used up. */
+  /** Stops or resumes reading the conversation on demand, as if the other member's quota were exhausted. */
   forceOverQuota(isForced) {
     this.#isForcedOverQuota = isForced;
     this.review();
   }
 
-  /** Decides again whether the conversation is read, and reports a change. */
+  /** Re-evaluates whether the engine reads the conversation, and emits events if the verdict has changed. */
   review() {
     const { engine, address } = this;
     const { verdict, usedUpBy = null } = this.#isForcedOverQuota
@@ -154,8 +166,8 @@ class MemberState {
   }
 
   /**
-   * Reports the work in progress, as an engine does when it loads the conversation. It has not stored which members are
-   * full.
+   * Re-emits the events for all work in progress, as an engine does when it loads the conversation. An engine does not
+   * persist which members have stopped reading because of a quota, so `#fullMembers` is cleared.
    */
   reportAll() {
     const { engine, address } = this;
@@ -179,7 +191,8 @@ class MemberState {
   }
 
   /**
-   * Publishes, reads, and takes this member's next steps. Returns whether the other members have something new to read.
+   * Publishes pending posts, reads the topic and advances certification. Returns whether the other members have
+   * anything new to read.
    */
   #sync() {
     const { topic } = this;
@@ -211,7 +224,10 @@ class MemberState {
     return posts.length > 0;
   }
 
-  /** Signs, stores and certifies the next post, as far as the others allow. Returns whether it has done anything. */
+  /**
+   * Signs, stores and certifies the next post, as far as the other members' progress allows. Returns whether it made
+   * any progress.
+   */
   #advance() {
     const { engine, topic } = this;
     const post = topic.published[this.certified];
@@ -257,7 +273,7 @@ class MemberState {
     }
   }
 
-  /** Reports a post that has waited for `STALL_MS`, and the end of that wait. */
+  /** Emits a `stall` event when a post has been waiting for `STALL_MS`, and again when that wait changes or ends. */
   #reviewStall() {
     const { engine, address } = this;
     const { time } = engine.world;
@@ -275,7 +291,7 @@ class MemberState {
     engine.emit({ kind: "stall", address, waitingFor: waits });
   }
 
-  /** The answer of `Endpoint.waitingFor`. The stand-in keeps none of the backend's times. */
+  /** The result of `Endpoint.waitingFor`. `since` is undefined because the simulation has no backend timestamps. */
   get awaited() {
     if (this.verdict !== "read" || this.open.size === 0) return undefined;
     const next = this.topic.published[this.certified];
@@ -304,7 +320,7 @@ class MemberState {
     if (before?.stage === stage && countOf(before) === countOf(progress)) return;
     if (before === undefined && post.author !== this.engine.address)
       this.engine.tellViews(this, "arrival", { hash: post.hash, at: 0 });
-    // A proposal takes the place of another text that was announced under its id.
+    // A proposed post replaces any different post that was announced with the same id.
     if (before === undefined && this.#knownPostIds.has(post.postId))
       this.open = new Map(this.open.entries().map(([one, last]) => [one.postId === post.postId ? post : one, last]));
     this.#knownPostIds.add(post.postId);
@@ -321,7 +337,7 @@ class MemberState {
     this.engine.emit({ kind: "post", address, postId, hash, author, content: json, ...progress, ...needed });
   }
 
-  /** A page of the history, in the lines that `history.ts` parses. An export has the same lines. */
+  /** Returns a page of the history in the line format that `history.ts` parses. Exports use the same format. */
   page({ start, end = [this.certified, 0], limit }) {
     const { published, sides } = this.topic;
     const members = sides.map(({ engine }) => engine.identity);

@@ -1,7 +1,11 @@
 // @ts-nocheck
-// A `Database` in memory, with the one table and the two kinds of lookup that `key_value_row_store.ts` uses.
+// An in-memory `Database` that supports the single table and the two kinds of lookup that `key_value_row_store.ts`
+// uses.
 
-/** No part of a key has a zero, so the joined keys sort like the keys. */
+/**
+ * Joins a key's parts into one string. No part contains a NUL character, so the strings sort in the same order as the
+ * keys.
+ */
 const textOf = (key) => key.join("\0");
 
 export class MemoryDatabase {
@@ -12,18 +16,18 @@ export class MemoryDatabase {
     for (const [, key, value] of decide(lookups.map((lookup) => this.#find(lookup))) ?? []) this.#write(key, value);
   }
 
-  /** Returns a value of `Endpoint.values` at once, so that a checker can look without a trace. */
+  /** Reads an entry of `Endpoint.values` synchronously, so that a checker can inspect it without side effects. */
   peek(key) {
     const row = this.#rows.get(textOf(["note", key]));
     return row && JSON.parse(Buffer.from(row[1]));
   }
 
-  /** The keys of `Endpoint.values`. */
+  /** Returns the keys stored in `Endpoint.values`. */
   keys() {
     return this.#sorted.flatMap((text) => text.split("\0")[1] ?? []);
   }
 
-  /** The keys of `Endpoint.values`, each with its bytes. */
+  /** Returns the entries of `Endpoint.values` as `[key, bytes]` pairs. */
   entries() {
     return this.keys().map((key) => [key, this.#rows.get(textOf(["note", key]))[1]]);
   }

@@ -1,19 +1,22 @@
 // @ts-nocheck
-// One browser of a user. While it is open, its page shows the conversations that she looks at.
+// Simulates one of a user's browsers. While the browser is open, its page shows the conversations that the user is
+// viewing.
 
 import { Engine } from "./engine.mjs";
 import { createIdentity } from "./identity.mjs";
 import { Page } from "./page.mjs";
 import { Process } from "./process.mjs";
 
-/** On her devices, a stranger's conversation waits until she accepts it. */
+/** The one user whose devices leave a conversation from a stranger pending until it is explicitly accepted. */
 const CAUTIOUS_USER = "user:ben";
 
 export class Device {
-  /** A browser whose storage is cleared never returns, and the Registry does not learn of that. */
+  /**
+   * Whether the browser's storage has been cleared. A cleared device never reopens, and the Registry is not notified.
+   */
   isCleared = false;
   acceptedAt = 0;
-  /** The conversations of its open or its last tab. */
+  /** The `Page` of the device's open tab, or of its most recent tab if the device is closed. */
   page;
   #world;
   #process;
@@ -23,7 +26,7 @@ export class Device {
     this.registeredAt = world.time.now;
     this.engine = new Engine(world, createIdentity(label, user), { admitsAll: user !== CAUTIOUS_USER });
     this.address = this.engine.address;
-    /** Whether it has ever been retired or suspended. */
+    /** Whether the device has ever been retired or suspended. */
     this.wasBarred = world.registry.isBarred(this.address);
   }
 
@@ -41,12 +44,12 @@ export class Device {
     this.#process = new Process(this.engine);
     const before = this.page;
     this.page = new Page(this.#world, this.#process, this.engine, this.label);
-    // The browser restores what she has looked at last.
+    // Restore the conversation list and the last opened conversation, as a browser restores a tab.
     if (before?.list) void this.page.showList();
     for (const last of [...(before?.visits.keys() ?? [])].slice(-1)) this.page.open(last);
   }
 
-  /** A tab gets no time to finish its work. */
+  /** Closes the tab by crashing its process, because a closing tab gets no time to finish its work. */
   close() {
     if (!this.isOpen) return;
     this.#world.trace?.(`${this.label} closes`);

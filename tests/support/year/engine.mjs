@@ -1,6 +1,7 @@
 // @ts-nocheck
-// Stands in for one agent's store and engine. It outlives the agent's processes, and works while one of them runs.
-// `OPERATIONS` has the calls of `owner/local_endpoint.ts` that the features make.
+// Simulates one agent's store and engine. An `Engine` outlives the agent's processes, and is active while at least one
+// of them is running.
+// `OPERATIONS` implements the calls of `owner/local_endpoint.ts` that the client's features use.
 
 import { LiveStateCache } from "../../../web-client/ts/owner/live_state_cache.ts";
 import { INBOX_PAGE_MAX } from "../../../web-client/ts/owner/raw_events.ts";
@@ -11,40 +12,46 @@ import { Topic } from "./conversation.mjs";
 import { MemoryDatabase } from "./database.mjs";
 import { SECOND } from "./scheduler.mjs";
 
-/** How long a first post waits for the deployment: the engine's `CONNECT_WAIT_MS`. */
+/**
+ * How long a conversation's first post waits for a connection to the deployment. Mirrors the real engine's
+ * `CONNECT_WAIT_MS`.
+ */
 export const FIRST_POST_MS = 45 * SECOND;
 
 const noResponseError = () => new ConclaveError("network-unavailable", "no answer", { retryable: true });
 
 export class Engine {
   database = new MemoryDatabase();
-  /** By the address that it reports. */
+  /** This agent's state in each conversation, keyed by the conversation's canonical address. */
   sides = new Map();
-  /** The agents whose conversations are deleted. */
+  /** The agents whose conversations with this agent have been deleted. */
   forgotten = new Set();
   processes = new Set();
   live = new LiveStateCache();
-  /** The unacknowledged deliveries by their ids, oldest first. */
+  /** The unacknowledged deliveries, keyed by id, oldest first. */
   inbox = new Map();
-  /** When the engine has connected. It is `Infinity` while it is not online. */
+  /** The time at which the engine connected, or `Infinity` while it is not online. */
   onlineSince = Infinity;
-  /** When a sign-out last warned that the unsent posts would be lost. */
+  /** The last time that a sign-out warned that unsent posts would be lost. */
   warnedAt = -Infinity;
-  /** How many calls it has got. */
+  /** The number of calls that the engine has received. */
   calls = 0;
-  /** Whether a process has asked for view events since the engine started. */
+  /** Whether any process has subscribed to view events since the engine started. */
   hasViews = false;
   #hasNetwork = true;
   #isReportDue = false;
   #sequence = 0;
   #waitingForDelivery = [];
-  /** The agents whose cards it has stored. */
+  /** The agents whose cards the engine has stored. */
   #pinned;
-  /** By address: the promise for which sends wait, because they need a card or the deployment. */
+  /**
+   * The promise that queued sends are waiting on, keyed by address. Sends are queued while they need an agent card or a
+   * connection to the deployment.
+   */
   #queuedSends = new Map();
   #waitingForConnection = [];
 
-  /** Without `admitsAll`, a stranger's conversation waits for the owner. */
+  /** If `admitsAll` is false, a stranger's conversation stays pending until the agent's owner accepts it. */
   constructor(world, identity, { admitsAll = true } = {}) {
     Object.assign(this, { world, identity, admitsAll, address: identity.address });
     this.contacts = new Contacts(this);
@@ -86,7 +93,7 @@ export class Engine {
     return this.#hasNetwork && !this.world.registry.isBarred(this.address);
   }
 
-  /** Brings the connection in line with the network and the Registry. */
+  /** Updates the connection state to reflect the network's availability and the agent's status in the Registry. */
   reconnect() {
     if (this.processes.size === 0 || (this.isOnline && this.reachesDeployment)) return;
     this.onlineSince = this.reachesDeployment ? this.world.time.now : Infinity;
@@ -97,7 +104,7 @@ export class Engine {
     for (const resume of this.#waitingForConnection.splice(0)) resume();
   }
 
-  /** Like `device_activity_reporter.ts`, but without its throttle. */
+  /** Reports device activity to the Registry, like `device_activity_reporter.ts` but without throttling. */
   reportOpened() {
     this.#isReportDue = !this.reachesDeployment;
     if (!this.#isReportDue) this.world.registry.reportOpened(this.address);
@@ -113,32 +120,37 @@ export class Engine {
     for (const process of this.processes) process.notify(events);
   }
 
-  /** Sends a `ViewEvent` of `owner/raw_events.ts`. */
+  /** Sends a `ViewEvent` (see `owner/raw_events.ts`) to every process, if view events are enabled. */
   tellViews({ address }, stored, fields) {
     if (!this.hasViews) return;
     for (const process of this.processes) process.notify([{ kind: "view", address, stored, ...fields }]);
   }
 
-  /** The other members at an address. Like the real engine, it adds itself to a group. */
+  /**
+   * Returns the members of `address` other than this agent. As in the real engine, this agent is implicitly a member of
+   * every group that it addresses.
+   */
   #otherMembers(address) {
     const names = address.slice(address.indexOf(":") + 1).split(",");
     return names.map((name) => `agent:${name}`).filter((agent) => agent !== this.address);
   }
 
-  /** The address as it reports it. */
+  /** Returns the canonical form of `address`, which is the form that the engine reports. */
   canonical(address) {
     const others = this.#otherMembers(address);
     if (others.length === 1) return others[0];
     return `group:${[this.address, ...others].map((agent) => agent.slice("agent:".length)).sort()}`;
   }
 
-  /** Its side of a conversation that it has stored, or `undefined`. */
+  /** Returns this agent's state in the conversation at `address`, or `undefined` if the conversation is not stored. */
   storedAt(address) {
     const side = this.sides.get(this.canonical(address));
     return side?.phase === "stored" ? side : undefined;
   }
 
-  /** Its side of a conversation, which need not have begun. */
+  /**
+   * Returns this agent's state in the conversation at `address`, creating it if the conversation has not started yet.
+   */
   sideAt(address) {
     if (!this.sides.has(this.canonical(address))) {
       const engines = [this, ...this.#otherMembers(address).map((agent) => this.world.engines.get(agent))];
@@ -151,7 +163,7 @@ export class Engine {
     return this.sides.get(this.canonical(address));
   }
 
-  /** Stores an agent's card. Resolves with its identity, or with `undefined` if there is no such agent. */
+  /** Stores an agent's card. Resolves with the agent's identity, or with `undefined` if the agent is not registered. */
   async pin(agent) {
     const find = () => this.world.registry.identityOf(agent);
     const identity = this.#pinned.has(agent) ? find() : await this.askRegistry(find);
@@ -159,7 +171,10 @@ export class Engine {
     return identity;
   }
 
-  /** Finds the members' cards, as a send or a choice does. A conversation or an invitation has them. */
+  /**
+   * Looks up the members' agent cards, as sending, accepting and blocking do. An existing conversation or invitation
+   * already contains the cards.
+   */
   async lookUp(address) {
     const others = this.#otherMembers(address);
     const side = this.sides.get(this.canonical(address));
@@ -172,7 +187,8 @@ export class Engine {
   }
 
   /**
-   * Runs `store` when the conversation can take a post, in the order of the calls. A first post needs the deployment.
+   * Calls `store` once the conversation is ready to accept a post, preserving call order. The first post in a
+   * conversation needs a connection to the deployment.
    */
   whenReady(to, store) {
     const address = this.canonical(to);
@@ -187,7 +203,7 @@ export class Engine {
       queued.set(address, ready);
       void Promise.allSettled([ready]).then(() => queued.delete(address));
     }
-    // An engine that has stopped since then stores nothing.
+    // If the engine has stopped in the meantime, the post is not stored and the promise never settles.
     return queued.get(address).then((side) => (queued === this.#queuedSends ? store(side) : new Promise(() => {})));
   }
 
@@ -220,7 +236,7 @@ export class Engine {
     for (const resume of this.#waitingForDelivery.splice(0)) resume();
   }
 
-  /** `RawDelivery` of `owner/raw_events.ts`. */
+  /** Converts an inbox entry to a `RawDelivery` (see `owner/raw_events.ts`). */
   #toRawDelivery({ id, post: { postId, hash, author, content }, side }) {
     const place = side.isDirect ? { kind: "direct" } : { kind: "group", members: side.topic.members };
     const message = JSON.stringify({ ...place, address: side.address, sender: author, postId, content });
@@ -240,13 +256,16 @@ export class Engine {
     return Array.from(later.take(INBOX_PAGE_MAX), (delivery) => this.#toRawDelivery(delivery));
   }
 
-  /** Deletes values as another process would. */
+  /** Deletes every value whose key starts with `prefix`, as if another process had done it. */
   async deleteValues(prefix) {
     for (const key of this.database.keys())
       if (key.startsWith(prefix)) await OPERATIONS.writeValue(this, key, null, { condition: { kind: "always" } });
   }
 
-  /** A call without the agent's proof also works for a retired device. */
+  /**
+   * Simulates a request to the Registry. With `hasProof: false`, the request carries no agent proof, so it also
+   * succeeds for a retired device.
+   */
   askRegistry(answer, { hasProof = true } = {}) {
     const { registry } = this.world;
     const reaches = () =>
@@ -254,7 +273,10 @@ export class Engine {
     return this.roundTrip(answer, () => reaches() && !registry.isDown);
   }
 
-  /** Resolves with what `answer` returns at the deployment, one round trip later. */
+  /**
+   * Simulates a network round trip: runs `answer` at the deployment, and resolves with its result when the response
+   * arrives.
+   */
   async roundTrip(answer, isServed = () => this.reachesDeployment) {
     const { time } = this.world;
     await time.sleep(time.tripMs());
@@ -342,11 +364,12 @@ export const OPERATIONS = {
   },
   principal: async (engine, agent) => (await engine.pin(agent))?.principalId,
   isRegistered: async (engine, agent) => (await engine.pin(agent)) !== undefined,
-  // Its conversations are always loaded.
+  // The simulated engine keeps all conversations loaded.
   load: () => undefined,
   noteActivity: (engine) => engine.reportOpened(),
   clockOffset: () => 0,
-  // A sign-out has waited for its own tab's sends by then. The year does not simulate the wait for other tabs.
+  // These are no-ops because a sign-out has already waited for its own tab's sends by this point, and waiting for other
+  // tabs is not simulated.
   announceSends: () => undefined,
   holdSends: () => undefined,
   drain: () => undefined,

@@ -1,8 +1,9 @@
 // @ts-nocheck
-// What can happen in a year. To add an event, add an entry to `EVENTS`.
+// The events that can occur in a simulated year. To add an event, add an entry to `EVENTS`.
 //
-// An event names its device or process by a number, which `pick` applies to the candidates. With no candidate, it does
-// nothing. So every list of events is valid, also after fast-check has removed some.
+// An event selects its device or process by a number, which `pick` maps onto the current candidates. If there are no
+// candidates, the event does nothing. Every list of events is therefore valid, even after fast-check has removed some
+// while shrinking.
 
 import * as fc from "fast-check";
 import { SOON_MS } from "./checkers.mjs";
@@ -18,13 +19,18 @@ export const which = upTo(999);
 export const user = fc.constantFrom(ANN, BEN, CEM);
 const faultMs = fc.constantFrom(5 * SECOND, 2 * MINUTE, HOUR);
 
-/** The time after an event. Some events overlap, and most are followed by a check. */
+/**
+ * The pause after an event. Short pauses make events overlap, but most are long enough for the checkers to verify the
+ * event's effects.
+ */
 const pauseMs = weighted([4, upTo(300)], [9, fc.constant(SOON_MS + SECOND)], [2, upTo(DAY)], [1, upTo(45 * DAY)]);
 
 export const pick = (list, number) => list[number % list.length];
 export const openDevices = ({ devices }) => devices.filter(({ isOpen, isRetired }) => isOpen && !isRetired);
 
-/** Returns an open device of a user. If she has none, she returns to her last one, or takes a new one. */
+/**
+ * Returns one of the user's open devices. If none is open, reopens the user's newest usable device, or adds a new one.
+ */
 export function pickOpenDevice(world, user, which) {
   const open = openDevices(world).filter((device) => device.user === user);
   const usable = world.devicesOf(user).findLast(({ isCleared, isRetired }) => !isCleared && !isRetired);
@@ -33,7 +39,7 @@ export function pickOpenDevice(world, user, which) {
   return device;
 }
 
-/** The device writes without waiting in between. */
+/** Sends `count` posts from a device to the shop, without waiting between them. */
 export function writeToShop({ shop }, { page }, count = 1) {
   for (let index = 0; index < count; index++) void page.write(shop.address);
 }
@@ -48,7 +54,7 @@ export function restart({ shop }, { downMs, isCrash }) {
   for (const process of shop.running) void (isCrash ? process.crash() : process.close());
 }
 
-/** A process crashes in the middle of whatever comes next. */
+/** Makes one of the shop's processes crash after `writes` more writes, in the middle of whatever it is doing then. */
 function crashSoon({ shop }, { which, writes }) {
   shop.downMs = SECOND;
   if (shop.running.length > 0) pick(shop.running, which).writesLeft = writes;
@@ -68,7 +74,7 @@ function cutOffShop(world, ms) {
   world.time.after(ms, () => world.shop.engine.setNetwork(true));
 }
 
-/** After this fault, exponential backoff may wait as long as the fault has lasted. */
+/** Takes the Registry down for `ms`. Because of exponential backoff, recovery can take as long again as the outage. */
 function stopRegistry(world, ms) {
   if (world.registry.isDown) return;
   world.noteFault("registry", { ms, recoveryMs: ms + SOON_MS });
@@ -83,7 +89,7 @@ function exceedQuota(world, device, ms) {
   world.time.after(ms, () => side.forceOverQuota(false));
 }
 
-/** The handler throws at this user's messages. That must delay no other user. */
+/** Makes the shop's handler throw on this user's messages for `ms`. Other users must not be delayed as a result. */
 function failHandler(world, user, ms) {
   if (world.recoveredAt(["handler"], [user]) > world.time.now) return;
   world.noteFault("handler", { user, ms, recoveryMs: ms });
@@ -91,7 +97,7 @@ function failHandler(world, user, ms) {
   world.time.after(ms, () => world.shop.failsFor.delete(user));
 }
 
-/** What may come between a device's message and its reply. */
+/** The faults that can occur between a device's message and the shop's reply. */
 const OBSTACLES = {
   restart: (world) => restart(world, { downMs: 10 * SECOND, isCrash: true }),
   quota: (world, device) => exceedQuota(world, device, MINUTE),
@@ -102,7 +108,10 @@ const OBSTACLES = {
 
 export const disturbance = { user, which, obstacle: fc.constantFrom(...Object.keys(OBSTACLES)), afterMs: upTo(600) };
 
-/** A user writes, and an obstacle appears at some step of the replies. Resolves with her device. */
+/**
+ * Sends messages from a user to the shop, and injects a fault `afterMs` later, while the shop is replying. Resolves
+ * with the user's device.
+ */
 export async function disturbReplies(world, { user, which, obstacle, afterMs }) {
   const device = pickOpenDevice(world, user, which);
   writeToShop(world, device, 3);
@@ -113,8 +122,8 @@ export async function disturbReplies(world, { user, which, obstacle, afterMs }) 
 }
 
 /**
- * The reply to a user finds no room, because she has left and the shop has filled their conversation. Resolves with her
- * device.
+ * Makes the shop postpone its reply to a user: the user goes offline, and the shop fills their conversation up to the
+ * limit on unfinished posts. Resolves with the user's device.
  */
 export async function holdReply(world, { user, which }) {
   const device = pickOpenDevice(world, user, which);
@@ -122,13 +131,14 @@ export async function holdReply(world, { user, which }) {
   writeToShop(world, device);
   await world.pass(3 * SECOND);
   device.close();
-  // A view hides the posts of an unaccepted device, and the checkers of views expect every post.
+  // Skip devices that the shop has not accepted, because a view hides their posts but the view checkers expect to see
+  // every post.
   if (world.shop.accepts(device)) shopWrites(world, { to: device.address, which, count: world.limits.unfinishedPosts });
   await world.pass(SOON_MS);
   return device;
 }
 
-/** Each has its weight, the arbitraries of its arguments, and what it does. */
+/** The events by name. Each entry is `[weight, argument arbitraries, action]`. */
 export const EVENTS = {
   userWrites: [
     10,
@@ -138,12 +148,15 @@ export const EVENTS = {
 
   shopWrites: [5, { to: user, which, count: fc.constantFrom(1, 1, 8) }, shopWrites],
 
-  /** Everybody writes at once. */
+  /** Every open device writes to the shop at the same time. */
   rush: [2, {}, (world) => openDevices(world).forEach((device) => writeToShop(world, device, 2))],
 
   disturbReplies: [5, disturbance, disturbReplies],
 
-  /** The shop crashes at one of the writes that two messages cause, such as between a reply and its acknowledgment. */
+  /**
+   * The shop crashes at one of the writes caused by two incoming messages, for example between sending a reply and
+   * acknowledging the message.
+   */
   crashInReply: [
     3,
     { user, which, writes: fc.integer({ min: 1, max: 6 }) },
@@ -153,7 +166,7 @@ export const EVENTS = {
     },
   ],
 
-  /** A thief writes, and is stopped before the shop has answered. */
+  /** A stolen device writes to the shop, and is retired before the shop has replied. */
   writeAndBeRetired: [2, disturbance, async (world, args) => world.retire((await disturbReplies(world, args)).address)],
 
   returnToHeldReply: [
@@ -185,8 +198,8 @@ export const EVENTS = {
   clearBrowser: [1, { which }, ({ devices }, { which }) => pick(devices, which)?.clear()],
 
   /**
-   * They push the user's own tab out of the five active devices. Then the shop writes to her, and she writes from that
-   * tab.
+   * The user opens five private windows, which push the regular tab off the list of the user's five active devices. The
+   * shop then writes to the user, and the user writes from the regular tab.
    */
   privateWindows: [
     1,
@@ -240,7 +253,7 @@ export const EVENTS = {
 
   registryFails: [1, { ms: faultMs }, (world, { ms }) => stopRegistry(world, ms)],
 
-  /** The shop's values are full when somebody writes. */
+  /** A user writes while the shop's storage quota for values is exhausted. */
   fillValues: [
     1,
     { user, which, ms: fc.constantFrom(2 * MINUTE, 10 * MINUTE) },
@@ -254,14 +267,17 @@ export const EVENTS = {
     },
   ],
 
-  /** One user writes more than a conversation takes, and leaves before the replies. */
+  /**
+   * A user sends enough posts to exceed the conversation's limit on unfinished posts, and leaves before the replies
+   * arrive.
+   */
   flood: [
     1,
     { stopsRegistry: fc.boolean() },
     async (world, { stopsRegistry }) => {
       const device = world.addDevice(MAL);
       await world.pass(SECOND);
-      // Her messages may then pile up, because the shop cannot check who sends them.
+      // With the Registry down, the shop cannot check the sender, so the messages can pile up.
       if (stopsRegistry) stopRegistry(world, 15 * SECOND);
       writeToShop(world, device, world.limits.unfinishedPosts + 2);
       const { unfinished } = device.engine.sideAt(world.shop.address);
@@ -271,13 +287,19 @@ export const EVENTS = {
   ],
 };
 
-/** An event and the time after it, as a command of fast-check. The `World` is both its model and its system. */
+/**
+ * A fast-check command that runs one event and the pause after it. The `World` serves as both the model and the real
+ * system.
+ */
 class Command {
   constructor(name, happen, args, pauseMs) {
     Object.assign(this, { name, happen, args, pauseMs });
   }
 
-  /** An erased user stays away for a while, and the app does not name her. */
+  /**
+   * Skips events that involve a recently erased user, because that user stays away for a while and the app sends them
+   * nothing.
+   */
   check({ operator }) {
     return !operator.erasures.some(({ user }) => JSON.stringify(this.args).includes(user));
   }
@@ -295,7 +317,7 @@ class Command {
   }
 }
 
-/** Returns the arbitrary that draws one of these events. */
+/** Returns a fast-check arbitrary that generates a `Command` for one of `events`, chosen by weight. */
 export const commandArbitrary = (events) =>
   weighted(
     ...Object.entries(events).map(([name, [weight, args, happen]]) => [

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// Cards that pass the real checks, with signatures that cost nothing. Nobody forges one in the simulated year.
+// Creates agent cards that pass the real validation but carry dummy signatures, which are free to compute. The
+// simulated year does not include forged cards.
 
 import { hash } from "node:crypto";
 
@@ -8,7 +9,7 @@ const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 export const digestOf = (text) => hash("sha256", text, "base64url");
 const encodeJson = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
 
-/** Its members are in the order that a thumbprint needs (RFC 7638). */
+/** The Registry's public key as a JWK. Its members are in the order required for computing a thumbprint (RFC 7638). */
 const REGISTRY_KEY = { crv: "Ed25519", kty: "OKP", x: digestOf("registry") };
 
 const CARD_HEADER = encodeJson({
@@ -22,7 +23,7 @@ function deviceName(id) {
   return `u-${`${bits}00`.replace(/.{5}/g, (five) => BASE32[Number.parseInt(five, 2)])}`;
 }
 
-/** Returns a device of `user`, or without one the program with the name `label`. */
+/** Creates the identity of a device of `user`, or of an agent named `label` if `user` is omitted. */
 export function createIdentity(label, user) {
   const id = hash("sha256", label, "buffer").subarray(0, 16);
   const principal = hash("sha256", `conclave/v1/user\0${user?.slice("user:".length)}`, "buffer");
@@ -44,8 +45,8 @@ export function createIdentity(label, user) {
 }
 
 /**
- * Makes this thread's Web Crypto deterministic. The real digest ends on another thread, at a time that no seed
- * controls.
+ * Makes this thread's Web Crypto deterministic. `digest` is replaced too, because the real one completes on another
+ * thread, with timing that the seed does not control.
  */
 export function seedCrypto(draw) {
   crypto.subtle.digest = async (_, bytes) => Uint8Array.from(hash("sha256", bytes, "buffer")).buffer;

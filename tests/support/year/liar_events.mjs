@@ -1,6 +1,6 @@
 // @ts-nocheck
-// A member who announces posts, waits for the replies, and then has other posts certified. The entries have the form of
-// those in `events.mjs`.
+// Events involving a dishonest member (the liar), who announces posts, waits for replies, and then has different posts
+// certified. The entries have the same structure as those in `events.mjs`.
 
 import * as fc from "fast-check";
 import { withContext } from "../../../web-client/ts/rules/content/post_context.ts";
@@ -15,28 +15,31 @@ import { USERS } from "./world.mjs";
 const [ANN, BEN, CEM] = USERS;
 
 /**
- * Each gets the waiting posts from one of his on, and returns those to certify. The second is his too: the real engine
- * stops waiting for a post only when a later one of its author is certified. `forge` makes a post, with the given
- * fields or new ones.
+ * The ways in which the liar can cheat. Each function takes the pending posts, starting at one of the liar's, and
+ * returns the posts to certify instead. The second post is also the liar's, because the real engine stops waiting for a
+ * post only when a later post by the same author is certified. `forge` creates a post, generating any fields that are
+ * not given.
  */
 const LIES = {
   replaces: ([{ postId }, ...rest], forge) => [forge({ postId }), ...rest],
   reorders: ([first, second, ...rest]) => [second, first, ...rest],
   inserts: (posts, forge) => [forge(), ...posts],
   withholds: ([, ...rest]) => rest,
-  /** No engine certifies two posts under one id, so only the content is the same. */
+  /** Duplicates a post's content under a new id, because no engine certifies two posts with the same id. */
   repeats: ([first, second, ...rest], forge) => [first, second, forge({ content: first.content }), ...rest],
-  /** The replies overtake his posts, as they can among four members. */
+  /** Lets the replies overtake the liar's posts, as can happen in a group of four. */
   delays: (posts) =>
     posts.toSorted((one, other) => (one.author === posts[0].author) - (other.author === posts[0].author)),
 };
 
-/** A program without a page. After his lie he stays online and signs, so the others can talk on. */
+/**
+ * A dishonest agent that has no page. After lying, it stays online and keeps signing, so the other members can continue
+ * the conversation.
+ */
 class Liar {
   #world;
   #side;
 
-  /** Begins a conversation with these devices. */
   constructor(world, devices) {
     this.#world = world;
     const engine = new Engine(world, createIdentity(`liar-${world.time.tick()}`));
@@ -54,7 +57,10 @@ class Liar {
     return this.#side.certified > 0;
   }
 
-  /** Returns the posts. He proposes none of them yet. With `isLong`, the first exceeds a stranger's quota. */
+  /**
+   * Announces `count` posts without proposing them yet, and returns them. With `isLong`, the first post exceeds a
+   * stranger's quota.
+   */
   announce(count, { isLong } = {}) {
     const { topic } = this.#side;
     const posts = Array.from({ length: count }, (_, index) => this.#forge({ isLong: isLong && index === 0 }));
@@ -66,7 +72,7 @@ class Liar {
     return posts;
   }
 
-  /** Changes the waiting posts from this one on, and goes on. */
+  /** Applies `change` to the pending posts from `post` onwards, and then resumes certification. */
   lie(change, post) {
     const { topic } = this.#side;
     const waiting = topic.published.splice(topic.published.indexOf(post));
@@ -95,7 +101,7 @@ class Liar {
   }
 }
 
-/** Lets each device act, with time to see what the one before has done. */
+/** Runs `act` on each open device's page in turn, pausing so that each device sees the previous one's action. */
 async function actInTurn(world, devices, act) {
   for (const device of devices) {
     await world.pass(2 * SECOND);
@@ -110,13 +116,16 @@ function reload(device) {
 }
 
 export const LIAR_EVENTS = {
-  /** The first victim may be away while he lies. Each replies again afterwards, and then reloads her page. */
+  /**
+   * The liar changes its announced posts after the victims have replied. The first victim may be offline at the time.
+   * Each victim then replies again and reloads the page.
+   */
   lie: [
     2,
     {
       users: fc.constantFrom([ANN], [BEN], [ANN, BEN], [BEN, CEM]),
       which,
-      // The larger count is more than a page.
+      // The larger count exceeds one page of rows.
       count: fc.constantFrom(2, 5),
       lie: fc.constantFrom(...Object.keys(LIES)),
       post: which,
@@ -139,8 +148,9 @@ export const LIAR_EVENTS = {
   ],
 
   /**
-   * He is honest, but it may not look so. She first writes before her rows have loaded, perhaps more than a page. The
-   * third member has not accepted him, and so has no room for the notice of a long post.
+   * The liar behaves honestly, in circumstances that could look like cheating. `writer` starts posting before its rows
+   * have loaded, and may send more than a page of posts. `reader` has not accepted the liar, so the notice of a long
+   * post exceeds its quota for strangers.
    */
   keepWord: [
     1,

@@ -1,14 +1,14 @@
 // @ts-nocheck
-// The simulated year of an app (decision 0005). The real features run on stand-ins for the engine and the Registry, in
-// virtual time. Start at `events.mjs` and `checkers.mjs`. Conversations have `talk_events.mjs` and `talk_checkers.mjs`.
-// A year whose shop is an `AgentObject` also has `object_events.mjs` and `object_checkers.mjs`. A member who lies has
-// `liar_events.mjs` and `liar_checkers.mjs`.
+// Simulates a year in the life of an app (decision 0005). The client's real features run in virtual time, against fakes
+// of the engine and the Registry. Start reading at `events.mjs` and `checkers.mjs`. Conversations are covered by
+// `talk_events.mjs` and `talk_checkers.mjs`, and dishonest members by `liar_events.mjs` and `liar_checkers.mjs`. A year
+// in which the shop is an `AgentObject` also uses `object_events.mjs` and `object_checkers.mjs`.
 //
-//   node tests/support/year/main.mjs 1 200              # these seeds, until one fails
-//   node tests/support/year/main.mjs 42 --explain       # everything that happened, after shrinking if the year fails
-//   node tests/support/year/main.mjs 1 200 --mistake X  # with a mistake of `mistakes.mjs`
+//   node tests/support/year/main.mjs 1 200              # run these seeds, stopping at the first failure
+//   node tests/support/year/main.mjs 42 --explain       # print a full trace, after shrinking if the year fails
+//   node tests/support/year/main.mjs 1 200 --mistake X  # inject a bug from `mistakes.mjs`
 //
-// It is a program of its own, because it replaces Web Crypto and may change the modules that it loads.
+// The simulation runs as a separate process because it replaces Web Crypto and may patch the modules that it loads.
 
 import { parseArgs } from "node:util";
 import "../sources.mjs";
@@ -18,12 +18,12 @@ const options = { explain: { type: "boolean" }, mistake: { type: "string" } };
 const { values, positionals } = parseArgs({ options, allowPositionals: true });
 const [first = 1, last = first] = positionals.map(Number);
 
-// The stacks of aborted signals would take a twentieth of the time.
+// Capturing stack traces for aborted signals would take about 5% of the run time.
 if (!values.explain) Error.stackTraceLimit = 0;
 if (values.mistake !== undefined) plantMistake(values.mistake);
 const { simulateSeed } = await import("./simulate.mjs");
 
-/** The one checker that looks. */
+/** The only checker to run when a mistake is injected. */
 const only = MISTAKES[values.mistake]?.foundBy;
 const totals = { replies: 0, limits: {} };
 for (let seed = first; seed <= last && !process.exitCode; seed++) {

@@ -1,6 +1,6 @@
 // @ts-nocheck
-// Planted mistakes, which show that the year's checkers can fail. Each changes the source of one module while Node
-// loads it.
+// Deliberate bugs that demonstrate that the simulated year's checkers can fail. Each one patches the source of one
+// module as Node loads it.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -9,302 +9,306 @@ import { registerHooks } from "node:module";
 const ROOT = new URL("../../../", import.meta.url);
 
 /**
- * `foundBy` is the checker that must fail, and the others do not look. The search begins at `seed`, which has found the
- * mistake before. The text `right` must occur once in `file`, so update it when that line changes.
+ * The injectable bugs by name. `foundBy` is the checker that must fail; the other checkers are disabled. The search
+ * starts at `seed`, which has caught the bug before. The text `right` must occur exactly once in `file`, so update it
+ * when that line changes.
  */
 export const MISTAKES = {
-  "full-values-refuse-a-lookup": {
+  "device-lookup-fails-when-the-value-store-is-full": {
     file: "web-client/ts/endpoint/endpoint.ts",
     right: "createValues(client, true)",
     wrong: "createValues(client)",
-    foundBy: "a message is answered",
+    foundBy: "every message is eventually answered",
     seed: 1,
   },
-  "a-reply-to-a-full-device-fails": {
+  "reply-to-a-full-conversation-fails-instead-of-being-held": {
     file: "web-client/ts/agents/server.ts",
     right: "!isConversationFull(thrown)",
     wrong: "true",
-    foundBy: "reports do not grow with an absence",
+    foundBy: "warnings are not repeated or logged without a cause",
     seed: 1,
   },
-  "a-held-reply-misses-the-return": {
+  "held-reply-is-not-retried-when-the-conversation-has-space": {
     file: "web-client/ts/agents/server.ts",
     right: " && !hasRoom",
     wrong: "",
-    foundBy: "a message is answered",
+    foundBy: "every message is eventually answered",
     seed: 1,
   },
-  "accepting-a-device-releases-nothing": {
+  "accepting-a-device-does-not-release-held-messages": {
     file: "web-client/ts/agents/server.ts",
     right: "!isAccepted && ",
     wrong: "",
-    foundBy: "a message is answered",
+    foundBy: "every message is eventually answered",
     seed: 5,
   },
-  "each-retry-reports-the-absence": {
+  "held-message-is-reported-on-every-retry": {
     file: "web-client/ts/agents/server.ts",
     right: "work.wasHeld = true;",
     wrong: "",
-    foundBy: "reports do not grow with an absence",
+    foundBy: "warnings are not repeated or logged without a cause",
     seed: 1,
   },
-  "the-judge-uses-a-stored-list": {
+  "author-check-uses-a-stale-device-list": {
     file: "web-client/ts/users/author_checker.ts",
     right: "maxAgeMs = LIST_AGE_MS_MAX",
     wrong: "maxAgeMs = Infinity",
-    foundBy: "the handler gets nothing from a retired or unaccepted device",
+    foundBy: "the handler never receives a message from a retired or unaccepted device",
     seed: 7,
   },
-  "a-former-store-stays": {
+  "previous-agent-store-is-not-deleted-on-time": {
     file: "web-client/ts/cloudflare/storage_cleanup.ts",
     right: "this.#agentHistory.deletionDueAt, ",
     wrong: "",
-    foundBy: "a former store stays for 30 days, or until an erasure",
+    foundBy: "a previous agent's store is kept for 30 days or until a user is erased",
     seed: 1,
   },
-  "an-erased-user-keeps-her-budget": {
+  "erasure-does-not-delete-the-reply-budget": {
     file: "web-client/ts/cloudflare/reply_budget.ts",
     right: "this.#kv.delete(",
     wrong: "void (",
-    foundBy: "an erased user stays erased",
+    foundBy: "no data about an erased user remains or reappears",
     seed: 1,
   },
-  "a-late-lookup-stores-an-erased-user": {
+  "late-lookup-stores-an-erased-user-again": {
     file: "web-client/ts/cloudflare/erasure.ts",
     right: "directory.markErased(user, devices);",
     wrong: "",
-    foundBy: "an erased user stays erased",
+    foundBy: "no data about an erased user remains or reappears",
     seed: 65,
   },
-  "a-first-post-outlasts-the-erasure": {
+  "erasure-does-not-block-new-conversations": {
     file: "web-client/ts/cloudflare/erasure.ts",
     right: "await blockNewConversations(agent, erasure);",
     wrong: "",
-    foundBy: "an erased user stays erased",
+    foundBy: "no data about an erased user remains or reappears",
     seed: 26,
   },
-  "a-groups-reply-goes-to-the-author": {
+  "group-reply-is-sent-only-to-the-author": {
     file: "web-client/ts/agents/reply.ts",
     right: "sendOnce(address,",
     wrong: "sendOnce(this.#message.author,",
-    foundBy: "a message is answered",
+    foundBy: "every message is eventually answered",
     seed: 3,
   },
-  "serve-forgets-its-reply": {
+  "retried-reply-is-not-deduplicated": {
     file: "web-client/ts/agents/reply.ts",
     right: "sendOnce(address, hash,",
     wrong: "sendOnce(address, crypto.randomUUID(),",
-    foundBy: "a message arrives at most once, and in order",
+    foundBy: "messages are delivered at most once and in order",
     seed: 4,
   },
-  "a-view-misses-a-certification": {
+  "view-ignores-a-newly-certified-post": {
     file: "web-client/ts/conversations/loader.ts",
     right: "else this.#pages.update(change.entry);",
     wrong: "",
-    foundBy: "a view shows what the export has",
+    foundBy: "a view's rows match the conversation's export",
     seed: 1,
   },
-  "a-view-ignores-that-it-missed-events": {
+  "catalog-is-not-refreshed-after-missed-events": {
     file: "web-client/ts/conversations/catalog.ts",
     right: ' || event.kind === "missed"',
     wrong: "",
-    foundBy: "a view shows what the export has",
+    foundBy: "a view's rows match the conversation's export",
     seed: 12,
   },
-  "a-row-shows-less-than-the-report": {
+  "row-text-omits-data-parts": {
     file: "web-client/ts/rules/display/display.ts",
     right: 'kind !== "file"',
     wrong: 'kind !== "file" && kind !== "data"',
-    foundBy: "a view shows what the export has",
+    foundBy: "a view's rows match the conversation's export",
     seed: 1,
   },
-  "an-older-page-leaves-a-gap": {
+  "loading-an-older-page-leaves-a-gap": {
     file: "web-client/ts/conversations/page_cache.ts",
     right: "this.#readRange(source, window.start, first)",
     wrong: "this.#readRange(source, window.start, kept.length > 0 ? first - 1 : first)",
-    foundBy: "a view shows what the export has",
+    foundBy: "a view's rows match the conversation's export",
     seed: 1,
   },
-  "a-newer-page-repeats-a-post": {
+  "loading-a-newer-page-duplicates-a-post": {
     file: "web-client/ts/conversations/page_cache.ts",
     right: "first + kept.length, end",
     wrong: 'first + kept.length - (move === "newer" ? 1 : 0), end',
-    foundBy: "a view shows what the export has",
+    foundBy: "a view's rows match the conversation's export",
     seed: 2,
   },
-  "a-scan-skips-a-post": {
+  "history-scan-skips-a-post": {
     file: "web-client/ts/conversations/rules/history_window.ts",
     right: "end: start }",
     wrong: "end: start - 1 }",
-    foundBy: "a view shows what the export has",
+    foundBy: "a view's rows match the conversation's export",
     seed: 1,
   },
-  "a-line-stays-cached": {
+  "conversation-summary-is-never-invalidated": {
     file: "web-client/ts/conversations/summary_cache.ts",
     right: "if (affected(address)) entry.invalidate(change);",
     wrong: ";",
-    foundBy: "the list agrees with the conversations",
+    foundBy: "the conversation list and unread counts match the conversations",
     seed: 1,
   },
-  "reading-leaves-the-count": {
+  "marking-as-read-does-not-update-the-unread-count": {
     file: "web-client/ts/conversations/unread_tracker.ts",
     right: "if (changed.size > 0) this.#changes.notify((address) => changed.has(address));",
     wrong: "",
-    foundBy: "the list agrees with the conversations",
+    foundBy: "the conversation list and unread counts match the conversations",
     seed: 1,
   },
-  "a-read-notice-stays-unread": {
+  "uncertified-post-stays-unread-after-being-read": {
     file: "web-client/ts/conversations/rules/unread.ts",
     right: " && !seen.has(hash)",
     wrong: "",
-    foundBy: "the list agrees with the conversations",
+    foundBy: "the conversation list and unread counts match the conversations",
     seed: 4,
   },
   "showing-a-post-marks-it-as-read": {
     file: "web-client/ts/conversations/unread_tracker.ts",
     right: "const isDue =",
     wrong: "void this.acknowledge(address, deliveries); const isDue =",
-    foundBy: "the list agrees with the conversations",
+    foundBy: "the conversation list and unread counts match the conversations",
     seed: 1,
   },
-  "an-answer-leaves-the-invitation": {
+  "replying-does-not-clear-the-invitation": {
     file: "web-client/ts/conversations/catalog.ts",
     right: "return isOwn && ",
     wrong: "return false && ",
-    foundBy: "the list agrees with the conversations",
+    foundBy: "the conversation list and unread counts match the conversations",
     seed: 3,
   },
-  "an-unsent-post-has-no-row": {
+  "view-omits-unsent-posts": {
     file: "web-client/ts/conversations/loader.ts",
     right: "hasNewer ? [] : uncertified",
     wrong: 'hasNewer ? [] : uncertified.filter(({ stage }) => stage !== "recorded")',
-    foundBy: "no post is lost in silence",
+    foundBy: "no post is silently lost",
     seed: 1,
   },
-  "nobody-is-awaited": {
+  "view-never-shows-which-member-it-is-waiting-for": {
     file: "web-client/ts/conversations/view.ts",
     right: "isAwaited: awaited.includes(member.agent)",
     wrong: "isAwaited: false",
-    foundBy: "no post is lost in silence",
+    foundBy: "no post is silently lost",
     seed: 1,
   },
-  "a-view-waits-for-a-retired-device": {
+  "view-keeps-waiting-for-a-retired-device": {
     file: "web-client/ts/conversations/view.ts",
     right: "this.#roster.nextLookupInMs(members, awaited, loaded.total)",
     wrong: "Infinity",
-    foundBy: "no post is lost in silence",
+    foundBy: "no post is silently lost",
     seed: 5,
   },
-  "a-sign-out-does-not-wait": {
+  "sign-out-does-not-wait-for-unsent-posts": {
     file: "web-client/ts/app/sign_out.ts",
     right: "const ended = new Set",
     wrong: "return; const ended = new Set",
-    foundBy: "a sign-out leaves no post unsent",
+    foundBy: "signing out leaves no post unsent",
     seed: 10,
   },
-  "one-quota-fills-every-view": {
+  "quota-event-applies-to-every-conversation": {
     file: "web-client/ts/conversations/view.ts",
     right: 'event.kind === "quota" && event.address === address',
     wrong: 'event.kind === "quota"',
-    foundBy: "one member's acts refuse nothing to another conversation",
+    foundBy: "activity in one conversation never blocks another",
     seed: 1,
   },
-  "one-block-holds-for-everybody": {
+  "blocking-one-contact-blocks-everyone": {
     file: "web-client/ts/conversations/member_cache.ts",
     right: "=== party) return true;",
     wrong: "!== undefined) return true;",
-    foundBy: "one member's acts refuse nothing to another conversation",
+    foundBy: "activity in one conversation never blocks another",
     seed: 1,
   },
-  "all-conversations-share-one-limit": {
+  "unfinished-post-limit-is-shared-by-all-conversations": {
     file: "web-client/ts/conversations/send_post.ts",
     right: "signal?.throwIfAborted();",
     wrong:
       'if (endpoint.state.posts.length >= endpoint.limits.unfinishedPosts) throw new ConclaveError("certification-unavailable", "too many posts", { retryable: true });',
-    foundBy: "one member's acts refuse nothing to another conversation",
+    foundBy: "activity in one conversation never blocks another",
     seed: 1,
   },
-  "a-context-lists-only-the-last-post": {
+  "context-lists-only-the-last-announced-post": {
     file: "web-client/ts/conversations/rules/post_context.ts",
     right: "othersUncertifiedHashes(reached, own)",
     wrong: "othersUncertifiedHashes(reached, own).slice(-1)",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,
   },
-  "a-reader-ignores-the-order": {
+  "reordered-posts-are-not-marked": {
     file: "web-client/ts/rules/display/post_order_warnings.ts",
     right: "...marksForReorderedPosts(transcript, [anchor, ...announced]),",
     wrong: "",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,
   },
-  "a-context-omits-the-announced-posts": {
+  "context-omits-the-announced-posts": {
     file: "web-client/ts/conversations/rules/post_context.ts",
     right: "return { after, announced, meanwhile: [...listed].slice(announced.length) };",
     wrong: "return { after };",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,
   },
-  "a-mark-outlasts-a-replacement": {
+  "row-keeps-stale-marks-after-a-post-is-replaced": {
     file: "web-client/ts/conversations/rules/row_cache.ts",
     right: "rows.push(row);",
     wrong:
       "rows.push(row); if (row) row.marks = this.#last?.rows.find((old) => old?.hash === row.hash)?.marks ?? row.marks;",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,
   },
-  "a-withheld-post-is-forgiven": {
+  "reply-to-a-withheld-post-is-not-marked": {
     file: "web-client/ts/rules/display/post_order_warnings.ts",
     right: "indexes.every((index) => index !== undefined) ? indexes : undefined",
     wrong: "indexes.filter((index) => index !== undefined)",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,
   },
-  "a-reply-may-overtake": {
+  "reply-above-a-post-that-its-author-saw-is-not-marked": {
     file: "web-client/ts/rules/display/post_order_warnings.ts",
     right: "...marksForSeenPostsBelow(transcript, index, [...announced, ...meanwhile]),",
     wrong: "",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 3,
   },
-  "a-reply-may-cross": {
+  "reply-below-an-unseen-post-is-not-marked": {
     file: "web-client/ts/rules/display/post_order_warnings.ts",
     right: "...marksForUnseenPostsAbove(transcript, index, anchor, new Set(announced)),",
     wrong: "",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,
   },
-  "a-crossing-is-called-a-replacement": {
+  "crossed-posts-are-marked-as-replaced": {
     file: "web-client/ts/rules/display/post_order_warnings.ts",
     right: '{ kind: "crossed", first, last }',
     wrong: '{ kind: "other-posts" }',
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,
   },
-  "a-view-checks-only-its-page": {
+  "view-does-not-load-earlier-posts-to-check-replies": {
     file: "web-client/ts/conversations/loader.ts",
     right: "!needsEarlierPosts(rows, hasGap)",
     wrong: "true",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 3,
   },
-  "a-reply-hides-a-changed-row": {
+  "context-does-not-report-a-changed-post": {
     file: "web-client/ts/conversations/rules/post_context.ts",
     right: "changed.length > 0 || ",
     wrong: "",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 6,
   },
-  "a-scan-leaves-a-first-row-unchecked": {
+  "history-scan-does-not-check-the-first-row-of-a-page": {
     file: "web-client/ts/conversations/view.ts",
     right: "loader.readPageWithPrecedingPosts(",
     wrong: "loader.read(",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 28,
   },
 };
 
-/** The source of the mistake's file, with the mistake in it. Throws if the right text is not there exactly once. */
+/**
+ * Returns the source of the mistake's file with the mistake applied. Throws unless the `right` text occurs exactly
+ * once.
+ */
 export function sourceWithMistake(name) {
   assert.ok(name in MISTAKES, `the mistakes are: ${Object.keys(MISTAKES).join(", ")}`);
   const { file, right, wrong } = MISTAKES[name];
@@ -313,7 +317,7 @@ export function sourceWithMistake(name) {
   return parts.join(wrong);
 }
 
-/** Call it before the module is loaded. */
+/** Registers a loader hook that injects the named mistake. Must be called before the affected module is loaded. */
 export function plantMistake(name) {
   const source = sourceWithMistake(name);
   const url = new URL(MISTAKES[name].file, ROOT);

@@ -1,6 +1,6 @@
 // @ts-nocheck
-// Stands in for one instance of `AgentObject`, which needs Cloudflare's runtime. It runs the real parts, and never
-// sleeps.
+// Simulates one instance of `AgentObject`, because the real class needs Cloudflare's runtime. The simulation runs the
+// real components, but never hibernates.
 
 import { eraseUser } from "../../../web-client/ts/cloudflare/erasure.ts";
 import { AgentSuccessionStore } from "../../../web-client/ts/cloudflare/agent_succession_store.ts";
@@ -16,7 +16,7 @@ export class SimulatedObject {
   #database;
   #opened;
 
-  /** `app` has the subclass's `onMessage`, and `onFailure` for an error that must not happen. */
+  /** `app` provides the subclass's `onMessage` handler, and an `onFailure` callback for unexpected errors. */
   constructor(storage, process, { name, previousNames }, app) {
     const { endpoint } = process;
     const lineage = new AgentSuccessionStore(storage);
@@ -33,14 +33,14 @@ export class SimulatedObject {
     runUpkeep(new StorageCleanup(storage, endpoint.clock, app.onFailure), endpoint.clock).catch(app.onFailure);
   }
 
-  /** One call of the operator. */
+  /** Handles a single erasure call from the operator. */
   erase(erasure) {
     return eraseUser(this.#storage, this.#opened, erasure);
   }
 
   /**
-   * The simulated engine has its values outside the storage. Call this before a successor starts, which must delete
-   * them. Returns the database's name.
+   * Copies the agent's values into the object's storage, because the simulated engine keeps them elsewhere, and returns
+   * the database's name. Call this before starting a successor, which is expected to delete them.
    */
   leaveStore(values) {
     ObjectDatabase.upgrade(
@@ -53,7 +53,7 @@ export class SimulatedObject {
   }
 }
 
-/** Runs each slice when it is due, like the object's alarm. */
+/** Runs each slice of storage cleanup when it is due, as the real object's alarm does. */
 async function runUpkeep(upkeep, clock) {
   while (upkeep.dueAt() < Infinity) {
     await new Promise((resolve) => clock.startTimer(resolve, Math.max(upkeep.dueAt() - clock.now(), SECOND)));

@@ -1,12 +1,13 @@
 // @ts-nocheck
-// The further checkers of a year whose shop is an `ObjectShop`. They have the form of those in `checkers.mjs`.
+// Additional checkers for a year in which the shop is an `ObjectShop`. They have the same structure as those in
+// `checkers.mjs`.
 
 import { ObjectDatabase } from "../../../web-client/ts/hosts/durable_object/database.ts";
 import { isOverdue } from "./checkers.mjs";
 import { DAY } from "./scheduler.mjs";
 
 export const OBJECT_CHECKERS = {
-  "a former store stays for 30 days, or until an erasure": (world) =>
+  "a previous agent's store is kept for 30 days or until a user is erased": (world) =>
     function* () {
       const { shop, operator, time } = world;
       for (const { database, since } of shop.formerStores) {
@@ -17,7 +18,7 @@ export const OBJECT_CHECKERS = {
       }
     },
 
-  "an erased user stays erased": (world) => {
+  "no data about an erased user remains or reappears": (world) => {
     let seen;
     return function* () {
       const { shop, operator } = world;
@@ -32,7 +33,8 @@ export const OBJECT_CHECKERS = {
 };
 
 /**
- * Yields each value, row and key of the object that has the id of an erased user, or the name of one of her devices.
+ * Yields every value, row and key in the object that contains the erased user's id or the name of one of the user's
+ * devices.
  */
 function* findUserTraces(world, { user }) {
   const { engine, storage } = world.shop;

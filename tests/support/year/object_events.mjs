@@ -1,12 +1,13 @@
 // @ts-nocheck
-// What else can happen in a year whose shop is an `ObjectShop`. The entries have the form of those in `events.mjs`.
+// Additional events for a year in which the shop is an `ObjectShop`. The entries have the same structure as those in
+// `events.mjs`.
 
 import * as fc from "fast-check";
 import { SOON_MS } from "./checkers.mjs";
 import { pickOpenDevice, disturbance, disturbReplies, holdReply, restart, shopWrites, writeToShop } from "./events.mjs";
 import { SECOND } from "./scheduler.mjs";
 
-/** The work that an erasure or a successor may interrupt. */
+/** The kinds of work that can be in progress when a user is erased or a successor agent starts. */
 const WORK = {
   nothing() {},
 
@@ -16,7 +17,7 @@ const WORK = {
     await world.pass(afterMs);
   },
 
-  /** A message has just arrived, so the shop is asking the Registry about its sender. */
+  /** A message has just arrived, and the shop is looking up its sender in the Registry. */
   async lookUpSender(world, { user, which }) {
     const device = pickOpenDevice(world, user, which);
     writeToShop(world, device);
@@ -24,7 +25,7 @@ const WORK = {
     for (let ms = 0; ms < SOON_MS && !hasArrived(); ms += 10) await world.time.advance(10);
   },
 
-  /** A new device writes while the shop is down, so its first post still waits at the backend. */
+  /** A new device writes while the shop is down, so its first post is still waiting at the backend. */
   async writeFirstPost(world, { user }) {
     restart(world, { downMs: SOON_MS, isCrash: false });
     writeToShop(world, world.addDevice(user));
@@ -55,7 +56,7 @@ export const OBJECT_EVENTS = {
       times: fc.constantFrom(1, 1, 2),
     },
     async (world, { kill, times, ...args }) => {
-      // The other users must be left to talk.
+      // Erase at most one user at a time, so that the others remain to generate traffic.
       if (world.operator.erasures.length > 0) return;
       await WORK[args.work](world, args);
       for (let time = 0; time < times; time++) await world.operator.erase(args.user, kill);

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// The shop in an `AgentObject`: it has one process, and successors.
+// A shop that runs in an `AgentObject`. It has a single process, and its agent can be replaced by a successor.
 
 import { SimulatedObject } from "./object.mjs";
 import { MemoryObjectStorage } from "./object_storage.mjs";
@@ -7,11 +7,14 @@ import { Shop } from "./shop.mjs";
 
 export class ObjectShop extends Shop {
   storage = new MemoryObjectStorage();
-  /** The running or the last instance. */
+  /** The running `SimulatedObject`, or the most recent one if none is running. */
   object;
-  /** The stores that former agents have left in this storage: each `database`, and `since` when. */
+  /**
+   * The stores that former agents have left in this storage. Each entry has the store's name (`database`) and the time
+   * at which it was abandoned (`since`).
+   */
   formerStores = [];
-  /** The names of all former agents. */
+  /** The names of all the shop's former agents. */
   #previousNames = [];
   #world;
 
@@ -21,7 +24,7 @@ export class ObjectShop extends Shop {
   }
 
   runApp(process) {
-    // An object closes its endpoint only when it is idle.
+    // A real object closes its endpoint only when idle, so treat any other shutdown as a crash.
     process.close = async () => process.crash();
     const names = { name: this.engine.identity.label, previousNames: this.#previousNames };
     this.object = new SimulatedObject(this.storage, process, names, {
@@ -30,7 +33,9 @@ export class ObjectShop extends Shop {
     });
   }
 
-  /** Deploys the next name. The former agent's conversations no longer count for the checkers. */
+  /**
+   * Deploys a successor agent under the next name. From then on, the checkers ignore the former agent's conversations.
+   */
   startSuccessor({ isLost }) {
     const [process] = this.processes;
     if (process.isRunning) process.crash();

@@ -1,10 +1,9 @@
 // @ts-nocheck
-// An `ObjectStorage` on Node's SQLite, in memory.
+// An in-memory `ObjectStorage` backed by Node's SQLite.
 
 import { DatabaseSync } from "node:sqlite";
 
 export class MemoryObjectStorage {
-  /** How many commits it has had. */
   commits = 0;
   /** Called after each commit. */
   onCommit = () => {};
@@ -27,7 +26,7 @@ export class MemoryObjectStorage {
     },
   };
 
-  /** It undoes nothing, because no write fails in the year. */
+  /** Runs `work` as a single commit. Rollback is not implemented, because no write fails in the simulation. */
   transactionSync(work) {
     this.#isInTransaction = true;
     work();
@@ -35,7 +34,7 @@ export class MemoryObjectStorage {
     this.#changed();
   }
 
-  /** Yields everything that it stores, with the name of its table. */
+  /** Yields every stored row and key-value entry, together with the name of its table. */
   *dump() {
     for (const [key, value] of this.#values) yield ["kv", { key, value }];
     for (const { name } of this.#run("SELECT name FROM sqlite_schema WHERE type = 'table'"))

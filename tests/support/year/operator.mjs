@@ -1,10 +1,10 @@
 // @ts-nocheck
-// The operator of an `ObjectShop`, who runs `conclave operate erase-user`. The command ends before the next event
-// begins.
+// Simulates the operator of an `ObjectShop` running `conclave operate erase-user`. The command finishes before the next
+// event starts.
 
 import { DAY, HOUR, SECOND } from "./scheduler.mjs";
 
-/** How long an erased user stays away. She may then return, with new devices. */
+/** How long an erased user stays away. After that, the user may return with new devices. */
 const ABSENCE_MS = 60 * DAY;
 
 export class Operator {
@@ -16,18 +16,18 @@ export class Operator {
     [this.#world, this.#shop] = [world, world.shop];
   }
 
-  /** The latest erasure of each user who has not returned. */
+  /** The latest erasure of each user who was erased within the last `ABSENCE_MS`. */
   get erasures() {
     const latest = new Map(this.#erasures.map((erasure) => [erasure.user, erasure]));
     return [...latest.values()].filter(({ at }) => this.#world.time.now < at + ABSENCE_MS);
   }
 
-  /** When the last erasure began. */
+  /** The start time of the most recent erasure, or 0 if there has been none. */
   get lastErasureAt() {
     return this.#erasures.at(-1)?.at ?? 0;
   }
 
-  /** With `kill`, the object crashes after that many writes. */
+  /** Erases `user`. If `kill` is given, the object crashes after that many writes. */
   async erase(user, kill) {
     const world = this.#world;
     const shop = this.#shop;
@@ -44,14 +44,17 @@ export class Operator {
     erasure.isDone = true;
   }
 
-  /** The app must not write to a user while she is being erased. */
+  /** Waits for the shop's pending calls to settle, because the app must not write to a user who is being erased. */
   async #untilCallsSettle() {
     const isWaiting = ({ process }) => this.#shop.running.includes(process);
     this.#shop.downMs = SECOND;
     while (this.#world.calls.values().some(isWaiting)) await this.#world.pass(SECOND);
   }
 
-  /** Repeats a call until the object answers it. An error that says to try again counts as an empty answer. */
+  /**
+   * Calls the object's `erase`, retrying after a crash until the object responds. A retryable error is treated as an
+   * empty response.
+   */
   async #call(erasure) {
     const world = this.#world;
     const shop = this.#shop;

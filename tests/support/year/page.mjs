@@ -1,30 +1,33 @@
 // @ts-nocheck
-// The conversations on one page: a list, and the views that its user has opened. It uses only the public API, and
-// records what `talk_checkers.mjs` reads. A view stays subscribed and is never loaded again, so an update that it
-// misses stays missing.
+// Simulates a page that shows a conversation list and the views that its user has opened. It uses only the public API,
+// and records the data that `talk_checkers.mjs` reads. A view stays subscribed and is never reloaded, so a missed
+// update remains detectable.
 
 import * as app from "../../../web-client/ts/app.ts";
 import { FIRST_POST_MS } from "./engine.mjs";
 import { MINUTE } from "./scheduler.mjs";
 
 /**
- * A view that waits for a device asks the Registry at least every hour. Its user leaves after this time, to keep a year
- * short.
+ * How long a user keeps a view open while it is waiting. A view that is waiting for a device polls the Registry at
+ * least once an hour, so closing it keeps the simulation fast.
  */
 const PATIENCE_MS = 3 * MINUTE;
 
-/** A few such posts use up a quota. */
+/** A large content part. A few posts that contain it exhaust a quota. */
 const PADDING = { type: "text", text: "spam ".repeat(1_500) };
 
-/** Some posts have this part, which a row must show beside the text. */
+/** A data part attached to some posts, which their rows must display alongside the text. */
 const DATA = { type: "data", value: { order: 7 } };
 
-/** Every post of the year begins with a text that no other has: the name of a series, and a growing number. */
+/** Returns the unique text that every simulated post starts with: a series name followed by an increasing number. */
 export const postName = ({ content }) => content[0].text;
 
 export const isMarkedReplaced = ({ marks }) => marks.some(({ kind }) => kind === "other-posts");
 
-/** The uncertified rows that a snapshot has lost, although it shows their place. */
+/**
+ * Returns the uncertified rows of `before` that are missing from the new snapshot, even though it covers their
+ * position.
+ */
 function findVanishedRows(before, { rows, hasNewer }) {
   const startOf = ([first]) => first?.entry?.position ?? 0;
   if (hasNewer || startOf(rows) > startOf(before.rows)) return [];
@@ -33,16 +36,16 @@ function findVanishedRows(before, { rows, hasNewer }) {
 
 export class Page {
   /**
-   * By address: each open `view` with its `side` of the conversation, and when it was last `usedAt`. The user leaves
-   * one that waits.
+   * The open views, keyed by address. Each entry has the `view`, this member's `side` of the conversation, and the time
+   * of last use, `usedAt`. A view that keeps waiting is closed after `PATIENCE_MS`.
    */
   visits = new Map();
-  /** The list, once the user has looked at it, and `since` when. */
+  /** The live conversation list and the time when it was opened (`since`), or `undefined` until the user opens it. */
   list;
   #world;
   #endpoint;
 
-  /** `label` names the author of its posts. */
+  /** `label` identifies this page as the author in the text of its posts. */
   constructor(world, process, engine, label) {
     Object.assign(this, { process, engine, label });
     this.#world = world;
@@ -50,7 +53,7 @@ export class Page {
     world.pages.add(this);
   }
 
-  /** Returns the lines. */
+  /** Opens the conversation list if necessary, and returns its conversation summaries. */
   async showList() {
     if (this.list === undefined) {
       this.list = { live: app.conversations(this.#endpoint), since: this.#world.time.now };
@@ -61,7 +64,7 @@ export class Page {
     return this.list.live.get().conversations;
   }
 
-  /** Returns the address of a conversation with these users and agents, or `undefined`. */
+  /** Returns the address of a conversation with the given users and agents, or `undefined` if the lookup fails. */
   async addressWith(parties) {
     const call = () => app.addressWith(this.#endpoint, parties);
     return (await this.#call(`finding ${parties}`, { parties }, call)).value;
@@ -88,7 +91,7 @@ export class Page {
       for (const row of findVanishedRows(visit.shown, snapshot))
         world.vanishedRows.push({ page: this, side: visit.side, row });
     visit.shown = snapshot;
-    // The first hash that each uncertified row has had.
+    // Remember the first hash seen for each uncertified row, to detect a later replacement.
     for (const { key, hash, entry } of snapshot.rows)
       if (entry === undefined && !visit.announced.has(key)) visit.announced.set(key, hash);
     this.#noteTransientRows(visit.side, snapshot.rows);
@@ -118,14 +121,15 @@ export class Page {
     const { rows } = view.get();
     const isReplaced = ({ key, hash }) => (announced.get(key) ?? hash) !== hash;
     world.shownRows.set(name, { rows, hasSeenChange: rows.some(isReplaced) });
-    // Only her first post after a change must be marked.
+    // When a row is replaced, only the user's next post must carry a mark about the change, so reset the recorded
+    // hashes.
     announced.clear();
     const facts = { side, isFirst: side.phase !== "stored" };
     const { value } = await this.#call(name, facts, () => view.send(content), facts.isFirst ? FIRST_POST_MS : 0);
     if (value !== undefined) world.posts.push({ name, side, hash: value.hash, at: world.time.now });
   }
 
-  /** Marks the rows as read that the view shows now. */
+  /** Marks the rows that the view currently shows as read. */
   async markRead(address) {
     const { view, side } = this.open(address);
     const { rows } = view.get();
@@ -138,24 +142,24 @@ export class Page {
     if (error === undefined) mark("read");
   }
 
-  /** `choice` is `accept` or `block`. */
+  /** Accepts or blocks the conversation. `choice` is `accept` or `block`. */
   async choose(address, choice) {
     const { view, side } = this.open(address);
     await this.#call(`${choice} ${this.#world.labelOf(side.address)}`, { side }, view[choice]);
   }
 
-  /** Shows the page around the row with this key. */
+  /** Moves the view to the page of rows around the row with the given key. */
   async jump(address, key) {
     const { view, side } = this.open(address);
     await this.#call("jumping", { side }, () => view.openAt(key));
   }
 
-  /** Scrolls to both ends, and records the rows. */
+  /** Scrolls the view to both ends of the conversation, and records the rows for the checkers. */
   async scroll(address) {
     const { view, side } = this.open(address);
     const { certified } = side;
     let snapshot = view.get();
-    // Each step brings at least one post, and a few may be undone by a jump.
+    // Each step loads at least one post. Allow a few extra steps, because a jump can undo some.
     for (let steps = 0; (snapshot.hasOlder || snapshot.hasNewer) && steps < side.certified + 5; steps++) {
       const { error } = await this.#call("scrolling", { side }, snapshot.hasOlder ? view.loadOlder : view.loadNewer);
       if (error !== undefined) return;
@@ -165,7 +169,7 @@ export class Page {
     if (snapshot.hasOlder || snapshot.hasNewer) this.#noteReading(side, certified, snapshot.rows);
   }
 
-  /** Records the rows of `scan`, and returns them from the top. */
+  /** Reads all rows with `view.scan()`, records them for the checkers, and returns them oldest first. */
   async scan(address) {
     const { view, side } = this.open(address);
     const { certified } = side;
@@ -174,11 +178,11 @@ export class Page {
     return rows ?? [];
   }
 
-  /** Resolves with whether the device is retired. */
+  /** Signs out by retiring the device. Resolves with whether that succeeded. */
   async signOut() {
     const { time, registry, signOuts } = this.#world;
     const calledAt = time.now;
-    // No post can leave a device that somebody else has retired.
+    // A device that someone else has already retired cannot send its remaining posts.
     const canSend = !registry.isRetired(this.engine.address);
     const { error } = await this.#call("signing out", {}, () => app.retireDevice(this.#endpoint));
     if (error === undefined && canSend) signOuts.push({ engine: this.engine, calledAt, at: time.now });
@@ -186,18 +190,24 @@ export class Page {
     return error === undefined;
   }
 
-  /** The rows must have at least the `certified` posts. */
+  /** Records rows for the checkers, which expect them to include at least the first `certified` posts. */
   #noteReading(side, certified, rows) {
     this.#world.readings.push({ page: this, side, certified, rows });
     this.#world.glimpses.push({ page: this, side, rows });
   }
 
-  /** Records rows that may be gone when the checkers look. Checking every snapshot would take most of a year's time. */
+  /**
+   * Records suspicious rows that may be gone by the time the checkers run. Checking every snapshot would dominate the
+   * simulation's run time.
+   */
   #noteTransientRows(side, rows) {
     if (side.topic.hasLiar || rows.some(isMarkedReplaced)) this.#world.glimpses.push({ page: this, side, rows });
   }
 
-  /** `facts` go into the record of a refusal. The call may take `extraMs` longer than others. */
+  /**
+   * Makes a tracked API call. If it is rejected, records the rejection together with `facts`. The call is allowed
+   * `extraMs` more than the usual deadline.
+   */
   async #call(name, facts, call, extraMs = 0) {
     const world = this.#world;
     const calledAt = world.time.now;

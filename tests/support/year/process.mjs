@@ -1,5 +1,5 @@
 // @ts-nocheck
-// One process or tab of an agent: a real `Endpoint`, for which this class is the `EndpointClient`.
+// Simulates one process or tab of an agent. It runs a real `Endpoint`, and acts as that endpoint's `EndpointClient`.
 
 import { Endpoint } from "../../../web-client/ts/endpoint/endpoint.ts";
 import { Clock } from "../../../web-client/ts/time/clock.ts";
@@ -9,9 +9,9 @@ import { Log } from "../../../web-client/ts/rules/log/log.ts";
 import { abortable } from "../../../web-client/ts/rules/util/abort.ts";
 import { OPERATIONS } from "./engine.mjs";
 
-/** These wait for the disk. */
+/** The operations that write to disk, and therefore take simulated time. */
 const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
-/** These touch neither the store nor the network, so their order does not matter. */
+/** The operations that touch neither the store nor the network, so their order does not matter. */
 const PURE = new Set([
   "arrivals",
   "waitingFor",
@@ -25,18 +25,20 @@ const PURE = new Set([
 export class Process {
   /** `running`, `closed` or `crashed`. */
   phase = "running";
-  /** The process crashes after this many more writes, before it learns the result of the last one. */
+  /** The number of writes left until the process crashes. It crashes before receiving the result of the last write. */
   writesLeft = Infinity;
-  /** The functions that cancel its timers. */
+  /** The cancel functions of the process's pending timers. */
   timers = new Set();
-  /** Whether it gets no events. */
+  /** Whether the process is currently dropping events. */
   isDeaf = false;
   #engine;
   #time;
   #watchers = new Set();
   #pending = new Set();
   #ended = Promise.withResolvers();
-  /** When the last call runs. The store's owner takes a tab's calls in order. */
+  /**
+   * The time at which the last queued call will run. The tab that owns the store processes each tab's calls in order.
+   */
   #busyUntil = 0;
 
   constructor(engine, { asksAboutNewDevices = false, isObject = false } = {}) {
@@ -44,7 +46,7 @@ export class Process {
     [this.#engine, this.#time] = [engine, world.time];
     this.closed = this.#ended.promise;
     this.log = new Log({});
-    // In place of the real method, whose rate limit would hide a flood.
+    // Replace the real `write` method, because its rate limit would hide a flood of log messages.
     this.log.write = (level, message, fields = {}) => world.noteLog(this, identity, level, message, fields);
     engine.attach(this);
 
@@ -85,7 +87,10 @@ export class Process {
     if ((this.writesLeft -= 1) === 0 && this.isRunning) this.crash();
   }
 
-  /** Runs `work` after a delay. A process that has crashed by its end gets no answer. */
+  /**
+   * Runs `work` after `delayMs`, and resolves with its result. If the process crashes before the work completes, the
+   * promise never settles.
+   */
   #respond(work, delayMs, signal) {
     if (this.phase === "closed") return Promise.reject(closedError());
     const call = Promise.withResolvers();
@@ -114,7 +119,9 @@ export class Process {
     return [START_EVENT, { kind: "role", role: "owner" }, ...this.#engine.live.currentEvents()];
   }
 
-  /** Gets no events for this long. Then it watches a new owner of the store, which knows nothing of the views. */
+  /**
+   * Drops all events for `ms`, and then simulates a new tab taking over the store, with no knowledge of the open views.
+   */
   missEvents(ms) {
     this.isDeaf = true;
     this.#time.after(ms, () => {

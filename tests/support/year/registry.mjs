@@ -1,14 +1,14 @@
 // @ts-nocheck
-// Stands in for the Registry. `crates/registry/src/device_list.rs` has the real rules.
+// A fake Registry. The real rules are in `crates/registry/src/device_list.rs`.
 
 import { DAY } from "./scheduler.mjs";
 
 const ACTIVE = { devices: 5, ms: 30 * DAY };
 
 export class Registry {
-  /** The users who are suspended now. */
+  /** The currently suspended users. */
   suspended = new Set();
-  /** While this is set, it answers no lookup. */
+  /** Whether the Registry is unavailable, in which case every lookup fails. */
   isDown = false;
   #time;
   #entries = new Map();
@@ -41,17 +41,17 @@ export class Registry {
     return this.retiredAt(agent) !== undefined;
   }
 
-  /** Whether the deployment refuses the agent's calls. */
+  /** Returns whether the deployment rejects the agent's calls, because it is retired or its user is suspended. */
   isBarred(agent) {
     return this.isRetired(agent) || this.suspended.has(this.identityOf(agent).user);
   }
 
-  /** Takes a user's id from her devices, which stay retired. */
+  /** Unlinks a user's id from the user's devices, which remain retired. */
   erase(user) {
     for (const entry of this.#entries.values()) if (entry.identity.user === user) entry.isErased = true;
   }
 
-  /** Answers like `UserRegistry.lookUp`. `reader` is the user who asks. */
+  /** Returns a result like that of `UserRegistry.lookUp`. `reader` is the user making the request. */
   lookUp(by, reader) {
     const { isErased, registeredAt, retiredAt } = this.#entries.get(by) ?? {};
     if (isErased) return { userId: undefined, devices: [{ agent: by, state: "retired", registeredAt, retiredAt }] };

@@ -1,4 +1,4 @@
-// Runs `main.mjs` for a test.
+// Lets tests run the simulated year (`main.mjs`) in a child process.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -9,20 +9,21 @@ import { until } from "../until.mjs";
 const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
 
 /**
- * The last seed of the quick run. `agents/simulated_year` begins after it, because a whole run includes the quick one.
+ * The last seed of the quick test run. `agents/simulated_year` starts at the next seed, because a full run includes the
+ * quick run.
  */
 export const QUICK_YEARS = 5;
 
 /**
- * Runs its arguments, and kills them when its input ends. The signal that ends the tests does not reach a detached
- * process.
+ * A shell script that runs its arguments as a command, and kills the command when standard input closes. It is needed
+ * because the signal that stops the tests does not reach a detached process.
  */
 const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@"`;
 
 /**
- * Lives the years of these seeds. Returns how many replies the shop has posted, and how many years met each limit. The
- * first year that fails makes it throw, with the program's report as the message. In the `background`, it runs at the
- * lowest priority.
+ * Simulates one year for each seed from `first` to `last`. Returns the number of replies that the shop posted, and the
+ * number of years that reached each limit. Throws at the first failing year, with the simulation's report as the
+ * message. With `background`, the simulation runs at the lowest priority.
  * @param {number} first @param {number} last
  * @param {{ mistake?: string, background?: boolean, signal?: AbortSignal }} options
  * @returns {Promise<{ replies: number, limits: Record<string, number> }>}
@@ -37,9 +38,9 @@ export async function simulateYears(first, last, { mistake, background, signal }
 }
 
 /**
- * Gives the lowest priority to a process that leads a session. Linux may share the cores between sessions before it
- * looks at their processes (autogroups, in `man 7 sched`), and each browser has a session of its own. So the session
- * gets that priority too.
+ * Gives the lowest priority to a session leader and to its session. Both are needed because Linux may divide CPU time
+ * between sessions before it considers their processes (see autogroups in `man 7 sched`), and each browser runs in its
+ * own session.
  * @param {number} pid
  */
 async function lowerPriority(pid) {
@@ -50,7 +51,8 @@ async function lowerPriority(pid) {
       fs.writeFileSync(`/proc/${pid}/autogroup`, String(lowest));
       return true;
     } catch (error) {
-      // Only root may make more than ten such changes a second. Any other error says that this system offers none.
+      // Retry on `EAGAIN`, because only root may change autogroup priorities more than ten times a second. Any other
+      // error means that this system does not support autogroups.
       return /** @type {NodeJS.ErrnoException} */ (error).code !== "EAGAIN";
     }
   });

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// A discrete-event scheduler: virtual time, and the seeded choices of every delay.
+// A discrete-event scheduler that provides virtual time and draws every random delay from a seed.
 
 import assert from "node:assert/strict";
 import { seededRandom } from "../random.mjs";
@@ -9,16 +9,19 @@ export const MINUTE = 60_000;
 export const HOUR = 3_600_000;
 export const DAY = 86_400_000;
 
-/** More tasks than this in one `advance` are a busy loop. */
+/** The maximum number of tasks in one `advance` call. Exceeding it indicates a busy loop. */
 const TASKS_MAX = 200_000;
 
-/** A tick that is queued from a microtask runs when no microtask is left. */
+/**
+ * Resolves once the microtask queue is empty. This works because a `nextTick` callback queued from a microtask runs
+ * after all remaining microtasks.
+ */
 const microtasksDone = () => new Promise((resolve) => process.nextTick(resolve));
 
 export class Scheduler {
-  /** Milliseconds since the epoch. */
+  /** The current virtual time, in milliseconds since the epoch. */
   now = Date.UTC(2027, 0, 1, 9);
-  /** The next task is the last. */
+  /** The pending tasks in reverse order, so the next one to run is at the end. */
   #tasks = [];
   #ticks = 0;
 
@@ -26,12 +29,12 @@ export class Scheduler {
     this.draw = seededRandom(seed);
   }
 
-  /** Returns a growing number. */
+  /** Increments a counter and returns its new value. */
   tick() {
     return (this.#ticks += 1);
   }
 
-  /** Runs `run` after the tasks that are due by then. Returns the function that cancels it. */
+  /** Schedules `run` in `delayMs`, after any tasks already due by that time. Returns a function that cancels it. */
   after(delayMs, run) {
     const task = { at: this.now + Math.max(Math.ceil(delayMs), 0), run };
     this.#tasks.splice(this.#tasks.findLastIndex(({ at }) => at > task.at) + 1, 0, task);
@@ -45,12 +48,15 @@ export class Scheduler {
     return new Promise((resolve) => this.after(ms, resolve));
   }
 
-  /** One way through the network. A few trips are slow, so that conversations overtake each other. */
+  /**
+   * Returns a random one-way network latency. About 1 trip in 30 is slow, so that messages in different conversations
+   * can arrive out of order.
+   */
   tripMs() {
     return this.draw(30) === 0 ? 300 + this.draw(1_200) : 10 + this.draw(90);
   }
 
-  /** Lets time pass. All promises settle between two tasks. */
+  /** Advances virtual time by `ms`, running the tasks that become due. The microtask queue is drained between tasks. */
   async advance(ms) {
     const end = this.now + ms;
     await Promise.resolve();

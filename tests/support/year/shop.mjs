@@ -1,6 +1,6 @@
 // @ts-nocheck
-// The app of the simulated year: an agent that writes to users and answers messages, in one or two processes.
-// It uses only the public API.
+// The app under test in the simulated year: a shop agent that writes to users and replies to their messages, in one or
+// two processes. It uses only the public API.
 
 import * as app from "../../../web-client/ts/app.ts";
 import { Engine } from "./engine.mjs";
@@ -9,13 +9,13 @@ import { postName, Page } from "./page.mjs";
 import { Process } from "./process.mjs";
 
 export class Shop {
-  /** The messages that the handler has got, in order. It may get one again after a crash or a failure. */
+  /** The messages that the handler has received, in order. A message can appear again after a crash or a failure. */
   handled = [];
-  /** The users at whose messages the handler throws. */
+  /** The users whose messages make the handler throw. */
   failsFor = new Set();
-  /** The first one runs `serve`. */
+  /** The shop's processes. The first one runs `serve`. */
   processes = [];
-  /** How long a process stays down after it has stopped. */
+  /** How long a stopped process stays down before it restarts. */
   downMs = 0;
   #world;
   #changedAt = 0;
@@ -25,13 +25,13 @@ export class Shop {
     this.startAgent("shop");
   }
 
-  /** Registers an agent with an empty store. */
+  /** Registers a new agent for the shop, with an empty store. */
   startAgent(name) {
     this.engine = new Engine(this.#world, createIdentity(name));
     this.address = this.engine.address;
   }
 
-  /** Since when it is online, and no process has stopped or started. */
+  /** The start of the current period in which the shop has been online and no process has started or stopped. */
   get steadySince() {
     return this.processes[0].isRunning ? Math.max(this.engine.onlineSince, this.#changedAt) : Infinity;
   }
@@ -41,8 +41,8 @@ export class Shop {
   }
 
   /**
-   * Whether a device's posts count. With `newDevices: "ask"`, that holds for those of the first lookup, and for the
-   * accepted ones.
+   * Returns whether the shop accepts a device's posts. With `newDevices: "ask"`, it accepts the devices found by the
+   * user's first lookup and those that were explicitly accepted later.
    */
   accepts({ user, address }) {
     const list = this.engine.database.peek(`users/list/${user.slice("user:".length)}`);
@@ -76,9 +76,12 @@ export class Shop {
     return `re ${name}`;
   }
 
-  /** Writes to a user or a device. It also reads its list once, which stores values about its users. */
+  /**
+   * Sends `count` posts to a user or a device. Then loads the shop's conversation list once, because doing so writes
+   * data about its users to the `values` store.
+   */
   async write(process, to, count) {
-    // Two processes have no common order.
+    // Give each process its own label, because posts from different processes have no defined order.
     process.page ??= new Page(this.#world, process, this.engine, `shop ${this.processes.indexOf(process)}`);
     const address = await process.page.addressWith([to]);
     if (address === undefined) return;
@@ -91,7 +94,7 @@ export class Shop {
     await this.#trackCall(process, `accepting ${device.label}`, app.acceptDevice(process.endpoint, device.address));
   }
 
-  /** Uses up the values with the app's own data, and deletes that after `ms`. */
+  /** Fills the `values` store to its quota with the app's own data, and deletes that data after `ms`. */
   async fill(process, ms) {
     let size = 100_000;
     this.#world.time.after(ms, () => {

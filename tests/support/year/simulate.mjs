@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Lives the year of one seed, with fast-check's model-based testing. Start at `simulateYear`.
+// Simulates the year for one seed, using fast-check's model-based testing. Start reading at `simulateYear`.
 
 import * as fc from "fast-check";
 import { CHECKERS, SOON_MS } from "./checkers.mjs";
@@ -15,7 +15,7 @@ import { USERS, World } from "./world.mjs";
 
 const QUARTER = { eventsMax: 38, ms: 91 * DAY };
 
-/** After this time, the shortest failing year so far is good enough. */
+/** The time limit for shrinking. When it expires, the shortest failing year found so far is reported. */
 const SHRINKING_MS = 20_000;
 
 function yearArbitrary(events) {
@@ -30,7 +30,7 @@ function yearArbitrary(events) {
 }
 
 async function simulateYear(world, { quarters }) {
-  // The other users have never opened the app.
+  // Only the first two users start with a device. The others have not opened the app yet.
   for (const user of USERS.slice(0, 2)) world.addDevice(user);
   await world.pass(SOON_MS);
   for (const commands of quarters) {
@@ -45,7 +45,7 @@ async function simulateYear(world, { quarters }) {
   for (const { page, engine } of world.devices.filter(({ isOpen }) => isOpen))
     for (const { address, topic } of engine.sides.values())
       if (world.posts.some(({ side }) => side.topic === topic)) void page.scan(address);
-  // The views of the authors must then explain each post that is still not certified.
+  // Wait long enough that each author's view must show a reason for every post that is still uncertified.
   for (let minute = 0; minute < 2; minute++) await world.pass(MINUTE);
 }
 
@@ -54,14 +54,16 @@ function collectCounts({ messages, limitsMet }) {
   return { replies, limits: [...limitsMet] };
 }
 
-/** An error of a checker begins with the checker's name. */
+/** Returns the prefix of an error's message. For a checker's error, this is the checker's name. */
 const errorKind = ({ message }) => message.split(":")[0];
 
 /**
- * Lives a year, and returns the `error` if it has failed. Its `counts` have the number of the shop's `replies`, and the
- * `limits` that it has met. In every third year the shop is an `AgentObject`. With `only`, that one checker looks, and
- * the shop is an object if the checker needs one. With `explains`, fast-check shrinks a failing year, and `trace` has
- * everything that happened in the shortest one that fails in the same way.
+ * Simulates the year for `seed`. The result has the `error` if the year failed, and `counts` with the number of the
+ * shop's `replies` and the `limits` that were reached. For every third seed, the shop is an `AgentObject`.
+ *
+ * With `only`, just that checker runs, and the shop is an `AgentObject` if the checker requires one. With `explains`,
+ * fast-check shrinks a failing year, and `trace` lists everything that happened in the shortest year that fails in the
+ * same way.
  */
 export async function simulateSeed(seed, { only, explains }) {
   const isObject = only === undefined ? seed % 3 === 0 : only in OBJECT_CHECKERS;

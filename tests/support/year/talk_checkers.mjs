@@ -1,8 +1,8 @@
 // @ts-nocheck
-// The checkers of what pages show of their conversations. They have the form of those in `checkers.mjs`.
+// Checkers for how pages display their conversations. They have the same structure as those in `checkers.mjs`.
 //
-// They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an
-// update.
+// They compare snapshots with the simulated engine's state and make no API calls, so they cannot accidentally repair a
+// view that has missed an update.
 
 import { buildReportMessages } from "../../../web-client/ts/evidence/report_messages.ts";
 import { toHistoryEntry, readDescriptor } from "../../../web-client/ts/rules/evidence/history_lines.ts";
@@ -11,7 +11,7 @@ import { postName } from "./page.mjs";
 import { MINUTE } from "./scheduler.mjs";
 
 export const TALK_CHECKERS = {
-  "a view shows what the export has": (world) =>
+  "a view's rows match the conversation's export": (world) =>
     function* () {
       for (const { page, side, certified, rows } of world.readings.splice(0))
         for (const problem of findDifferences(side, rows, { from: 0, to: certified }))
@@ -28,7 +28,7 @@ export const TALK_CHECKERS = {
       }
     },
 
-  "the list agrees with the conversations": (world) =>
+  "the conversation list and unread counts match the conversations": (world) =>
     function* () {
       for (const { page, side, snapshot, isSettled } of openVisits(world))
         if (isSettled && page.engine !== world.shop.engine && !mayBeUnread(world, side, snapshot.unread))
@@ -43,7 +43,7 @@ export const TALK_CHECKERS = {
         }
     },
 
-  "no post is lost in silence": (world) =>
+  "no post is silently lost": (world) =>
     function* () {
       for (const { page, side, row } of world.vanishedRows.splice(0))
         yield `${describe(page, side)} has lost the row of "${postName(row)}"`;
@@ -60,19 +60,19 @@ export const TALK_CHECKERS = {
       }
     },
 
-  "a sign-out leaves no post unsent": (world) =>
+  "signing out leaves no post unsent": (world) =>
     function* () {
       for (const { engine, calledAt, at } of world.signOuts.splice(0))
         for (const { name, side, hash, at: sentAt } of world.posts.filter((post) => post.at < calledAt)) {
           const hasEnded = side.others.some((member) => world.registry.retiredAt(member) <= at);
-          // An earlier sign-out has warned the user that this post would be lost.
+          // Exempt the post if an earlier sign-out warned the user that it would be lost.
           const wasReported = sentAt <= engine.warnedAt;
           if (side.engine === engine && !hasEnded && !wasReported && side.unsent.some((post) => post.hash === hash))
             yield `"${name}" has not left`;
         }
     },
 
-  "one member's acts refuse nothing to another conversation": (world) =>
+  "activity in one conversation never blocks another": (world) =>
     function* () {
       for (const { name, error } of world.unfairRejections.splice(0)) yield `${name} is refused: ${error.message}`;
       for (const { page, side, snapshot, isSettled } of openVisits(world)) {
@@ -90,8 +90,8 @@ export const TALK_CHECKERS = {
 };
 
 /**
- * Whether the conversation itself, the own device or the deployment explains a refusal. Call it when the call has
- * failed.
+ * Returns whether a rejected call is explained by the state of its own conversation, the calling device or the
+ * deployment. Call this as soon as the call has failed.
  */
 export function isJustifiedRejection(world, { error, engine, side, parties, isFirst, calledAt }) {
   const { registry, limits } = world;
@@ -123,7 +123,7 @@ export function isJustifiedRejection(world, { error, engine, side, parties, isFi
   }
 }
 
-/** Whether a user has had a device that could be chosen, from a time until now. */
+/** Returns whether `user` has had a device that `engine` could address for the whole time from `since` until now. */
 function hadDevice(world, user, engine, since) {
   const isAccepted = (device) =>
     engine !== world.shop.engine || (world.shop.accepts(device) && device.acceptedAt < since - SOON_MS);
@@ -140,7 +140,7 @@ function openPages({ pages }) {
   return pages;
 }
 
-/** Whether a page has had the time to show the last change of a conversation. */
+/** Returns whether a page has had enough time to display the latest change to a conversation. */
 const isSettled = (world, side, since) => isOverdue(world, side.changedAt, side.engine.contacts.changedAt, since);
 
 export function* openVisits(world) {
@@ -150,7 +150,7 @@ export function* openVisits(world) {
         yield { page, side, waitingSince, snapshot: view.get(), isSettled: isSettled(world, side, usedAt) };
 }
 
-/** The messages of the report on a member's history, from a position on. */
+/** Returns the messages that a report on a member's history would list, starting at position `from`. */
 export function messagesInReport(side, from) {
   const [, descriptor, ...records] = side.page({ start: { position: from }, limit: Infinity }).split("\n");
   const { members } = readDescriptor(descriptor);
@@ -158,10 +158,13 @@ export function messagesInReport(side, from) {
   return buildReportMessages({ posts, members: [...members.values()] });
 }
 
-/** By topic: the lines of the report so far. A line's author and parts depend on no other post. */
+/**
+ * A cache of the report lines built so far, keyed by topic. Caching is safe because a line's author and parts do not
+ * depend on other posts.
+ */
 const reports = new WeakMap();
 
-/** The author and the parts of each certified post, as the report on an export shows them. */
+/** Returns the author and parts of each certified post, as an export's report would show them. */
 function exportReport(side) {
   if (!reports.has(side.topic)) reports.set(side.topic, []);
   const report = reports.get(side.topic);
@@ -172,8 +175,8 @@ function exportReport(side) {
 }
 
 /**
- * The certified rows must come first, and be consecutive lines of the report. They begin at `from`, if that is given,
- * and reach `to`.
+ * Yields the differences between `rows` and the export's report. The certified rows must come first and match
+ * consecutive lines of the report, starting at `from` (if given) and extending at least to `to`.
  */
 function* findDifferences(side, rows, { from, to }) {
   const report = exportReport(side);
@@ -191,12 +194,15 @@ function* findDifferences(side, rows, { from, to }) {
   if (first + certified.length < to) yield `ends with line ${first + certified.length} of ${to}`;
 }
 
-/** A page that has crashed in `markRead` may have marked a post or not, so this allows a range. */
+/**
+ * Returns whether `count` is a valid unread count. A range is allowed, because a page that crashed during `markRead`
+ * may or may not have marked a post.
+ */
 function mayBeUnread(world, side, count) {
   const marks = world.readMarksOf(side);
   const { history, engine } = side;
   const delivered = [...engine.inbox.values()].flatMap((delivery) => (delivery.side === side ? delivery.post : []));
-  // Only `markRead` may take a message out of the inbox, and only up to the last row that it has got.
+  // Only `markRead` may remove a message from the inbox, and only up to the last row passed to it.
   const posts = [...history, ...side.open.keys()];
   const unshown = posts.slice(posts.findLastIndex(({ hash }) => marks.has(hash)) + 1);
   const states = [...new Set([...delivered, ...unshown, ...side.open.keys()])]
@@ -209,7 +215,7 @@ function mayBeUnread(world, side, count) {
 function* findSummaryProblems(world, side, line) {
   const { contacts } = side.engine;
   const posts = [...side.history.slice(-1), ...side.open.keys()];
-  // An uncertified post that was written before the last certified one is not the newest.
+  // An uncertified post does not count as the newest if it was written before the last certified post.
   const certified = side.history.at(-1);
   const isNewest = (post) => post === certified || certified?.at === undefined || post.at >= certified.at;
   const last = posts.findLast(isNewest);
@@ -225,16 +231,17 @@ function* findSummaryProblems(world, side, line) {
   }
 }
 
-/** Whether a snapshot gives a true reason why a post is not certified. */
+/** Returns whether a view's snapshot shows a correct reason why `row` is not certified. */
 function isExplained(world, { side, snapshot, waitingSince }, row) {
   const { members, isFull, isBlocked } = snapshot;
   const { engine } = side;
   if (row.status === "failed") return Boolean(row.error) && hasRetiredMember(world, side);
   if (isFull || isBlocked) return true;
-  // The page shows the state of its connection.
+  // While the device is offline or has just reconnected, the page's connection status already explains the wait.
   if (row.status === "waiting" && !isOverdue(world, engine.onlineSince + SOON_MS)) return true;
   const lookedUpSince = Math.max(engine.onlineSince, world.recoveredAt(["registry"]));
-  // The pause between a view's lookups is a minute, or as long as it has waited.
+  // A view may learn of a retirement late, because it pauses between Registry lookups for a minute, or for as long as
+  // it has already waited if that is longer.
   const mayComeBack = (agent) => {
     const knowableAt = Math.max(world.registry.retiredAt(agent) ?? Infinity, lookedUpSince);
     return !isOverdue(world, knowableAt + Math.max(MINUTE, knowableAt - waitingSince));

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// What people do in their conversations. The entries have the form of those in `events.mjs`.
+// Events for what users do in their conversations. The entries have the same structure as those in `events.mjs`.
 
 import * as fc from "fast-check";
 import { pickOpenDevice, openDevices, pick, user, which } from "./events.mjs";
@@ -9,16 +9,18 @@ import { USERS } from "./world.mjs";
 const [ANN, BEN, CEM, MAL] = USERS;
 const SHOP = "shop";
 
-/** A writer who is among them is left out, so some groups become conversations of two. */
+/**
+ * The possible recipients of a post. The sender is removed from the list, so some groups become direct conversations.
+ */
 const parties = fc.constantFrom([ANN], [BEN], [CEM], [ANN, BEN], [BEN, CEM], [SHOP], [ANN, SHOP], [BEN, SHOP]);
-/** The largest count is more than a conversation takes while a member is away. */
+/** The number of posts to send. If a member is offline, the largest value exceeds the limit on unfinished posts. */
 const count = fc.constantFrom(1, 1, 1, 2, 4, 4, 18);
 const line = { user, which, line: which };
 
-/** Returns an open device, or the one to which its user returns. */
+/** Returns any open device. If none is open, opens one for `user`. */
 const someDevice = (world, { user, which }) => pick(openDevices(world), which) ?? pickOpenDevice(world, user, which);
 
-/** Opens the conversation with these parties, and writes without waiting in between. */
+/** Opens the conversation with `parties`, and sends `count` posts without waiting between them. */
 async function write(world, device, parties, { count = 1, isLong } = {}) {
   const { page } = device;
   const others = parties.filter((party) => party !== device.user);
@@ -30,8 +32,8 @@ async function write(world, device, parties, { count = 1, isLong } = {}) {
 }
 
 /**
- * Opens a line of a device's list, and goes on with `next` when its rows are there. It prefers the lines that
- * `isWanted` selects.
+ * Opens a conversation from the device's list, preferring those that match `isWanted`, and calls `next` once its rows
+ * have had time to load.
  */
 async function openSummary(world, device, number, isWanted, next) {
   const { page } = device;
@@ -43,7 +45,10 @@ async function openSummary(world, device, number, isWanted, next) {
   if (page.process.isRunning) await next(page, address, view.get());
 }
 
-/** Returns an event in which somebody opens a line. `next` also gets the event's arguments and the world. */
+/**
+ * Returns an event in which a user opens a conversation from the list. `next` additionally receives the event's
+ * arguments and the world.
+ */
 const openSummaryEvent = (isWanted, next) => (world, args) => {
   void openSummary(world, someDevice(world, args), args.line, isWanted, (...opened) => next(...opened, args, world));
 };
@@ -74,8 +79,8 @@ export const TALK_EVENTS = {
   ],
 
   /**
-   * Two people are at their desks, and their posts cross. In a long chat, one tab misses events. One may leave before
-   * the last post, and be retired then.
+   * Two users chat live, and their posts cross in transit. In a long chat, one tab misses some events. One device may
+   * go offline before the last post and then be retired.
    */
   chat: [
     2,
@@ -88,7 +93,7 @@ export const TALK_EVENTS = {
     },
     async (world, { users, which, turns, gapMs, losesDevice }) => {
       const devices = users.map((user) => pickOpenDevice(world, user, which));
-      // The app keeps one address, and gives it to both.
+      // The app stores a single group address and passes it to both devices.
       const address = `group:${devices.map(({ engine }) => engine.identity.agentName).sort()}`;
       for (let turn = 0; turn < turns; turn++) {
         if (turn === 3 && devices[0].isOpen) devices[0].page.process.missEvents(SECOND);
@@ -108,7 +113,7 @@ export const TALK_EVENTS = {
     },
   ],
 
-  /** She searches the conversation, jumps to a row, and may scroll from there to both ends. */
+  /** A user searches a conversation, jumps to a row, and may then scroll to both ends. */
   search: [
     3,
     { ...line, row: which, scrolls: fc.boolean() },
@@ -122,7 +127,10 @@ export const TALK_EVENTS = {
     ),
   ],
 
-  /** A group can only be blocked while it is an invitation. She may change her mind. */
+  /**
+   * A user blocks a conversation, and may accept it again later. A group can be blocked only while it is still an
+   * invitation.
+   */
   block: [
     2,
     { ...line, ms: fc.constantFrom(2 * MINUTE, 2 * MINUTE, HOUR, Infinity) },
@@ -138,7 +146,7 @@ export const TALK_EVENTS = {
     ),
   ],
 
-  /** She writes, perhaps without a network, and then stays, closes the tab or signs out. */
+  /** A user sends a post, possibly while offline, and then stays, closes the tab or signs out. */
   writeAndLeave: [
     3,
     {
@@ -152,7 +160,7 @@ export const TALK_EVENTS = {
       void openSummary(world, device, line, Boolean, async (page, address) => {
         await page.write(address);
         await world.time.sleep(1);
-        // A sign-out then meets a post that could leave, and has not.
+        // Restore the network, so that the sign-out finds a post that can be sent but is still unsent.
         if (next === "signOut" && offlineMs < MINUTE) device.engine.setNetwork(true);
         if (page.process.isRunning) await device[next]?.();
       });
@@ -160,8 +168,8 @@ export const TALK_EVENTS = {
   ],
 
   /**
-   * Mal fills her quota at a device, as a stranger or after an answer. Then its user writes to somebody else, and is
-   * written to.
+   * The user Mal floods a victim's device with posts to exhaust Mal's quota there, either as a stranger or after the
+   * victim has written to Mal. The victim then writes to someone else, and receives a post from another user.
    */
   floodPerson: [
     2,

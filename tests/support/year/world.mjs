@@ -1,6 +1,6 @@
 // @ts-nocheck
-// Everything in one simulated year: the shop, its users' devices, the deployment, and the record that the checkers
-// read.
+// The entire state of one simulated year: the shop, its users' devices, the deployment, and the records that the
+// checkers read.
 
 import { QUIET_MS, SOON_MS } from "./checkers.mjs";
 import { Device } from "./device.mjs";
@@ -14,7 +14,7 @@ import { Scheduler } from "./scheduler.mjs";
 import { Shop } from "./shop.mjs";
 import { isJustifiedRejection } from "./talk_checkers.mjs";
 
-/** The last one floods. */
+/** The simulated users. The last one, Mal, floods the others with posts. */
 export const USERS = ["user:ann", "user:ben", "user:cem", "user:mal"];
 
 let current;
@@ -22,42 +22,42 @@ process.on("unhandledRejection", (error) => current.fail(error));
 
 export class World {
   limits = SMALL_LIMITS;
-  /** The names of the limits that something has reached. */
+  /** The names of the limits that have been reached during this year. */
   limitsMet = new Set();
-  /** When the last event has ended. It is `Infinity` during one. */
+  /** The time at which the last event finished, or `Infinity` while an event is running. */
   lastEventAt = 0;
-  /** By address. */
+  /** Every agent's simulated engine, keyed by address. */
   engines = new Map();
   devices = [];
-  /** The calls of the public API that have not settled. */
+  /** The public API calls that are still pending. */
   calls = new Set();
-  /** The warnings and errors that no checker has seen yet. */
+  /** The logged warnings and errors that have not been checked yet. */
   reports = [];
-  /** Each `Page` that may still be open. */
+  /** The pages that may still be open. Closed pages are removed lazily. */
   pages = new Set();
   /**
-   * The posts whose `send` in a view has resolved, with their `name`, their author's `side`, their `hash` and the time
-   * `at`.
+   * The posts for which `view.send()` has resolved. Each entry has the post's `name` and `hash`, its author's `side` of
+   * the conversation, and the time when the call resolved (`at`).
    */
   posts = [];
   /**
-   * By the name of a post: the `rows` that its author's view had when it was sent, and whether it `hasSeenChange` in
-   * one.
+   * The state of the author's view when each post was sent, keyed by post name. `rows` holds the view's rows, and
+   * `hasSeenChange` is whether any of them had been replaced.
    */
   shownRows = new Map();
-  /** What pages have recorded, and no checker has seen yet. */
+  /** Observations that pages have recorded and the checkers have not consumed yet. */
   readings = [];
   vanishedRows = [];
   glimpses = [];
   signOuts = [];
   unfairRejections = [];
-  /** By topic: the names of its published messages. */
+  /** The names of the published messages, keyed by topic. */
   messages = new Map();
   #readMarks = new Map();
   #faults = [];
   #failure;
 
-  /** `trace` gets a line for each event, and each line of the log. */
+  /** If given, `trace` is called with one line for each event and each log message. */
   constructor({ seed, asksAboutNewDevices }, { isObject, checkers, trace, only }) {
     current = this;
     if (trace) this.trace = (line) => trace(`${new Date(this.time.now).toISOString()} ${line}`);
@@ -71,14 +71,14 @@ export class World {
   }
 
   /**
-   * Lets time pass. The checkers look when the last event should have had its effect, before users leave their views,
-   * when all is quiet, and at the end.
+   * Advances virtual time by `ms`, running the checkers at up to four points: once the last event should have taken
+   * effect, before users close their views, once everything is idle, and at the end.
    */
   async pass(ms) {
     const start = this.time.now;
     for (const afterMs of [SOON_MS + 1, 5 * SOON_MS, QUIET_MS].filter((early) => 2 * early < ms).concat(ms)) {
       await this.time.advance(start + afterMs - this.time.now);
-      // Node reports an unhandled rejection only between two turns of its loop.
+      // Yield to the event loop, because Node reports unhandled rejections only between its iterations.
       await new Promise(setImmediate);
       if (this.#failure !== undefined) throw this.#failure;
       for (const { name, check } of this.checkers)
@@ -86,14 +86,14 @@ export class World {
     }
   }
 
-  /** Ends the year with an error, from code that cannot throw to the test. */
+  /** Fails the simulation with `error`. Use this from code whose exceptions would not reach the test. */
   fail(error) {
     this.#failure ??= error;
   }
 
   /**
-   * Follows a call of the public API, and resolves with `{ value }` or `{ error }`.
-   * The call may take `extraMs` longer than others.
+   * Tracks a public API call until it settles, and resolves with `{ value }` or `{ error }`. The call is allowed
+   * `extraMs` more than the usual deadline.
    */
   async follow(process, name, promise, extraMs = 0) {
     const call = { process, name, dueFrom: this.time.now + extraMs };
@@ -109,8 +109,8 @@ export class World {
   }
 
   /**
-   * Records a fault that begins now. Its effects may last `recoveryMs` longer than the fault. Without `user`, it is the
-   * shop's.
+   * Records a fault that starts now and lasts `ms`. Its effects may persist for another `recoveryMs`. If `user` is
+   * omitted, the fault affects the shop.
    */
   noteFault(kind, { user, ms, recoveryMs = 0 }) {
     this.#faults.push({ kind, user, until: this.time.now + ms + recoveryMs });
@@ -121,8 +121,8 @@ export class World {
   }
 
   /**
-   * What a member has marked in a conversation, by hash: `reading` from the call of `markRead`, and `read` when that
-   * has resolved.
+   * Returns a member's read state for the posts in a conversation, keyed by hash: `reading` once `markRead` has been
+   * called, and `read` once it has resolved.
    */
   readMarksOf(side) {
     if (!this.#readMarks.has(side)) this.#readMarks.set(side, new Map());
@@ -137,7 +137,10 @@ export class World {
     this.trace?.(`${engine.identity.label} and ${this.labelOf(address)}: ${phase}, ${verdict}`);
   }
 
-  /** When the faults of these kinds have lost their effect on the shop and on these users. It may be in the future. */
+  /**
+   * Returns the time by which the shop and `users` have recovered from all faults of the given kinds. The time may be
+   * in the future.
+   */
   recoveredAt(kinds, users = USERS) {
     const faults = this.#faults.filter(({ kind, user }) => kinds.includes(kind) && (!user || users.includes(user)));
     return Math.max(0, ...faults.map(({ until }) => until));
@@ -158,7 +161,7 @@ export class World {
     return this.devices.find((device) => device.address === address);
   }
 
-  /** An address with labels in place of names. */
+  /** Formats an address for display, replacing agent names with their labels. */
   labelOf(address) {
     return address.replace(/^\w+:/, "").replace(/[^,]+/g, (name) => this.engines.get(`agent:${name}`).identity.label);
   }

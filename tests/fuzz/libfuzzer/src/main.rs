@@ -1,6 +1,6 @@
 #![no_main]
-//! Runs one target of `conclave-fuzz` under libFuzzer. `CONCLAVE_FUZZ_TARGET` names it, because libFuzzer
-//! owns the command line.
+//! Runs one `conclave-fuzz` target under libFuzzer. The target is selected with `CONCLAVE_FUZZ_TARGET`,
+//! because libFuzzer parses the command line itself.
 
 use std::sync::LazyLock;
 

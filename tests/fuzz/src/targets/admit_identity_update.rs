@@ -9,10 +9,11 @@ use conclave_proto::xmtp::backend::v1::{ClientEnvelope, PublishRequest, client_e
 use prost::Message as _;
 
 const MAX_IDENTITY_ENTRIES: u32 = 256;
-/// Later than any claim in the log, by more than seven days.
+/// The current time used for validation, which is more than seven days after any claim in the log.
 const NOW_NS: u64 = 1 << 60;
 
-/// Validates a PublishRequest's identity updates in order. Wallet signatures are valid at even block numbers.
+/// Decodes the input as a `PublishRequest` and validates its identity updates in order. Wallet signatures are
+/// treated as valid if their block number is even.
 pub fn run(data: &[u8]) {
     let Ok(request) = PublishRequest::decode(data) else {
         return;

@@ -7,7 +7,8 @@ use conclave_conversation::{
 
 use super::outer_message::GROUP;
 
-/// Checks that whatever unpacks has no second compact form, and that its text decodes to the same value.
+/// Checks that any input that unpacks also packs to the same bytes, and that the plaintext survives a round
+/// trip through its text encoding.
 pub fn run(data: &[u8]) {
     let membership = &GROUP.membership;
     if let Ok(plaintext) = unpack(data, membership) {

@@ -1,4 +1,4 @@
-//! Fuzzes the decoders of the closed values that conversation members send and store.
+//! Fuzzes the decoders of the closed-schema values that conversation members send and store.
 
 use conclave_conversation::values::{
     ActionCore, AnchorBody, CertifiedRecord, ClosedSchemaValue, Content, Plaintext, PostIntent, RecordCore,

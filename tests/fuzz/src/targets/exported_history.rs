@@ -4,7 +4,7 @@ use conclave_conversation::export::{ExportLine, ExportStart, ExportVerifier};
 use conclave_conversation::values::ClosedSchemaValue;
 use conclave_crypto::{PublicKey, WireVersions};
 
-/// The key of the tests' Registry, under which the corpus verifies.
+/// The public key of the test Registry, which the exports in the corpus are verified against.
 pub const REGISTRY: [u8; 32] = [
     186, 233, 125, 51, 39, 26, 26, 61, 176, 101, 82, 5, 114, 192, 69, 157, 32, 210, 91, 235, 251, 217, 109,
     4, 240, 63, 70, 37, 184, 203, 40, 24,

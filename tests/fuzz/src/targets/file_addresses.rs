@@ -1,8 +1,9 @@
-//! Fuzzes the parsers of a file's path, and of the URL from which the base of the files is derived.
+//! Fuzzes the parsers for file paths, and for the request URL from which the base URL for files is derived.
 
 use conclave_topiclog::files::{BaseUrl, Digest};
 
-/// Checks that a file has one path, and that a derived base URL is one that the operator could have set.
+/// Checks that each file has exactly one valid path, and that a derived base URL would also be accepted as a
+/// configured one.
 pub fn run(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else {
         return;

@@ -1,4 +1,4 @@
-// Fuzzes the reader of response bodies that browsers run. tests/clients/client_corpus.test.mjs replays the corpus.
+// Fuzzes the gRPC-Web response reader that runs in browsers. tests/clients/client_corpus.test.mjs replays the corpus.
 
 import assert from "node:assert/strict";
 import { encodeFrame, FrameReader, splitHeadFrame } from "../../../../web-client/ts/backend/transport/frames.ts";
@@ -11,7 +11,10 @@ function read(body, pieceBytes) {
   return { arrivals, end: reader.finish() };
 }
 
-/** The first byte is the size of the pieces in which the rest arrives. Throws if the reader breaks a rule. */
+/**
+ * Reads the input as a response body, both whole and in chunks, and throws if the reader violates an invariant. The
+ * first byte is the chunk size.
+ */
 export function fuzz(data) {
   const body = new Uint8Array(data).subarray(1);
   const { arrivals, end } = read(body, body.length);

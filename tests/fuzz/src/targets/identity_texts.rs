@@ -5,7 +5,8 @@ use conclave_identity::{AccountId, EthereumAddress, InboxHandle, LookupKey};
 use conclave_topiclog::chain_node_routes::ChainNodeRoutes;
 use conclave_url::HttpUrl;
 
-/// Checks that parsed values format to the input again, in lower case if they are case-insensitive.
+/// Checks that formatting a parsed value reproduces the input, in lower case if the value is
+/// case-insensitive.
 pub fn run(data: &[u8]) {
     if let Ok(topic) = Topic::parse(data) {
         assert_eq!(topic.as_bytes(), data);

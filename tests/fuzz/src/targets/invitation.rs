@@ -1,4 +1,4 @@
-//! Fuzzes invitations, sealed and opened.
+//! Fuzzes the decoding of invitations, in both encrypted and decrypted form.
 
 use conclave_conversation::{
     binding::{ForgedSenderCache, Invitation, open_invitation},
@@ -7,18 +7,18 @@ use conclave_conversation::{
 
 use super::outer_message::GROUP;
 
-/// The member of [`GROUP`] that receives the invitations.
+/// The index of the member of [`GROUP`] that receives the invitations.
 pub const RECEIVER: usize = 2;
 
-/// Reads the input as a sealed invitation, and also as an opened one.
+/// Decodes the input first as an encrypted invitation and then as a decrypted one.
 pub fn run(data: &[u8]) {
     let receiver = GROUP.agent(RECEIVER);
     let _ = open_invitation(data, &receiver.id(), &receiver.key);
     verifies_once_signed(data);
 }
 
-/// Signs an opened invitation, as any stranger could, so that its cards are read. Checks that a verified
-/// membership is the one that the invitation names, and returns whether there is one.
+/// Parses a decrypted invitation and signs it, as any stranger could, so that verification reaches its agent
+/// cards. Returns whether the invitation verifies, and if so checks that the resulting membership matches it.
 pub fn verifies_once_signed(data: &[u8]) -> bool {
     let Ok(mut invitation) = Invitation::parse(data) else {
         return false;

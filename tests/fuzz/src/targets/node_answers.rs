@@ -3,7 +3,7 @@
 use conclave_topiclog::blockchain_verifier::BlockChoice;
 use conclave_topiclog::evm::rpc::{NodeFault, parse_block, parse_verdict};
 
-/// Checks that a response for one block or chain is rejected for another.
+/// Checks that a response that is valid for one block or chain is rejected for any other.
 pub fn run(data: &[u8]) {
     if let Ok(header) = parse_block(data, BlockChoice::Latest) {
         let number = header.block.number;

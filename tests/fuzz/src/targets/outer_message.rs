@@ -7,13 +7,13 @@ use conclave_conversation::{
     test_support::{Conversation, history_versions},
 };
 
-/// The conversation for which the corpus was made.
+/// The conversation that the corpus was generated for.
 pub static GROUP: LazyLock<Conversation> = LazyLock::new(|| Conversation::new(4));
 /// The topic and keys of [`GROUP`].
 pub static KEYS: LazyLock<TopicKeys> = LazyLock::new(|| GROUP.keys());
 
-/// Reads the input as a frame, and also as content, because no fuzzer gets past the cipher. Checks that
-/// whatever decodes also encodes to the same bytes.
+/// Decodes the input as an encrypted frame, and also as decrypted content, because a fuzzer cannot produce
+/// valid ciphertext. Checks that any input that decodes also encodes to the same bytes.
 pub fn run(data: &[u8]) {
     if let Ok(content) = KEYS.open(data) {
         assert_eq!(KEYS.open(&KEYS.seal(RetentionEpoch::NONE, &content)), Ok(content));

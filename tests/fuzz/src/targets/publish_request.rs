@@ -1,12 +1,13 @@
-//! Fuzzes Publish requests: the framing of every envelope kind, both editions, re-encoding and limits.
+//! Fuzzes Publish requests: the framing of every envelope kind, both wire format editions, re-encoding and
+//! limits.
 
 use bytes::Bytes;
 use conclave_envelope::{Limits, PendingValidation, WireFormatEditions, request::AdmittedPublish};
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
 use prost::Message as _;
 
-/// Checks that the bytes to be stored are unchanged by decoding and encoding them again, and that serving the
-/// newest edition changes nothing for a request that the contract's edition accepts.
+/// Checks that the bytes to be stored survive a decode and encode round trip, and that a request that is
+/// valid in the contract's wire format edition decodes identically when both editions are enabled.
 pub fn run(data: &[u8]) {
     let decode = |editions| {
         AdmittedPublish::decode(

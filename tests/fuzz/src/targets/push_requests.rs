@@ -1,4 +1,4 @@
-//! Fuzzes the requests of the notification RPCs, with the URLs in them, and the operator's lists of hosts.
+//! Fuzzes the parsers for push notification requests, the URLs in them, and the operator's host allowlists.
 
 use bytes::Bytes;
 use conclave_envelope::WireFormatEditions;

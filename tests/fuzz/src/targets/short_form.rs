@@ -1,4 +1,4 @@
-//! Fuzzes what a short form says inside its encryption, which a fuzzer of envelopes cannot reach.
+//! Fuzzes the decrypted content of short-form messages, which fuzzing the encrypted envelopes cannot reach.
 
 use conclave_conversation::{
     binding::{HintedMessage, MessageKindHint},
@@ -10,8 +10,8 @@ use conclave_crypto::{WIRE_VERSION, randomness::SeededRandomness};
 
 use super::outer_message::GROUP;
 
-/// Reads the input as a summary. Checks that it never opens without a signature, and that it opens to its
-/// plaintext with one.
+/// Treats the input as the summary (compact plaintext) of a short-form message. Checks that opening the
+/// message fails if it is unsigned, and returns the original plaintext if it is signed.
 pub fn run(summary: &[u8]) {
     let membership = &GROUP.membership;
     let sender = GROUP.agent(1);

@@ -1,4 +1,4 @@
-//! Fuzzes the two rows of an endpoint's store that are not JSON: a certified record, and the journal.
+//! Fuzzes the two kinds of row in an endpoint's store that are not JSON: certified records and the journal.
 
 use conclave_conversation::store::{
     FlushMode, Key, LiveRows, MirroredRows, Row, Snapshot, Table, rows::CertifiedRecordRow,
@@ -6,7 +6,8 @@ use conclave_conversation::store::{
 
 use super::outer_message::GROUP;
 
-/// Checks that a record has one encoding, and that a journal gives the same rows before and after a flush.
+/// Checks that a decoded record encodes to the same bytes, and that a journal yields the same rows before and
+/// after a flush.
 pub fn run(data: &[u8]) {
     let key = CertifiedRecordRow::key_for(*GROUP.membership.conversation_id(), 1);
     if let Ok(row) = CertifiedRecordRow::decode(&key, data) {

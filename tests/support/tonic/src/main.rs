@@ -26,14 +26,13 @@ use bytes_codec::BytesCodec;
 
 type AnyError = Box<dyn Error>;
 
-/// The longest message that is received, in bytes.
+/// The maximum size of a received message, in bytes.
 const MAX_MESSAGE_BYTES: usize = 26_214_400;
 
-/// A call under way.
 struct Call {
     /// The queue of outgoing messages. Dropping it closes the sending side.
     requests: Option<mpsc::UnboundedSender<Bytes>>,
-    /// Sending on this or dropping it cancels the call.
+    /// Sending on this channel, or dropping the sender, cancels the call.
     cancel: Option<oneshot::Sender<()>>,
 }
 
@@ -49,7 +48,7 @@ async fn main() -> Result<(), AnyError> {
     Ok(())
 }
 
-/// Runs one command.
+/// Executes one JSON command from the test.
 fn obey(channel: &Channel, calls: &mut HashMap<u64, Call>, command: &Value) -> Result<(), AnyError> {
     let number = command["call"].as_u64().ok_or("a command without a call")?;
     if let Some(begin) = command.get("begin") {
@@ -69,7 +68,8 @@ fn obey(channel: &Channel, calls: &mut HashMap<u64, Call>, command: &Value) -> R
     Ok(())
 }
 
-/// Begins a call of any kind as a bidirectional one: on the wire they are the same.
+/// Starts an RPC. Every kind of call is made as a bidirectional stream, because they are identical on the
+/// wire.
 fn start(channel: &Channel, number: u64, begin: &Value) -> Result<Call, AnyError> {
     let (sender, requests) = mpsc::unbounded_channel();
     let (cancel, cancelled) = oneshot::channel();
@@ -121,7 +121,7 @@ async fn follow(
     Ok(())
 }
 
-/// The headers that are text.
+/// Converts the ASCII entries of `metadata` to a JSON object, skipping binary entries.
 fn headers(metadata: &MetadataMap) -> Map<String, Value> {
     metadata
         .iter()
@@ -132,7 +132,7 @@ fn headers(metadata: &MetadataMap) -> Map<String, Value> {
         .collect()
 }
 
-/// Writes one line to the test.
+/// Prints one line of JSON for the test to read.
 fn say(line: &Value) {
     println!("{line}");
 }

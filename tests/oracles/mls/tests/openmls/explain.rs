@@ -1,4 +1,5 @@
-//! Matches a disagreement with openmls to a known difference: D1 to D8 of `conclave_envelope::key_package`.
+//! Classifies a disagreement with openmls as one of the known differences, D1 to D8, that are listed in
+//! `conclave_envelope::key_package`.
 
 use conclave_envelope::{
     key_package::{InvalidKeyPackage, ParsedKeyPackage},
@@ -18,7 +19,7 @@ struct Extensions<'a> {
     package: Vec<(u16, &'a [u8])>,
 }
 
-/// Returns the known difference, if any, that explains two verdicts on a key package.
+/// Returns the known difference, if any, that explains why our parser and openmls disagree on a key package.
 #[must_use]
 pub(crate) fn key_package_difference(input: &[u8], ours: Verdict, theirs: Verdict) -> Option<&'static str> {
     let extensions = read_extensions(input).ok()?;
@@ -60,8 +61,8 @@ pub(crate) fn key_package_difference(input: &[u8], ours: Verdict, theirs: Verdic
     }
 }
 
-/// Returns the known difference, if any, for a group message: openmls validates the contents of proposals and
-/// commits.
+/// Returns the known difference, if any, that explains why our parser and openmls disagree on a group
+/// message. Unlike our parser, openmls validates the contents of proposals and commits.
 #[must_use]
 pub(crate) fn group_message_difference(input: &[u8], ours: Verdict, theirs: Verdict) -> Option<&'static str> {
     let is_public = input.get(2..4) == Some(&[0, 1]);

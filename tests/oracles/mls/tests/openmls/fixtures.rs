@@ -15,7 +15,7 @@ use prost::Message as _;
 use tls_codec::Serialize as _;
 
 const SUITE: Ciphersuite = Ciphersuite::MLS_128_DHKEMX25519_CHACHA20POLY1305_SHA256_Ed25519;
-/// The first second of 2100.
+/// The expiry time of the sample key packages: the start of the year 2100, in Unix seconds.
 const NOT_AFTER: u64 = 4_102_444_800;
 
 fn signer(suite: Ciphersuite) -> (SignatureKeyPair, CredentialWithKey) {
@@ -59,7 +59,8 @@ fn key_package(suite: Ciphersuite, in_full: bool) -> KeyPackage {
     bundle.key_package().clone()
 }
 
-/// Builds a plain key package for each suite, and one in the shape that installations publish.
+/// Builds a minimal key package for each of three cipher suites, and one with the extensions that real
+/// installations publish.
 #[must_use]
 pub(crate) fn key_packages() -> Vec<Vec<u8>> {
     [
@@ -77,7 +78,8 @@ pub(crate) fn key_packages() -> Vec<Vec<u8>> {
     .collect()
 }
 
-/// Builds private and public proposals and commits, application messages, and Welcomes (not group messages).
+/// Builds private and public proposals and commits, application messages, and Welcomes. The Welcomes are not
+/// valid group messages.
 #[must_use]
 pub(crate) fn group_messages() -> Vec<Vec<u8>> {
     let mut messages = Vec::new();

@@ -1,8 +1,8 @@
-//! Compares our MLS parser with openmls on damaged and unusual inputs.
+//! Compares our MLS parser with openmls on corrupted and unusual inputs.
 //!
-//! The two may differ only in the ways D1 to D8 that `conclave_envelope::key_package` lists; [`explain`]
-//! recognises them. Any other difference fails the test and prints the input. For a long run, set
-//! `CONCLAVE_ORACLE_RUNS` and `CONCLAVE_ORACLE_SEED`.
+//! The only disagreements allowed are the known differences D1 to D8, which are listed in
+//! `conclave_envelope::key_package` and recognised by [`explain`]. Any other disagreement fails the test and
+//! prints the input. For a long run, set `CONCLAVE_ORACLE_RUNS` and `CONCLAVE_ORACLE_SEED`.
 
 mod explain;
 mod fixtures;
@@ -19,16 +19,17 @@ use std::{
 use conclave_envelope::key_package::builder;
 use random::Random;
 
-/// What a run of comparisons found.
+/// The results of comparing our parser with openmls on a series of inputs.
 #[derive(Clone, Debug, Default)]
 struct Report {
-    /// How many inputs both sides accepted.
+    /// The number of inputs that both parsers accepted.
     both_accept: usize,
-    /// How many inputs both sides refused for the same reason.
+    /// The number of inputs that both parsers rejected for the same reason.
     both_reject: usize,
     /// The number of disagreements for each known difference.
     differences: BTreeMap<&'static str, usize>,
-    /// The inputs of all other disagreements, in hexadecimal, with both verdicts.
+    /// The disagreements that match no known difference, each with both verdicts and the input in
+    /// hexadecimal.
     unexplained: Vec<String>,
 }
 
@@ -69,7 +70,7 @@ impl fmt::Display for Report {
     }
 }
 
-/// Compares both sides on damaged group messages.
+/// Compares our parser with openmls on randomly corrupted group messages.
 #[must_use]
 fn compare_group_messages(seed: u64, runs: usize) -> Report {
     let fixtures = fixtures::group_messages();
@@ -90,7 +91,8 @@ fn compare_group_messages(seed: u64, runs: usize) -> Report {
     report
 }
 
-/// Compares both sides on damaged key packages, and on odd ones whose signatures are right.
+/// Compares our parser with openmls on randomly corrupted key packages, and on correctly signed ones with
+/// unusual fields.
 #[must_use]
 fn compare_key_packages(seed: u64, runs: usize) -> Report {
     let fixtures = fixtures::key_packages();
@@ -125,7 +127,7 @@ fn now_seconds() -> u64 {
         .map_or(0, |since| since.as_secs())
 }
 
-/// Reads a number from the environment.
+/// Parses the environment variable `name`, returning `None` if it is unset or invalid.
 fn env_number<T: std::str::FromStr>(name: &str) -> Option<T> {
     std::env::var(name).ok()?.parse().ok()
 }
@@ -145,14 +147,14 @@ fn assert_explained(report: &Report, seed: u64) {
 
 // API-230
 #[test]
-fn group_messages_are_read_as_openmls_reads_them() {
+fn group_message_parsing_matches_openmls_except_for_known_differences() {
     let seed = env_number("CONCLAVE_ORACLE_SEED").unwrap_or(1);
     assert_explained(&compare_group_messages(seed, run_count()), seed);
 }
 
 // API-230, API-235
 #[test]
-fn key_packages_are_judged_as_openmls_judges_them_but_for_named_differences() {
+fn key_package_validation_matches_openmls_except_for_known_differences() {
     let seed = env_number("CONCLAVE_ORACLE_SEED").unwrap_or(2);
     let report = compare_key_packages(seed, run_count());
     assert_explained(&report, seed);

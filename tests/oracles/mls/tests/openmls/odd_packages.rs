@@ -1,12 +1,12 @@
-//! Generates key packages that MLS libraries refuse to build. They are signed after the change, so a
-//! rejection comes from the changed field.
+//! Generates unusual key packages that MLS libraries refuse to build. Each is signed after its fields are
+//! mutated, so a rejection is caused by the mutation rather than by a stale signature.
 
 use super::{
     builder::{NOW, TestKeyPackage, encode_credential, encode_lifetime, encode_vector},
     random::Random,
 };
 
-/// Longer than any test run, because openmls checks lifetimes against the system clock.
+/// A time offset that is longer than any test run, because openmls checks lifetimes against the system clock.
 const FAR_SECONDS: u64 = 10_000_000;
 
 /// Generates a key package with up to two random fields set to invalid or borderline values.

@@ -1,17 +1,15 @@
 //! A seeded random number generator that can also corrupt bytes.
 
-/// SplitMix64: the same seed gives the same numbers.
+/// A deterministic SplitMix64 random number generator.
 #[derive(Clone, Debug)]
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// Creates a generator from a seed.
     #[must_use]
     pub(crate) const fn new(seed: u64) -> Random {
         Random(seed)
     }
 
-    /// The next number.
     pub(crate) fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
@@ -20,7 +18,7 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// A number below a bound, which must not be 0.
+    /// Returns a random number less than `bound`, which must not be 0.
     pub(crate) fn below(&mut self, bound: usize) -> usize {
         let bound = u64::try_from(bound).unwrap_or(u64::MAX);
         usize::try_from(self.next_u64() % bound).unwrap_or(0)

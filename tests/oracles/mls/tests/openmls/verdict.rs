@@ -17,18 +17,17 @@ use tls_codec::Deserialize as _;
 /// The length of an Ed25519 key, in bytes.
 const KEY_BYTES: usize = 32;
 
-/// An outcome of admission.
+/// The result of validating a group message or a key package.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// The input may be stored. The flag is true for a commit or a proposal.
+    /// The input is valid and may be stored. The flag is true for a commit or a proposal.
     Accepted(bool),
-    /// REASON_MALFORMED_PAYLOAD.
+    /// The input cannot be parsed (`REASON_MALFORMED_PAYLOAD`).
     Malformed,
-    /// REASON_INVALID_KEY_PACKAGE.
+    /// The key package parses but fails validation (`REASON_INVALID_KEY_PACKAGE`).
     Invalid,
 }
 
-/// Checks a group message with our parser.
 #[must_use]
 pub(crate) fn check_group_message(input: &[u8]) -> Verdict {
     match MessageFraming::parse(input) {
@@ -39,7 +38,7 @@ pub(crate) fn check_group_message(input: &[u8]) -> Verdict {
     }
 }
 
-/// Checks a group message with openmls, plus the group id length that topics require.
+/// Checks a group message with openmls, and also checks that its group id has the length that topics require.
 #[must_use]
 pub(crate) fn check_group_message_with_openmls(input: &[u8]) -> Verdict {
     let message = MlsMessageIn::tls_deserialize(&mut &input[..]).ok();
@@ -63,7 +62,8 @@ pub(crate) fn check_key_package(input: &[u8], now_seconds: u64) -> Verdict {
     }
 }
 
-/// Checks a key package with openmls, plus the key length that topics require and the credential (JOIN-004).
+/// Checks a key package with openmls, and also checks its credential (JOIN-004) and that its signature key
+/// has the length that topics require.
 #[must_use]
 pub(crate) fn check_key_package_with_openmls(input: &[u8]) -> Verdict {
     let Ok(package) = KeyPackageIn::tls_deserialize_exact(input) else {
