@@ -442,7 +442,7 @@ test("the chat does not show the start-of-conversation text for an unknown agent
   assert.doesNotMatch(chat.textContent, /starts here/);
 });
 
-test("the plain starter flags a changed row, and its composer warns before a post would be marked", async () => {
+test("the plain template warns about replaced posts, unread older posts and unknown members", async () => {
   const view = await conversation(ann, ben.address).load();
   const [row] = view.rows;
   assert.equal(composerWarning(view), "");

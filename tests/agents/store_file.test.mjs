@@ -98,7 +98,7 @@ describe("migration to a simulated next release", () => {
   });
 
   // CONV-G14
-  test("the recorded store fixture is migrated in a file and keeps its history", async () => {
+  test("a file-backed store from the recorded fixture keeps its history when it is migrated", async () => {
     const store = recordedFile("recorded.db");
     assert.equal(await Endpoint.inspect({ store }), "reopen");
     assert.equal(await Next.inspect({ store }), "migrate");

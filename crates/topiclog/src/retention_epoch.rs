@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_highest_epoch_is_retained_and_epoch_zero_never_is() {
+    fn only_the_highest_epoch_is_kept_past_expiry_and_epoch_zero_is_never_kept() {
         assert!(RetentionEpoch(2).is_retained(RetentionEpoch(2)));
         assert!(!RetentionEpoch(1).is_retained(RetentionEpoch(2)));
         assert!(!RetentionEpoch(0).is_retained(RetentionEpoch(0)));

@@ -106,7 +106,7 @@ fn forgeries_published_before_the_genuine_messages_cause_no_extra_messages() {
 }
 
 #[test]
-fn returning_member_applies_records_early_with_and_without_a_byzantine_member() {
+fn member_that_was_offline_catches_up_without_voting_with_or_without_a_byzantine_member() {
     for byzantine in [0, 1] {
         let options = Options {
             members: Some(4),
@@ -136,7 +136,7 @@ fn members_that_are_never_online_together_see_every_sent_post_on_their_next_visi
 }
 
 #[test]
-fn false_post_announcements_do_not_affect_locks_or_delivery() {
+fn false_post_announcements_do_not_affect_which_proposal_is_signed_or_delivered() {
     run_scenario(Scenario::FalseNotices, 2, 0);
 }
 
@@ -251,7 +251,7 @@ mod thorough {
     }
 
     #[test]
-    fn agent_with_two_cache_slots_loses_no_work_across_many_conversations() {
+    fn agent_that_keeps_only_two_of_many_conversations_in_memory_misses_no_work() {
         let options = Options {
             scenario: Some(Scenario::Crowd),
             ..Options::default()
@@ -262,7 +262,7 @@ mod thorough {
     }
 
     #[test]
-    fn finds_bugs_planted_in_the_host_of_a_lazy_engine() {
+    fn finds_bugs_planted_in_an_agent_that_loads_conversations_on_demand() {
         for (bug, faults, checker) in [
             (Bug::WebhookDroppedWhileOpen, "none", "nothing_due"),
             (Bug::SubscriptionNotMade, "none", "nothing_due"),

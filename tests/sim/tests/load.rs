@@ -14,7 +14,7 @@ fn run(options: &str) -> LoadReport {
 }
 
 #[test]
-fn load_of_five_times_the_sequencer_rate_is_batched_with_p99_latency_of_two_rounds() {
+fn publishes_at_five_times_the_sequencer_call_rate_are_batched_and_keep_p99_latency_bounded() {
     let figures = run("");
     assert_eq!(figures.failures, 0);
     assert!(figures.batch > 4.5, "{figures:?}");

@@ -67,7 +67,7 @@ test("a request gets 401 if its secret is wrong or the configured secret is miss
   }
 });
 
-test("a browser, cookie-authenticated or end-user request is rejected even if the app allows it", async () => {
+test("the operator route rejects browsers, cookies and end users, even if the app allows them", async () => {
   await assertRejected(403, "permission-denied", { headers: { origin: "https://app.example" } });
   const byCookie = ({ headers }) => (headers.has("cookie") ? { agent: "desk" } : null);
   await assertRejected(401, "unauthenticated", { headers: { cookie: "session=1" }, authenticateOperator: byCookie });

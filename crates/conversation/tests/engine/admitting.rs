@@ -87,7 +87,7 @@ fn a_direct_conversation_needs_no_admission_after_mark_known_or_if_started_local
 }
 
 #[test]
-fn a_pending_direct_invitation_does_not_affect_a_members_known_status_or_quota_renewal() {
+fn a_group_member_becomes_known_and_gets_new_quota_while_its_direct_invitation_is_pending() {
     for is_known_first in [true, false] {
         let mut world = with_manual_admission(World::new(3));
         world.set_policy(0, |policy| policy.contact_bytes = 13_000);

@@ -69,7 +69,7 @@ fn pending_members_lists_only_the_author_when_it_proposes_but_never_signs() {
 }
 
 #[test]
-fn pending_members_lists_the_author_of_an_announced_post_but_not_authors_queued_behind_it() {
+fn pending_members_lists_only_the_author_who_announced_a_post_but_never_proposed_it() {
     for members in [3, 4] {
         let (mut world, everyone) = world_with_byzantine(members);
         publish_notice(&mut world, &everyone, "never proposed");

@@ -170,7 +170,7 @@ fn assert_one_genesis(world: &World, everyone: &Membership, genesis: &ActionCore
 }
 
 #[test]
-fn members_converge_on_a_genesis_whose_certificate_was_withheld_across_a_router_restart() {
+fn members_agree_on_the_first_post_when_its_certificate_is_withheld_across_a_router_restart() {
     let (mut world, everyone, genesis) = world_with_hidden_votes(&[0, 1]);
     // The Byzantine member sends member 2 the certificate, regardless of what member 2 did before learning of
     // the record.
@@ -191,7 +191,7 @@ fn members_converge_on_a_genesis_whose_certificate_was_withheld_across_a_router_
 }
 
 #[test]
-fn a_member_with_a_staged_genesis_proposes_no_other_even_if_a_quorum_reports_none() {
+fn a_member_that_stored_a_first_post_proposes_no_other_even_if_a_quorum_has_not_seen_it() {
     let (mut world, everyone, genesis) = world_with_hidden_votes(&[0]);
     // Members 1 and 2 respond to the catch-up request before they learn of member 0's staged record, and the
     // Byzantine member denies that the record exists.
@@ -281,7 +281,7 @@ fn assert_staged_genesis_wins(members: usize, holder: usize) {
 }
 
 #[test]
-fn members_adopt_a_genesis_staged_by_one_member_despite_repeated_router_restarts() {
+fn members_adopt_a_first_post_stored_by_one_member_despite_repeated_router_restarts() {
     let (mut world, everyone, genesis) = genesis_staged_by_one(4, 1);
     world.run_until_idle();
     world.restart_router(2);
@@ -302,7 +302,7 @@ fn members_adopt_a_genesis_staged_by_one_member_despite_repeated_router_restarts
 }
 
 #[test]
-fn a_certified_genesis_replaces_a_different_staged_genesis() {
+fn a_certified_first_post_replaces_a_stored_but_uncertified_one() {
     let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "first");
     world.settle();
@@ -349,7 +349,7 @@ fn a_certified_genesis_replaces_a_different_staged_genesis() {
 }
 
 #[test]
-fn a_member_with_a_staged_genesis_rejects_a_different_fully_signed_genesis() {
+fn a_member_that_stored_a_first_post_rejects_a_competing_one_signed_by_every_member() {
     let (mut world, everyone) = world_with_byzantine();
     world.send(0, &everyone, "first");
     world.settle();
@@ -373,12 +373,12 @@ mod thorough {
     use super::*;
 
     #[test]
-    fn seven_members_converge_on_a_genesis_that_only_one_staged_before_a_router_restart() {
+    fn seven_members_agree_on_a_first_post_that_only_one_stored_before_a_router_restart() {
         assert_staged_genesis_wins(7, 3);
     }
 
     #[test]
-    fn small_groups_converge_on_a_genesis_that_one_member_staged_before_a_router_restart() {
+    fn small_groups_agree_on_a_first_post_that_only_one_member_stored_before_a_router_restart() {
         for (members, holder) in [(2, 0), (2, 1), (3, 1), (4, 0), (4, 2)] {
             assert_staged_genesis_wins(members, holder);
         }

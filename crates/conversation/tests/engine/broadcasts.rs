@@ -178,7 +178,7 @@ fn sends_waiting_for_a_proposal_slot_time_out_when_the_router_is_unresponsive() 
 }
 
 #[test]
-fn a_post_triggers_only_two_read_evaluations_even_with_many_conversations() {
+fn a_post_rechecks_which_conversations_to_read_only_twice_even_with_many_conversations() {
     let (mut world, pairs) = world_with_contacts();
     for author in [0, 1] {
         let before = world.engine(0).work_counters().read_evaluations;

@@ -159,7 +159,7 @@ fn a_group_of_ten_certifies_posts_with_three_members_offline_but_not_with_four()
 
 // CONV-E01, CONV-E02
 #[test]
-fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
+fn in_a_group_of_four_a_record_is_stored_at_three_signatures_and_certified_at_three_votes() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.crash(3);
@@ -236,7 +236,7 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
 
 // CONV-E04
 #[test]
-fn a_member_that_stages_a_received_record_copy_sends_its_own_copy_before_voting() {
+fn a_member_that_learns_of_a_record_from_a_peers_copy_rebroadcasts_it_before_voting() {
     let mut world = world_with_genesis(4);
     let everyone = world.everyone();
     world.members[3].online = false;

@@ -115,7 +115,7 @@ fn agents_that_know_each_other_start_conversations_without_the_invitation_topic(
 }
 
 #[test]
-fn an_agent_marked_known_without_being_told_can_invite_outside_the_invitation_topic() {
+fn a_known_agent_can_start_a_group_even_if_the_recipient_is_not_reading_its_invitation_feed() {
     let mut world = world_without_auto_accept(3);
     world.choose(0, ConsentChoice::MarkKnown(card(&world, 2)));
     world.members[0].feeds.remove(&Feed::Invitations);

@@ -56,7 +56,7 @@ fn own_evidence_subjects(world: &World, member: usize, kind: EvidenceKind) -> Ve
 
 // CONV-D18, CONV-F02
 #[test]
-fn a_member_locked_on_another_action_votes_for_the_quorums_record_without_signing_it() {
+fn a_member_that_signed_a_losing_proposal_votes_to_store_the_winner_without_signing_it() {
     let (mut world, everyone) = world_with_byzantine();
     let a = post(&world, &everyone, BYZANTINE, "A");
     let b = post(&world, &everyone, 0, "B");
@@ -170,7 +170,7 @@ fn a_late_signature_for_a_superseded_action_is_ignored() {
 // The whole certificate is stored when a lock is superseded, so the record's evidence is available after a
 // restart.
 #[test]
-fn the_certificate_that_superseded_a_lock_persists_across_a_restart() {
+fn quorum_signatures_that_overrode_a_members_own_choice_of_proposal_survive_a_restart() {
     let (mut world, everyone, _, b) = world_with_superseded_lock();
     world.restart(2);
     let signers = |world: &World| {

@@ -134,7 +134,7 @@ fn catch_up_starts_from_a_certified_record_received_before_recovery() {
 
 // CONV-K13
 #[test]
-fn a_member_resends_only_its_earlier_reanchor_vote_before_answering_incomplete() {
+fn after_two_router_restarts_a_catch_up_reply_repeats_only_the_vote_from_the_first_restart() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let earlier = plaintexts(&world, &everyone, 0, "reanchor");
     assert_eq!(earlier.len(), 1);

@@ -205,7 +205,7 @@ fn a_group_that_includes_a_forgotten_agent_keeps_working() {
 }
 
 #[test]
-fn forgetting_an_unloaded_conversation_keeps_the_user_known_while_another_one_remains() {
+fn forgetting_one_devices_unloaded_conversation_keeps_its_user_known_through_another_device() {
     let mut world = world_with_users(&["owner", "eve", "eve"]);
     world.members[0].is_lazy = true;
     world.set_policy(0, |policy| policy.sleeps = true);

@@ -72,7 +72,7 @@ fn a_member_that_was_offline_reads_newer_posts_before_signing_the_head() {
 }
 
 #[test]
-fn a_head_confirmation_reports_the_members_own_uncertified_post() {
+fn a_members_signed_history_confirmation_counts_its_own_unfinished_post() {
     let mut world = world_with_genesis();
     (world.members[2].online, world.members[3].online) = (false, false);
     assert!(!world.post(1, &world.everyone(), "I cancel"));
@@ -89,7 +89,7 @@ fn a_head_confirmation_reports_the_members_own_uncertified_post() {
 }
 
 #[test]
-fn a_head_confirmation_reports_a_staged_record_that_lacks_a_quorum_of_votes() {
+fn a_member_that_confirms_the_end_of_the_history_reports_its_uncertified_record() {
     let mut world = world_with_genesis();
     let everyone = world.everyone();
     (world.members[2].online, world.members[3].online) = (false, false);

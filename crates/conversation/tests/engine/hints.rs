@@ -69,7 +69,7 @@ fn the_head_record_and_the_next_proposal_share_an_envelope() {
 }
 
 #[test]
-fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_record_once_certified() {
+fn redundant_copies_of_a_stored_or_certified_record_are_dropped_without_being_opened() {
     let (mut world, everyone) = world_with_genesis(4);
     let action = builders::post(&world, &everyone, 3, "second");
     let record = builders::record_hash_for(&everyone, &action);

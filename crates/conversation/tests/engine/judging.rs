@@ -98,7 +98,7 @@ fn a_reanchor_vote_with_a_mismatched_anchor_hash_is_ignored() {
 
 // CONV-F07
 #[test]
-fn a_vote_for_an_unknown_head_is_ignored_once_a_reanchor_candidate_is_staged() {
+fn after_voting_in_recovery_a_member_ignores_a_vote_that_names_an_unknown_record() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let honest = reanchor_body(&world, 0, &everyone, router_instance(1));
     let elsewhere = ReanchorBody {
@@ -118,7 +118,7 @@ fn a_vote_for_an_unknown_head_is_ignored_once_a_reanchor_candidate_is_staged() {
 
 // CONV-F09
 #[test]
-fn a_conversation_that_recovered_with_no_records_ignores_reanchor_votes_and_completions() {
+fn an_empty_conversation_ignores_recovery_votes_and_certificates_once_it_has_recovered() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     world.crash(2);
@@ -186,7 +186,7 @@ fn a_differently_signed_copy_of_a_stored_vote_is_ignored_and_recovery_continues(
 
 // CONV-I13, CONV-J08, CONV-J09
 #[test]
-fn a_member_whose_head_advances_after_voting_does_not_revote_but_adopts_a_completed_reanchor() {
+fn a_member_that_gets_a_record_after_its_recovery_vote_does_not_revote_but_adopts_the_result() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let candidates: Vec<ReanchorRow> = rows(&world, 0);
     // A catch-up page arrives after member 0 has finished catching up and has voted to re-anchor.
@@ -253,7 +253,7 @@ fn stored_voters(world: &World) -> Vec<AgentId> {
 
 // CONV-J13
 #[test]
-fn a_completed_reanchor_at_a_missing_head_triggers_catch_up_and_is_adopted_when_resent() {
+fn a_recovery_certificate_for_a_missing_record_triggers_catch_up_and_is_adopted_when_resent() {
     let (mut world, everyone) = lone_member_after_restart();
     world.run_until_idle();
     let action = post(&world, &everyone, 1, "certified elsewhere");
@@ -338,7 +338,7 @@ fn a_failed_commit_during_a_reanchor_is_a_local_error_rather_than_an_invalid_mes
 // Once a member has voted to replace an anchor, it stages no records under that anchor, whichever Router
 // instance it connects to.
 #[test]
-fn a_reanchor_vote_prevents_staging_under_the_old_anchor_even_if_the_old_router_returns() {
+fn a_member_that_voted_to_switch_routers_does_not_vote_on_posts_if_the_old_router_returns() {
     let (mut world, everyone) = lone_member_after_catch_up();
     world.restart_router(0);
     world.settle();
@@ -378,7 +378,7 @@ fn a_reanchor_vote_prevents_staging_under_the_old_anchor_even_if_the_old_router_
 // Two re-anchors from the same anchor can both complete if they are for different Router instances. The
 // members' histories still agree.
 #[test]
-fn a_member_that_adopted_a_competing_reanchor_keeps_its_history_and_reports_a_stall() {
+fn a_member_that_sees_two_conflicting_recovery_results_keeps_the_first_and_reports_a_stall() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let seen_here = reanchor_body(&world, 0, &everyone, router_instance(1));
     let seen_there = ReanchorBody {

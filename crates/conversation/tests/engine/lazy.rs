@@ -414,7 +414,7 @@ fn a_conversation_unblocked_right_after_a_cache_tick_stays_cached() {
 }
 
 #[test]
-fn a_pending_invitation_is_rescheduled_and_is_read_once_its_initiator_is_known() {
+fn a_pending_invitation_is_scheduled_to_reload_in_a_day_and_is_read_once_its_sender_is_known() {
     let mut world = with_lazy_engine(world_with_users(&["owner", "dana", "dana"]));
     world.set_policy(0, |policy| policy.accept = AcceptPolicy::Nobody);
     world.send(1, &world.membership(&[0, 1]), "hello");

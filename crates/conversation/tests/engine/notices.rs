@@ -134,7 +134,7 @@ fn members_that_are_never_online_together_see_each_others_announced_posts() {
 }
 
 #[test]
-fn a_post_notice_is_sent_with_its_proposal_wakes_only_others_and_needs_no_signature_check() {
+fn a_post_announcement_is_sent_with_the_proposal_pushed_to_others_and_shown_unverified() {
     let (mut world, everyone) = world_with_genesis(4);
     assert!(world.post(0, &everyone, "second"));
     world.send(0, &everyone, "hello");
@@ -194,7 +194,7 @@ fn a_backlog_of_post_notices_stays_in_order_and_does_not_starve_signatures() {
 }
 
 #[test]
-fn a_reply_in_a_pair_waits_for_an_earlier_announced_post_and_reports_a_stall_on_its_author() {
+fn a_two_member_reply_waits_for_an_earlier_announced_post_and_reports_whom_it_is_waiting_for() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(0);
     let question = post(&world, &pair, 0, 1, "question");
@@ -229,7 +229,7 @@ fn a_group_of_four_does_not_wait_for_a_post_announced_by_an_offline_author() {
 }
 
 #[test]
-fn a_post_blocked_by_a_notice_with_no_proposal_proceeds_when_the_notices_author_posts_again() {
+fn a_post_stuck_behind_an_abandoned_announcement_proceeds_when_the_announcer_posts_again() {
     let (mut world, pair) = world_with_genesis(2);
     world.crash(0);
     let never_proposed = post(&world, &pair, 0, 1, "never proposed");

@@ -49,7 +49,7 @@ fn wake_after(world: &mut World, member: usize, away_ms: u64) -> usize {
 }
 
 #[test]
-fn a_signature_is_sent_with_a_nudge_unless_the_post_notice_is_recent() {
+fn signing_a_post_also_sends_a_wake_up_push_unless_the_post_was_announced_recently() {
     for sleeps in [false, true] {
         for (away_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
             let (mut world, _) = world_with_unfinished_post(2, sleeps);
@@ -59,7 +59,7 @@ fn a_signature_is_sent_with_a_nudge_unless_the_post_notice_is_recent() {
 }
 
 #[test]
-fn a_nudge_is_sent_if_a_signature_is_published_after_the_awake_period_expires() {
+fn a_wake_up_push_is_sent_if_publishing_a_signature_takes_so_long_that_peers_may_be_asleep() {
     for (delay_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
         // Member 2 stays offline, so no quorum forms and no vote follows. A vote could be sent with a nudge
         // of its own (an empty envelope that wakes sleeping agents).
@@ -116,7 +116,7 @@ fn a_vote_left_in_the_outbox_by_a_crash_is_still_sent_with_a_nudge() {
 }
 
 #[test]
-fn the_nudge_input_sends_a_nudge_only_while_a_post_is_waiting_for_a_member() {
+fn requesting_a_wake_up_push_sends_one_only_while_a_post_is_waiting_for_a_member() {
     let (mut world, _) = world_with_unfinished_post(2, true);
     world.restart(0);
     world.settle();

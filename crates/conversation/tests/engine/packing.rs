@@ -41,7 +41,7 @@ fn a_100_byte_post_is_stored_as_one_row_of_at_most_310_bytes_plus_130_per_member
 
 // CONV-G16
 #[test]
-fn a_genesis_action_and_a_late_vote_in_another_wire_version_are_stored_unpacked() {
+fn the_first_post_is_stored_as_plain_text_and_so_is_a_late_vote_in_another_wire_version() {
     let mut world = World::new(4);
     let everyone = world.everyone();
     world.send(0, &everyone, "first");

@@ -218,7 +218,7 @@ mod thorough {
     }
 
     #[test]
-    fn a_local_post_missing_from_a_corrupt_page_is_not_mistaken_for_key_reuse() {
+    fn our_own_post_missing_from_a_corrupt_page_is_not_mistaken_for_another_use_of_our_key() {
         for is_hidden in [true, false] {
             let (mut world, pair) = reopen_with_change(|rows, conversation| {
                 if is_hidden {

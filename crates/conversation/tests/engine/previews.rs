@@ -90,7 +90,7 @@ fn a_crash_during_a_preview_does_not_lose_any_posts() {
 }
 
 #[test]
-fn a_preview_falls_back_to_proposals_when_the_post_notices_are_too_far_back() {
+fn an_unread_preview_uses_proposals_when_the_announcements_are_outside_the_fetched_range() {
     let (mut world, everyone) = world_with_member_away(4);
     for text in texts(0..MISSED) {
         world.send(0, &everyone, &text);
@@ -103,7 +103,7 @@ fn a_preview_falls_back_to_proposals_when_the_post_notices_are_too_far_back() {
 }
 
 #[test]
-fn a_two_member_preview_omits_a_proposal_without_its_post_notice() {
+fn an_unread_preview_of_a_two_member_conversation_omits_a_post_proposed_but_not_announced() {
     let (mut world, everyone) = world_with_member_away(2);
     post_while_away(&mut world, &everyone, 1);
     world.restart(AWAY);

@@ -35,7 +35,7 @@ fn allowed_user_topic(world: &World, user: Option<PrincipalId>) -> Vec<u8> {
 }
 
 #[test]
-fn a_strangers_conversation_pushes_to_a_program_at_once_but_to_a_person_only_once_accepted() {
+fn a_strangers_conversation_triggers_pushes_for_a_bot_at_once_and_for_a_person_once_accepted() {
     let mut world = World::new(2);
     let pair = world.everyone();
     assert!(world.post(1, &pair, "hello"));
@@ -89,7 +89,7 @@ fn push_topics_include_a_contacts_direct_conversation_and_the_groups_it_starts()
 }
 
 #[test]
-fn a_group_with_a_blocked_member_is_a_push_topic_for_programs_but_not_for_people() {
+fn a_group_with_a_blocked_member_still_triggers_pushes_for_bots_but_not_for_people() {
     let mut world = World::new(3);
     let friend = world.membership(&[0, 1]);
     let group = world.everyone();

@@ -198,7 +198,7 @@ fn a_stranger_is_limited_to_its_own_quota_until_the_local_agent_replies() {
 }
 
 #[test]
-fn a_full_stranger_quota_spares_contacts_and_admits_the_newest_stranger_first_the_next_day() {
+fn an_exhausted_stranger_quota_does_not_block_contacts_and_resumes_newest_first_the_next_day() {
     let mut world = World::new(2);
     world.set_policy(0, |policy| {
         (policy.strangers_bytes, policy.strangers_bytes_per_day) = (SMALL, SMALL)

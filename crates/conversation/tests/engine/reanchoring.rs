@@ -154,7 +154,7 @@ fn a_member_that_was_offline_adopts_the_completed_reanchor_and_catches_up() {
 
 // CONV-K12
 #[test]
-fn a_reanchor_candidate_for_an_earlier_router_instance_makes_recovery_wait_for_every_member() {
+fn recovery_waits_for_every_member_if_the_router_restarts_again_during_the_recovery_vote() {
     let (mut world, everyone) = world_with_genesis(4);
     // Three of the four members vote to re-anchor to Router instance 1, which is replaced before the
     // re-anchor completes.

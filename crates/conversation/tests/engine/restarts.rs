@@ -198,7 +198,7 @@ mod thorough {
     }
 
     #[test]
-    fn locked_post_is_unchanged_by_a_restart_at_any_step() {
+    fn the_in_progress_post_and_its_signers_are_unchanged_by_a_restart_at_any_step() {
         let mut world = World::new(3);
         let everyone = world.everyone();
         let mut seen: Vec<LockedPost> = Vec::new();

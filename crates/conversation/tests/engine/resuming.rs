@@ -125,7 +125,7 @@ fn a_non_sleeping_agent_resends_once_on_restart_and_resumes_retries_on_a_peer_me
 }
 
 #[test]
-fn the_daily_nudge_resends_proposals_to_a_program_but_not_to_a_users_device() {
+fn a_periodic_reminder_resends_proposals_to_an_offline_bot_but_not_to_a_persons_device() {
     let (mut world, pair) = world_with_peers_offline(2, true);
     world.restart(0);
     assert!(count_proposals(&kinds_sent_after(&mut world, &pair, |world| world.handle(0, Input::Nudge))) > 0);

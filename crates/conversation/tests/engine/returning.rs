@@ -243,7 +243,7 @@ fn look_ahead_opens_a_bounded_number_of_forged_head_records_per_step() {
 }
 
 #[test]
-fn look_ahead_resumes_after_a_proposal_that_was_sent_without_its_head_record() {
+fn a_returning_member_resumes_skipping_ahead_after_a_proposal_sent_without_the_prior_record() {
     let (mut world, everyone) = world_with_member_away();
     post_while_away(&mut world, &everyone, 3);
     let request = world.send(0, &everyone, "without a head");
@@ -260,7 +260,7 @@ fn look_ahead_resumes_after_a_proposal_that_was_sent_without_its_head_record() {
 }
 
 #[test]
-fn an_exhausted_quota_stops_reading_at_the_same_record_with_or_without_look_ahead() {
+fn a_returning_member_hits_its_quota_at_the_same_record_whether_or_not_it_looks_ahead() {
     let records = [false, true].map(|sees_unread| {
         let (mut world, everyone) = world_with_member_away();
         world.members[AWAY].sees_unread = sees_unread;

@@ -226,7 +226,7 @@ fn a_member_that_has_signed_keeps_its_secret_across_engine_and_router_restarts()
 }
 
 #[test]
-fn a_dishonest_member_relaying_between_two_topics_cannot_get_the_first_post_staged() {
+fn a_dishonest_member_relaying_between_two_topics_cannot_make_others_store_the_first_post() {
     let (mut world, everyone) = group(4);
     let topics = [
         world.keys(&everyone),

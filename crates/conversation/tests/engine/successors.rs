@@ -19,7 +19,7 @@ use super::world::World;
 
 // CONV-K01
 #[test]
-fn a_pair_certifies_a_record_staged_by_one_member_before_reanchoring() {
+fn after_a_router_restart_two_members_first_certify_a_record_that_only_one_had_stored() {
     let (mut world, pair) = restart_with_staged_post(2, &[0]);
     world.run_until_idle();
     assert!(are_recovered(&world, &[0, 1], &pair));
@@ -46,7 +46,7 @@ fn a_record_staged_by_every_member_is_certified_after_a_router_restart() {
 
 // CONV-K05, CONV-K09
 #[test]
-fn a_post_staged_by_too_few_members_is_proposed_again_under_the_new_anchor() {
+fn a_post_stored_by_too_few_members_is_proposed_again_after_a_router_restart() {
     let (mut world, everyone) = restart_with_staged_post(4, &[0]);
     world.run_until_idle();
     assert!(are_recovered(&world, &[0, 1, 2, 3], &everyone));
@@ -78,7 +78,7 @@ fn is_staged(world: &World, record: &VerifiedActionCertifiedRecord) -> bool {
 
 // CONV-K03
 #[test]
-fn a_member_with_a_staged_record_resends_it_instead_of_voting_to_reanchor() {
+fn after_a_router_restart_a_member_resends_its_uncertified_record_instead_of_a_recovery_vote() {
     let (mut world, everyone) = restart_with_staged_post(4, &[0]);
     for silent in 1..4 {
         world.crash(silent);
@@ -140,7 +140,7 @@ fn a_flood_of_votes_buffers_one_vote_per_member_and_stores_nothing() {
 
 // CONV-K06, CONV-K10
 #[test]
-fn a_reanchor_vote_prevents_staging_under_the_old_anchor_but_not_under_the_new_one() {
+fn a_member_that_voted_to_switch_routers_stores_records_for_the_new_one_but_not_the_old_one() {
     let (mut world, everyone) = lone_member_after_catch_up();
     let old = successor(&world, &everyone, &[1, 2, 3]);
     publish_record_and_votes(&mut world, &everyone, 1, &old, &[1, 2]);
@@ -175,7 +175,7 @@ fn a_reanchor_vote_prevents_staging_under_the_old_anchor_but_not_under_the_new_o
 
 // CONV-K07
 #[test]
-fn after_a_feed_gap_a_member_stages_and_votes_for_the_next_record_before_others_vote() {
+fn a_member_that_missed_messages_stores_and_votes_for_the_next_record_before_others_vote() {
     let (mut world, everyone) = lone_member_with_feed_gap(4);
     let record = successor(&world, &everyone, &[1, 2, 3]);
     publish_record_and_votes(&mut world, &everyone, 1, &record, &[]);

@@ -96,7 +96,7 @@ fn a_signed_export_verifies_and_every_line_is_canonical_json() {
 }
 
 #[test]
-fn agent_states_in_a_timestamp_cannot_be_changed_or_removed() {
+fn changing_or_removing_the_agent_statuses_in_an_exports_timestamp_line_is_rejected() {
     const STATES: &str = r#"{"agt_a":{"since":"2026-10-20T12:00:00Z","state":"retired"}}"#;
     let mut lines = signed_lines();
     lines[TIMESTAMP] = timestamp_with(&lines[..TIMESTAMP], &registry_key(), &[], STATES);
@@ -171,7 +171,7 @@ fn an_export_with_a_line_removed_is_rejected() {
 }
 
 #[test]
-fn an_ending_signed_for_a_different_conversation_or_head_is_rejected() {
+fn a_closing_statement_signed_for_a_different_conversation_or_last_record_is_rejected() {
     for (members, head) in [
         (3, head(3)),
         (2, head(2)),

@@ -89,7 +89,7 @@ fn a_line_after_the_timestamp_of_an_excerpt_is_rejected() {
 }
 
 #[test]
-fn an_excerpt_with_a_confirmer_or_exporter_statement_is_rejected() {
+fn an_excerpt_containing_a_members_signed_end_of_history_statement_is_rejected() {
     for role in [HeadSignerRole::Confirmer, HeadSignerRole::Exporter] {
         let mut lines = without_timestamp(&[GENESIS]);
         lines.push(statement(2, 0, role, head(1)));

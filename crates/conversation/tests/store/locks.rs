@@ -81,7 +81,7 @@ fn superseding_a_lock_replaces_its_signatures_with_the_new_certificate() {
 
 // CONV-D19, CONV-D22
 #[test]
-fn the_lock_of_a_staged_action_or_a_genesis_cannot_be_superseded() {
+fn a_lock_cannot_be_replaced_once_its_record_is_stored_or_if_it_is_for_the_first_post() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     let staged = record(HEAD, "a", OTHER, "post 1");

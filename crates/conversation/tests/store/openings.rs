@@ -144,7 +144,7 @@ fn a_store_that_an_earlier_release_migrated_can_be_migrated_again() {
 
 // CONV-G01
 #[test]
-fn a_store_missing_a_table_of_its_own_layout_is_rejected_as_evicted() {
+fn a_store_missing_a_table_that_its_schema_version_requires_is_rejected_as_data_loss() {
     let judged = |version, missing| {
         let tables: Vec<_> = Table::ALL.into_iter().filter(|table| *table != missing).collect();
         decide_opening(&DatabaseState {
@@ -206,7 +206,7 @@ fn an_older_store_that_lost_its_history_is_not_migrated() {
 
 // CONV-N04
 #[test]
-fn a_key_whose_store_is_missing_or_mismatched_is_rejected_as_evicted() {
+fn opening_reports_data_loss_if_the_signing_keys_store_is_missing_or_mismatched() {
     let schema = row(CURRENT, None);
     let store = used_store(&schema);
     let lost = [

@@ -11,7 +11,7 @@ use super::{apply, assert_applied, is_conflict, is_invalid, rows, store};
 
 // CONV-G06
 #[test]
-fn a_staged_reanchor_candidate_blocks_local_votes_under_the_old_anchor() {
+fn a_pending_router_switch_blocks_our_own_votes_on_records_but_not_other_members_votes() {
     let store = store();
     assert_applied(&store, lock_transition(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");
@@ -53,7 +53,7 @@ fn stage_a(store: &MemoryStore) {
 
 // CONV-G05
 #[test]
-fn staging_a_reanchor_conflicts_with_a_staged_record_or_a_competing_candidate() {
+fn storing_a_router_switch_proposal_conflicts_with_a_competing_one_or_an_uncertified_record() {
     let store = store();
     let stage = |anchor: &str, instance: &str, locked: Option<HeadLock>| StageReanchor {
         candidate: candidate(anchor, instance),
@@ -94,7 +94,7 @@ fn staging_a_reanchor_conflicts_with_a_staged_record_or_a_competing_candidate() 
 
 // CONV-G07
 #[test]
-fn switching_anchors_deletes_the_lock_at_the_head_and_all_related_rows() {
+fn completing_a_router_switch_deletes_the_proposal_lock_and_all_related_rows() {
     // First case: a locally staged re-anchor completes while the store has another candidate that would
     // replace the same anchor.
     let store = store();

@@ -114,7 +114,7 @@ fn recertifying_a_record_keeps_its_delivery_token_and_a_different_record_conflic
 }
 
 #[test]
-fn certifying_a_local_record_deletes_its_intent_keeps_its_send_key_and_has_no_delivery() {
+fn certifying_our_own_post_deletes_its_pending_row_keeps_its_send_key_and_queues_no_delivery() {
     let store = store();
     let a = record(HEAD, "a", LOCAL, "mine");
     let whole = |completion| CertifyRecord {

@@ -71,7 +71,7 @@ impl History {
 
 // CONV-I01
 #[test]
-fn a_genesis_page_is_valid_only_as_the_reply_to_an_empty_history() {
+fn a_catch_up_page_with_the_first_record_is_valid_only_if_the_requester_has_no_history() {
     let history = sample_history();
     let nothing = history.conversation.catch_up_request(1, None);
     let page = history

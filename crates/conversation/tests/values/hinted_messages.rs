@@ -241,7 +241,7 @@ fn a_short_form_message_does_not_contain_the_post_text_in_the_clear() {
 }
 
 #[test]
-fn rebuilt_statement_count_max_is_a_close_upper_bound() {
+fn the_estimated_number_of_signed_statements_in_a_message_is_a_close_upper_bound() {
     let group = Conversation::new(4);
     for ((plaintext, ..), statements) in samples(&group).iter().zip([0, 1, 8, 1, 12]) {
         let estimate = hinted_message(&group, plaintext, WIRE_VERSION).rebuilt_statement_count_max(4);

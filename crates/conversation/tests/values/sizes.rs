@@ -78,7 +78,7 @@ fn the_plaintext_size_limits_match_those_of_sealed_body() {
 
 // CONV-B08
 #[test]
-fn the_largest_catch_up_page_with_a_reanchored_post_verifies_and_fits_in_a_message() {
+fn the_largest_catch_up_page_after_a_backend_restore_verifies_and_fits_in_a_message() {
     let conversation = largest_conversation();
     let genesis = conversation.certified_genesis(0, "hello");
     let record = *genesis.record().hash();
@@ -95,7 +95,7 @@ fn the_largest_catch_up_page_with_a_reanchored_post_verifies_and_fits_in_a_messa
 
 // CONV-B08
 #[test]
-fn the_largest_catch_up_page_with_genesis_verifies_and_fits_in_a_message() {
+fn the_largest_catch_up_page_with_the_first_post_verifies_and_fits_in_a_message() {
     let conversation = largest_conversation();
     let genesis = conversation.genesis(conversation.intent_with_content(0, largest_content()));
     let genesis = conversation.certified_record(genesis, conversation.genesis_anchor());

@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn a_smaller_caller_is_not_evicted_while_a_larger_one_retains_half_sent_frames() {
+    fn eviction_spares_a_smaller_caller_while_a_larger_one_holds_memory_in_partly_sent_frames() {
         let mut readers = vec![("honest", 600, None)];
         readers.extend([("b", HALF_SENT, Some(0)); 20]);
         readers.extend([("calls 1", 1_000, None), ("calls 2", 300, None), ("d", 100, None)]);

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_download_is_evicted_only_at_the_highest_level_and_never_to_make_room_for_a_guest() {
+    fn a_download_is_evicted_only_if_partly_sent_output_may_be_dropped_and_never_for_a_guest() {
         let pool = LeasePool::new(3_000);
         let _downloads =
             ["b", "c", "d"].map(|name| TransferLease::start_download(lease(&pool, name, 1_000), 0));

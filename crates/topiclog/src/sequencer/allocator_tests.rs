@@ -196,7 +196,7 @@ fn a_superseded_sequencer_rejects_reports_of_ids_allocated_by_its_successor() {
 
 // API-203
 #[test]
-fn the_closed_boundary_stays_just_below_the_lowest_open_id() {
+fn the_allocation_watermark_stays_just_below_the_lowest_id_still_in_flight() {
     let database = database();
     let mut allocator = open(&database);
     assert_eq!(allocator.closed_allocation_boundary(), None);
@@ -229,7 +229,7 @@ fn the_closed_boundary_stays_just_below_the_lowest_open_id() {
 
 // API-203
 #[test]
-fn a_stale_or_unsettled_report_does_not_close_the_ids_of_a_pending_call() {
+fn a_stale_or_interim_shard_report_does_not_advance_the_watermark_past_in_flight_ids() {
     let database = database();
     let mut allocator = open(&database);
     report_both_shards(&mut allocator);
@@ -270,7 +270,7 @@ fn an_out_of_order_report_does_not_reopen_closed_ids() {
 
 // API-203
 #[test]
-fn an_allocation_request_succeeds_even_if_a_report_of_it_arrives_first() {
+fn an_allocation_request_succeeds_even_if_the_shards_status_report_overtakes_it() {
     let database = database();
     let mut allocator = open(&database);
     report_both_shards(&mut allocator);

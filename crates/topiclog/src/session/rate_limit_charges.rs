@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_skipped_bytes_briefly_throttles_the_subscriber_but_not_other_addresses() {
+    fn a_flood_of_undelivered_data_briefly_throttles_the_subscriber_but_not_other_addresses() {
         let callers = Rc::new(RefCell::new(CallerState::new(&Configuration::default())));
         let meter = |address: &str| {
             let caller = Caller::anonymous(CallerId::address(address.parse().expect("an address")));

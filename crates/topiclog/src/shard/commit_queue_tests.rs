@@ -91,7 +91,7 @@ fn a_batch_is_limited_by_count_and_bytes_but_contains_at_least_one_publish() {
 }
 
 #[test]
-fn a_full_queue_rejects_a_publish_and_parked_publishes_count_towards_the_limit() {
+fn a_full_queue_rejects_a_publish_even_if_all_queued_publishes_are_waiting_for_a_lock() {
     let mut queue = Queue::default();
     assert!(
         queue.push(publish(content(&["t"], 40 << 20))).is_ok(),

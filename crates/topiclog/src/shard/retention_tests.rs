@@ -118,7 +118,7 @@ fn deletion_is_deferred_to_the_next_step_if_the_topic_scan_is_incomplete() {
 
 // OPS-002
 #[test]
-fn a_retention_pass_skips_unexpired_rows_despite_scattered_retained_envelopes() {
+fn scattered_rows_kept_past_expiry_do_not_add_steps_to_a_retention_pass() {
     let total = 2 * u64::from(SKIP_ROWS) - 1;
     // Every hundredth envelope has expired, and belongs to a conversation of about ten expired envelopes.
     let topic_id = "iif(i % 100 = 0, 1 + i / 1000, 0)";
@@ -150,7 +150,7 @@ fn a_retention_pass_gets_past_retained_envelopes_despite_repeated_restarts() {
 
 // OPS-002
 #[test]
-fn a_resumed_pass_schedules_the_next_pass_for_an_expiry_seen_before_the_restart() {
+fn a_resumed_retention_pass_remembers_the_next_expiry_time_it_found_before_the_restart() {
     let expiry = format!("iif(i = 1, {UNEXPIRED}, {EXPIRED})");
     let database = shard_with(u64::from(SWEEP_ROWS) + 10, "i", "1", &expiry);
     assert!(!start_and_run(&database, NOW_NS, 1));

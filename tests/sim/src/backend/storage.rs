@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn replaced_run_reads_its_own_writes_but_cannot_persist_them() {
+    fn a_superseded_process_reads_its_own_writes_but_cannot_persist_them() {
         let (disk, view) = started_run();
         view.detach();
         let successor = start_run(&disk);

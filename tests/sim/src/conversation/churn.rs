@@ -20,7 +20,7 @@ enum ChurnEvent {
     /// All members but one come online and post a few times, so that the absent member falls several posts
     /// behind.
     MeetWithout,
-    /// All envelopes that the backend does not retain expire, either immediately or after a long idle period.
+    /// Every envelope that is not exempt from expiry is deleted, immediately or after a long idle period.
     ExpireAll,
     /// The oldest envelopes of some topics expire.
     ExpireOldest,

@@ -274,12 +274,12 @@ pub(super) struct History {
     pub(super) forged: BTreeSet<ConversationId>,
     pub(super) envelopes: Vec<Envelope>,
     pub(super) copied: Option<CopiedStoreRun>,
-    /// The startup trials on copies of the stores, most of which are damaged.
+    /// The results of starting members on copies of their stores. Most copies are deliberately damaged.
     pub(super) trials: Vec<StartupTrial>,
     /// Whether a fault lost, duplicated or interrupted anything during the run.
     pub(super) is_disturbed: bool,
-    /// Whether there were no faults or delays before the event `exact_until`, so that message counts are
-    /// exact.
+    /// Whether the run was free of faults and delays until the event with the index `exact_until`, so that
+    /// message counts are exact.
     pub(super) is_exact: bool,
     pub(super) exact_until: usize,
     /// Each occasion on which the Router lost envelopes, with the index of the next event.

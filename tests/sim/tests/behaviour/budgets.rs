@@ -141,7 +141,7 @@ fn invitation_topic_rejects_envelopes_over_the_maximum_invitation_size() {
 }
 
 #[test]
-fn commits_commit_log_entries_and_new_topics_have_a_stricter_budget() {
+fn mls_commits_commit_log_entries_and_new_topics_count_against_the_permanent_storage_budget() {
     let kinds: [fn(u32) -> ClientEnvelope; 3] = [
         |n| sized_message(&group(n % 4), COMMIT, n, 4),
         |n| commit_log_entry(&group(n % 4), n.into()),

@@ -153,7 +153,7 @@ fn short_topic_stays_separate_from_a_signed_topic_with_the_same_prefix() {
 
 // API-230, API-281
 #[test]
-fn deployment_limited_to_the_contract_edition_rejects_signed_envelopes_and_topics() {
+fn deployment_limited_to_the_older_wire_format_rejects_signed_envelopes_and_signed_topics() {
     let world = world_with(false, |configuration| {
         configuration.limits.editions = WireFormatEditions::Contract
     });

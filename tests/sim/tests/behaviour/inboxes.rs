@@ -105,7 +105,7 @@ fn get_inbox_ids_returns_the_latest_association_that_is_not_revoked() {
 
 // API-270
 #[test]
-fn recovery_identifier_that_is_not_a_member_resolves_to_no_inbox() {
+fn lookup_finds_no_inbox_for_a_revoked_identifier_that_is_still_the_recovery_identifier() {
     let world = World::new(4);
     let owner = EthereumAccountSigner::new(1);
     let recovery = EthereumAccountSigner::new(2);

@@ -21,7 +21,7 @@ fn client_over_stream(world: &World, stream: &Duplex) -> Rc<Backend<Worker>> {
 
 // API-222, API-254
 #[test]
-fn publish_over_a_stream_is_idempotent_and_needs_no_store_call_even_after_hibernation() {
+fn publish_over_a_stream_is_idempotent_and_makes_no_separate_rpc_even_after_hibernation() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let group = group_on_shard(&world, 0, 1);

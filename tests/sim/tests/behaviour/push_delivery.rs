@@ -267,7 +267,7 @@ fn push_service_response_determines_retries_and_whether_the_browser_is_removed()
 
 // PUSH-257
 #[test]
-fn push_is_delivered_despite_a_lost_hand_over_and_shard_and_dispatcher_crashes() {
+fn push_is_delivered_despite_a_lost_call_to_the_dispatcher_and_crashes_on_both_sides() {
     for fate in [CallFate::LoseRequest, CallFate::LoseResponse] {
         let world = World::with_configuration(with_webhooks(1));
         let webhook = world.webhook(1, &group_topic(&GROUP));

@@ -136,7 +136,7 @@ fn query_returns_a_complete_page_if_the_page_grows_before_the_retry_with_more_me
 
 // API-240
 #[test]
-fn query_reserves_no_memory_for_shards_whose_envelopes_fall_beyond_the_limit() {
+fn query_reserves_no_memory_for_shards_that_contribute_nothing_to_the_requested_page() {
     let world = World::new(8);
     let topics = Vec::from_iter((0..8).map(|shard| fill(&world, shard, 0..2, 25_000)));
     let backend = world.client();

@@ -174,7 +174,7 @@ fn reshard_delivers_pending_pushes_once_and_old_and_new_subscriptions_work() {
 }
 
 #[test]
-fn reshard_pause_rejects_writes_but_serves_reads_and_the_switch_closes_streams() {
+fn reshard_rejects_writes_but_serves_reads_while_paused_and_closes_streams_at_cutover() {
     let world = World::with_configuration(with_webhooks(2));
     world
         .publish(message_for_every_group("before"))

@@ -140,7 +140,7 @@ fn reshard_preserves_deletions_and_republishes_made_during_the_copy() {
 
 // API-220, PUSH-257
 #[test]
-fn alarm_completes_pending_publishes_and_pushes_during_the_copy() {
+fn interrupted_publishes_and_pushes_complete_in_the_background_during_a_reshard_copy() {
     for lost in ["apply", "hand_over"] {
         let world = World::with_configuration(with_webhooks(2));
         world.reshard_until(4, "copying").expect("begun");
@@ -284,7 +284,7 @@ fn sql_cost_of_a_snapshot_page_does_not_grow_with_new_or_changed_rows() {
 }
 
 #[test]
-fn reshard_that_cannot_catch_up_pauses_publishes_only_with_accept_pause() {
+fn reshard_that_cannot_keep_up_with_writes_pauses_them_only_if_the_operator_allows_it() {
     let world = world_with_page_rows(1);
     world.reshard_until(2, "catching-up").expect("copied");
     let race = |request: Value| {

@@ -98,7 +98,7 @@ fn deployment_aborts_a_reshard_stuck_in_the_pause_even_if_the_command_keeps_retr
 }
 
 #[test]
-fn reshard_pause_applies_all_decided_publishes_in_one_round_trip() {
+fn reshard_completes_all_committed_but_unapplied_publishes_in_one_round_trip() {
     let world = World::new(2);
     world.reshard_until(4, "catching-up").expect("copied");
     world.on_method("apply", CallFate::LoseRequest);

@@ -58,7 +58,7 @@ fn cross_shard_publish_stores_all_envelopes_with_one_timestamp_and_responds_in_o
 
 // API-220, API-212
 #[test]
-fn commit_and_its_welcomes_can_be_stored_in_one_cross_shard_publish() {
+fn mls_commit_and_its_welcome_messages_can_be_stored_in_one_cross_shard_publish() {
     let world = World::new(16);
     let group = group(1);
     let mut envelopes = vec![typed_message(&group, COMMIT, b"commit")];

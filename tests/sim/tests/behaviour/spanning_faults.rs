@@ -167,7 +167,7 @@ fn cross_shard_publish_recovers_from_any_lost_or_duplicated_call() {
 
 // API-220
 #[test]
-fn prepare_is_idempotent_unless_the_stored_copy_of_a_duplicate_has_since_been_deleted() {
+fn repeated_prepare_returns_the_same_result_unless_a_deduplicated_envelope_was_deleted() {
     for wait in [false, true] {
         let world = World::new(2);
         let [old, new] = [1, 2].map(|number| group_on_shard(&world, 1, number));
@@ -257,7 +257,7 @@ fn participant_keeps_its_prepared_rows_if_the_outcome_is_still_undecided() {
 
 // API-203, API-291
 #[test]
-fn allocation_boundary_stays_below_a_decided_but_unapplied_publish_across_restarts() {
+fn id_watermark_stays_below_a_committed_but_unapplied_publish_across_restarts() {
     let world = World::new(4);
     let groups = groups_on_shards(&world, &[0, 1, 2]);
     world

@@ -91,7 +91,7 @@ fn retained_expired_envelopes_are_deleted_once_a_higher_epoch_is_published() {
 
 // OPS-001
 #[test]
-fn xmtp_message_with_a_higher_epoch_expires_and_does_not_supersede_conversation_frames() {
+fn xmtp_message_with_a_higher_epoch_expires_and_does_not_cause_the_latest_post_to_be_deleted() {
     let world = world_with_shards(1);
     let spared = publish_epochs(&world, &group(0), &[1]);
     let of_xmtp = [0, 1].map(|n| large_message(&group(n), 9, b"sender", 0));
@@ -112,7 +112,7 @@ fn epochs_above_the_largest_sql_integer_are_stored_and_treated_as_equal() {
 
 // OPS-002
 #[test]
-fn retained_expired_envelopes_set_no_alarm_and_keep_no_other_bodies_in_the_archive() {
+fn latest_post_stays_readable_from_the_archive_after_expiry_and_schedules_no_further_cleanup() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |configuration| {
             configuration.retention.group_message = RETENTION_SECONDS;
@@ -129,7 +129,7 @@ fn retained_expired_envelopes_set_no_alarm_and_keep_no_other_bodies_in_the_archi
 
 // OPS-002
 #[test]
-fn idle_group_limit_deletes_the_latest_post_but_not_before_it_expires() {
+fn latest_post_of_an_idle_group_is_deleted_only_after_both_its_expiry_and_the_idle_timeout() {
     for (idle_days, last_day_kept) in [(10, 10), (1, RETENTION_DAYS)] {
         let world = world_with(false, |configuration| {
             configuration.retention.group_message = RETENTION_SECONDS;

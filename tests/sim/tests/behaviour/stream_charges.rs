@@ -80,7 +80,7 @@ fn stream_is_charged_on_open_and_every_minute_and_closes_when_rate_limited() {
 }
 
 #[test]
-fn stream_update_pays_only_for_added_topics_but_its_retry_delay_covers_the_whole_stream() {
+fn adding_topics_is_charged_incrementally_but_the_retry_delay_allows_for_reopening_the_stream() {
     let (world, backend) = rate_limited_world("STREAM_RENT", "3/60");
     let _other = open(&world, &backend).expect("a stream");
     let mut stream = open(&world, &backend).expect("a stream");

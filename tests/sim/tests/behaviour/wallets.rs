@@ -147,7 +147,7 @@ impl ChainVerifier for SlowChain {
 
 // API-222
 #[test]
-fn update_with_a_stale_block_succeeds_as_a_duplicate_if_a_concurrent_copy_was_stored() {
+fn identity_update_signed_at_a_stale_block_succeeds_if_a_concurrent_publish_already_stored_it() {
     for shards in [1, 4] {
         let world = World::new(shards);
         let wallet = Wallet::new(1, 0x11);

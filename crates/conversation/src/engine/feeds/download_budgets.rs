@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_new_payers_does_not_evict_a_payer_that_is_over_budget() {
+    fn a_flood_of_new_senders_does_not_evict_a_sender_that_is_over_budget() {
         let mut downloads = DownloadBudgets::default();
         let (feed, payer) = stranger(0);
         downloads.charge(payer, DOWNLOADS_PER_PAYER.burst_bytes + 1, 0);

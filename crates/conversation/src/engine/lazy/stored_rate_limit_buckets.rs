@@ -96,7 +96,7 @@ mod tests {
     use crate::store::rows::TrafficKind;
 
     #[test]
-    fn a_flood_of_agents_does_not_evict_the_total_buckets_or_the_fullest_bucket() {
+    fn a_flood_of_agents_evicts_neither_the_aggregate_buckets_nor_the_fullest_agent_bucket() {
         let of_agent = |number: u8| StoredLeakyBucket {
             agent_id: Some(AgentId::from_bytes([number; 16])),
             ..StoredLeakyBucket::for_budget_total(TrafficKind::Answers, 10_000 + u64::from(number))

@@ -263,7 +263,7 @@ fn add_rejected_publish(history: &mut History, code: Code, expected_head: u64) {
 
 // API-232, API-234
 #[test]
-fn expected_heads_checker_detects_a_wrong_head_an_overfull_topic_and_a_spurious_abort() {
+fn checker_detects_a_violated_publish_precondition_and_a_wrongly_aborted_publish() {
     assert_eq!(failing_checkers(with_condition(0, 4, false)), [""; 0]);
     assert_eq!(failing_checkers(with_condition(1, 4, false)), ["expected_heads"]);
     assert_eq!(failing_checkers(with_condition(0, 0, false)), ["expected_heads"]);

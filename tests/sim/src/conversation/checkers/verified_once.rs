@@ -29,7 +29,7 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 "{trial} verifies {usual} signatures of {full}, although MACs cover {covered_statements}"
             ));
         }
-        // A lazy engine does not resume extending the MAC, so it may leave old records uncovered.
+        // An engine that loads conversations on demand does not add missing MACs to old records at startup.
         if *uncovered_records > 0 && history.lazy != Some(trial.member) {
             found.push(format!(
                 "{trial} finds {uncovered_records} old records without a MAC"

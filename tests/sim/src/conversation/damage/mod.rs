@@ -141,8 +141,8 @@ impl World {
         let at_us = self.now_us;
         let now_ms = self.members[member].clock_now_ms(self.now_us);
         let mut try_with = |rows: &Snapshot, condition| {
-            // Run full verification first. The cache of decoded messages saves the second startup a few
-            // verifications, which must not lower the baseline count.
+            // The fully verifying startup is the baseline, so it runs first. Whichever startup runs second
+            // verifies slightly fewer signatures, because decoded messages are cached.
             let [full, usual] = [true, false].map(|verify_all| {
                 let local = local.clone();
                 run_startup(LocalAgent { verify_all, ..local }, rows, now_ms)

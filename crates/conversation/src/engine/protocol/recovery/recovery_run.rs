@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn recovery_needs_only_a_quorum_if_a_reanchor_vote_arrives_after_retries_run_out() {
+    fn a_late_vote_for_another_router_instance_does_not_make_recovery_wait_for_every_member() {
         let (mut run, others) = asking();
         use_up_retries(&mut run, RecoveryTask::Request);
         assert_eq!((run.on_timer(false), run.is_paused()), (RecoveryTask::Wait, true));

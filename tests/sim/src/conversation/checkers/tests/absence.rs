@@ -6,7 +6,7 @@ use conclave_conversation::store::{rows::DisseminationObligationRow, transition:
 use super::*;
 
 #[test]
-fn early_records_rejects_a_record_applied_before_its_successor_is_stored() {
+fn checker_rejects_applying_a_record_without_voting_before_its_successor_is_stored() {
     let mut history = empty_history(4);
     let successor = StageRecord {
         record: StagedRecordRow {
@@ -35,7 +35,7 @@ fn early_records_rejects_a_record_applied_before_its_successor_is_stored() {
 }
 
 #[test]
-fn one_lock_rejects_conflicting_signatures_unless_a_member_is_byzantine() {
+fn checker_rejects_members_signing_competing_proposals_unless_one_member_is_byzantine() {
     let mut history = empty_history(4);
     for (member, number) in [(0, 11), (3, 12)] {
         history.add_record(number, member, Some(10));

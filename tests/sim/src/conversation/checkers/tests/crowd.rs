@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn rest_checker_rejects_a_send_from_an_idle_conversation_unless_an_envelope_arrived() {
+fn checker_rejects_a_send_from_a_reloaded_idle_conversation_that_received_no_message() {
     for is_written_to in [false, true] {
         let mut history = empty_history(2);
         history.lazy = Some(0);
@@ -37,7 +37,7 @@ fn rest_checker_rejects_a_send_from_an_idle_conversation_unless_an_envelope_arri
 }
 
 #[test]
-fn checkers_report_state_mismatches_and_work_missed_by_the_lazy_engine() {
+fn checkers_fail_if_on_demand_loading_differs_from_a_full_load_or_misses_pending_work() {
     let mut history = empty_history(2);
     let what = "a lock".into();
     let lazy = "absent".into();

@@ -38,7 +38,7 @@ fn history_with_trial(condition: StoreCondition, usual: StartupResult, full: Sta
 }
 
 #[test]
-fn damaged_stores_rejects_a_startup_that_accepts_a_forgery_or_differs_from_a_full_check() {
+fn checker_rejects_a_startup_that_accepts_forged_data_or_disagrees_with_full_verification() {
     for (is_forged, usual, full, is_wrong) in [
         (false, opened_startup(6, 0), opened_startup(6, 0), false),
         (
@@ -70,7 +70,7 @@ fn damaged_stores_rejects_a_startup_that_accepts_a_forgery_or_differs_from_a_ful
 }
 
 #[test]
-fn verified_once_rejects_reverified_signatures_and_old_records_without_a_mac() {
+fn checker_rejects_a_startup_that_verifies_too_many_signatures_or_lacks_macs_for_old_records() {
     for (verified, uncovered_records, is_wrong) in [(16, 0, false), (17, 0, true), (16, 1, true)] {
         let condition = StoreCondition::Sound {
             covered_statements: 8,

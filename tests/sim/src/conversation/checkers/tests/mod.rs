@@ -292,7 +292,7 @@ fn own_votes_rejects_a_member_signing_two_actions_for_the_same_slot() {
 }
 
 #[test]
-fn own_votes_rejects_a_vote_under_the_old_anchor_after_voting_to_reanchor() {
+fn checker_rejects_a_vote_for_the_old_router_instance_after_a_vote_to_switch_to_a_new_one() {
     let mut history = empty_history(2);
     history.add_record(11, 0, Some(10));
     let candidate = ReanchorRow {
@@ -359,7 +359,7 @@ fn deliveries_rejects_a_missing_or_duplicate_delivery_and_a_changed_token() {
 }
 
 #[test]
-fn intents_rejects_a_successful_send_whose_record_the_sender_has_not_certified() {
+fn checker_rejects_reporting_a_send_as_successful_before_the_sender_stores_its_certificate() {
     let mut history = valid_history();
     let sent = |number| SentPost {
         conversation_id: CONVERSATION,
@@ -427,7 +427,7 @@ fn message_counts_rejects_an_extra_message_in_a_fault_free_run() {
 }
 
 #[test]
-fn resends_rejects_a_proposal_sent_without_the_head_record_or_too_many_times() {
+fn checker_rejects_resending_a_proposal_too_often_or_without_the_latest_record() {
     let mut headless = valid_history();
     headless.add_message(0, MessageSummary::Proposal(action(11)));
     assert!(rejects(resends::check, &headless));

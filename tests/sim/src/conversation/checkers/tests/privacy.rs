@@ -44,7 +44,7 @@ fn assert_finds(checker: Checker, change: impl FnOnce(&mut History)) {
 }
 
 #[test]
-fn one_topic_rejects_a_genesis_vote_while_members_read_different_topics() {
+fn checker_rejects_a_vote_on_the_first_post_while_members_read_different_topics() {
     for topic in [1, 2] {
         let mut history = signed_history();
         history.add_topic_read(0, topic);
@@ -56,7 +56,7 @@ fn one_topic_rejects_a_genesis_vote_while_members_read_different_topics() {
 }
 
 #[test]
-fn kept_topic_rejects_changing_dropping_or_reusing_a_topic_after_signing() {
+fn checker_rejects_a_member_that_changes_drops_or_reuses_its_topic_after_signing() {
     assert_finds(kept_topic::check, |history| history.add_topic_read(1, 2));
     assert_finds(kept_topic::check, |history| history.end.topics.clear());
     let conversation = ConversationId::from_bytes([9; 32]);
@@ -77,7 +77,7 @@ fn checkers_reject_reading_a_wrong_topic_or_one_that_strangers_guessed() {
 }
 
 #[test]
-fn one_genesis_rejects_two_genesis_records_or_a_stall_in_a_fault_free_run() {
+fn checker_rejects_two_first_posts_in_a_conversation_or_a_stall_in_a_fault_free_run() {
     assert_finds(one_genesis::check, |history| {
         history.add_record(12, 1, None);
         history.add_certified(0, 12, 0, &[0, 1]);
@@ -111,7 +111,7 @@ fn envelopes_checker_rejects_changed_retries_nonce_reuse_and_identical_invitatio
 }
 
 #[test]
-fn signed_stays_rejects_dropping_a_conversation_after_signing_in_it() {
+fn checker_rejects_a_member_dropping_a_conversation_in_which_it_has_signed_a_proposal() {
     let dropped = UnwatchConversation {
         conversation_id: CONVERSATION,
     };
@@ -149,7 +149,7 @@ fn friends_checker_rejects_a_slow_post_between_known_members() {
 }
 
 #[test]
-fn key_use_requires_only_the_outdated_store_copy_to_stop_and_stay_stopped() {
+fn checker_requires_only_the_endpoint_with_the_outdated_store_copy_to_stop_permanently() {
     assert_finds(key_use::check, |history| history.push(0, 0, Event::Retired));
     for (events, is_rejected) in [
         (vec![(0, Event::Retired), (0, Event::StaysRetired)], false),
@@ -169,7 +169,7 @@ fn key_use_requires_only_the_outdated_store_copy_to_stop_and_stay_stopped() {
 }
 
 #[test]
-fn resends_resets_the_proposal_limit_only_when_the_conversation_secret_changes() {
+fn checker_resets_its_count_of_proposal_resends_only_when_the_conversation_secret_changes() {
     for (second, is_rejected) in [(1, true), (2, false)] {
         let mut history = valid_history();
         for secret in [1, second] {

@@ -9,7 +9,7 @@ use super::*;
 use crate::conversation::world::SECOND;
 
 #[test]
-fn receipts_rejects_completing_a_message_before_the_router_accepts_it() {
+fn checker_rejects_marking_an_outgoing_message_as_sent_before_the_router_accepts_it() {
     let mut history = empty_history(2);
     let outbound_id = MessageId::from_bytes([1; 16]);
     history.push(0, 0, Event::Ordered(outbound_id));
@@ -28,7 +28,7 @@ fn receipts_rejects_completing_a_message_before_the_router_accepts_it() {
 }
 
 #[test]
-fn trips_rejects_a_post_with_extra_round_trips_publishes_or_commits_or_a_late_notice() {
+fn checker_rejects_a_post_announced_late_or_costing_extra_round_trips_publishes_or_commits() {
     let is_rejected = |trips: u64, publishes, commits, shown_trips: u64| {
         let mut history = empty_history(2);
         let request = RequestId(1);
