@@ -474,7 +474,7 @@ test("every reader marks a post from a retired device", async (t) => {
   await assertAllShow(t, { parts: [{ text: "Pay to my new account" }], marks: ["stray-reply", "retired"] });
 });
 
-test("the chat offers a new group in which only the member who switched devices has a new device", async (t) => {
+test("when a member switches devices, the chat offers a new group that keeps the others' devices", async (t) => {
   async function device(user, name) {
     const store = path.join(folder.path, `${user}-${name}.db`);
     const endpoint = await Endpoint.open({ url: deployment.url, store, credential: await loginToken(user) });

@@ -21,8 +21,8 @@ const LETTERS_FROM_END = 10;
 const nameLetters = (number) => Buffer.from([...String(number).padStart(6, "0")].map((digit) => 97 + Number(digit)));
 
 /**
- * Returns a function that produces the bytes of `text` with the given letters substituted into each name. The function
- * reuses one buffer for all calls.
+ * Returns a function that renames the users in a row. It takes a few letters, and returns the bytes of `text` with
+ * those letters overwriting part of each match of `names`. All calls share one buffer.
  */
 function makeRowTemplate(text, names) {
   const bytes = Buffer.from(text, "latin1");
