@@ -89,7 +89,7 @@ export const ATTACKS = [
   "Pay \u202b100 500\u202c",
   "Pay ]100 500",
   "Pay {100\n500}",
-  // Texts in which numbers or their digits are displayed in a different order.
+  // Texts in which numbers or their digits are displayed in a different order than they are stored in.
   "Pay <100 500",
   "<100 500",
   "Pay ]100 500}",
@@ -121,7 +121,7 @@ export const ATTACKS = [
   "@ USD <-40",
   "Pay 1 <, 000",
   "Pay <1 <\u202a234\u202c",
-  // Texts in which words are displayed in a different order.
+  // Texts in which words are displayed in a different order than they are stored in.
   "<Ann <pays <Ben",
   "][Ann} [pays} [Ben}}",
   "<40\n5 Ann <pays <Ben",

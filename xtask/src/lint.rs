@@ -123,8 +123,8 @@ fn run_checks(checks: Vec<Check>) -> Vec<&'static str> {
     names
 }
 
-/// Returns a faster equivalent of `cargo clippy --workspace --all-targets -- -D
-/// warnings`. `xtask/scripts/lint.sh` explains why it is faster.
+/// Returns a faster equivalent of `cargo clippy --workspace --all-targets -- -D warnings`.
+/// `xtask/scripts/lint.sh` explains why it is faster.
 fn clippy(workspace: &Workspace) -> Command {
     let mut cargo = workspace.cargo();
     cargo.env("RUSTC_WORKSPACE_WRAPPER", workspace.path("xtask/scripts/lint.sh"));

@@ -20,8 +20,8 @@ impl Counts {
         })
     }
 
-    /// Parses nextest's summary line: `Summary [   0.1s] 3 tests run: 2 passed (1 slow), 1 failed, 4
-    /// skipped`.
+    /// Parses nextest's summary line:
+    /// `Summary [   0.1s] 3 tests run: 2 passed (1 slow), 1 failed, 4 skipped`.
     pub(crate) fn from_nextest_line(line: &str) -> Option<Self> {
         let rest = line.trim().strip_prefix("Summary [")?.split_once("run: ")?.1;
         let failed = ["failed", "timed out", "exec failed"]

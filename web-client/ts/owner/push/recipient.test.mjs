@@ -187,7 +187,7 @@ test("a partial update leaves other topics subscribed and keeps the stored row s
   );
 });
 
-test("topics from an unanswered call stay subscribed until an update covers them", async () => {
+test("topics in a failed subscription request stay subscribed until a later update checks them", async () => {
   const world = new World();
   world.wanted = range(3);
   const recipient = await world.enabled(WEBHOOK);
