@@ -240,7 +240,7 @@ const SCRIPTS = {
   "docs/own-worker.md": {
     routeConclave: [
       "release/own_worker",
-      "the Worker's own agent gets its name, sleeps, and is woken by a user's post",
+      "the Worker's own agent registers its name, sleeps, and wakes up on a user's post",
     ],
     "Time for the report": async (code) => {
       const call = await stage.startObject(
