@@ -25,6 +25,7 @@ import { listCallers, deleteFile, deleteTopic, reportStatus, listTopics } from "
  * @property {string} argument
  * @property {string[]} allArguments
  * @property {boolean} keepRegistry
+ * @property {boolean} replaceRegistry Never set together with `keepRegistry`.
  * @property {boolean} backendOnly
  * @property {boolean} acceptPause
  * @property {number} limit
@@ -53,7 +54,16 @@ export const OPTIONS = /** @type {const} */ ({
   help: { type: "boolean", short: "h", usage: "-h, --help", help: "Print general help, or help for the given command" },
   limit: { type: "string", usage: "--limit N", help: "Number of entries to list, up to 1000 [default: 20]" },
   days: { type: "string", usage: "--days N", help: "Days until the token expires, up to 365 [default: 7]" },
-  "keep-registry": { type: "boolean", usage: "--keep-registry", help: "Keep the current names, suspensions and keys" },
+  "keep-registry": {
+    type: "boolean",
+    usage: "--keep-registry",
+    help: "Keep the current Registry, even if it lacks registrations or retirements that the backup has",
+  },
+  "replace-registry": {
+    type: "boolean",
+    usage: "--replace-registry",
+    help: "Replace the Registry with the backup's, undoing later retirements, suspensions and erasures",
+  },
   "backend-only": { type: "boolean", usage: "--backend-only", help: "Do not call the agent in your Worker" },
   "accept-pause": {
     type: "boolean",
@@ -189,10 +199,14 @@ CONCLAVE_REGISTRY_KEY is not set on a remote deployment.`,
   },
   restore: {
     argument: "PLACE",
-    options: ["keep-registry"],
+    options: ["keep-registry", "replace-registry"],
     summary: "Replace the backend's data with a backup, and check your agent",
     details: `${PLACE}\n\nThe deployment must have the same identifier and Registry seed as the backup, and takes on the backup's shard count.
 It serves no data until the restore finishes. If the restore is interrupted, run it again.
+
+The Registry, which holds the names, devices and suspensions, is kept if it has every registration and retirement in
+the backup. The topics and files that it remembers as erased are then deleted again. An empty Registry is replaced, and
+the command says which revocations to repeat. In any other case, choose --keep-registry or --replace-registry.
 
 Exits with 3 if your agent is unreachable or not working. If the agent has lost its key, the command
 prints the steps for replacing it with a successor.`,

@@ -27,6 +27,9 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ args) 
   const command = COMMANDS[name];
   const foreign = Object.keys(values).find((given) => !commandOptions(name).some((option) => option === given));
   if (foreign) throw new UsageFailure(`${name} has no option --${foreign}`);
+  if (values["keep-registry"] && values["replace-registry"]) {
+    throw new UsageFailure("--keep-registry and --replace-registry cannot be used together");
+  }
   const count = command.argument?.endsWith("...") ? Math.min(rest.length, 1) : rest.length;
   if (count !== (command.argument ? 1 : 0) || rest.includes("")) {
     throw new UsageFailure(`${name} takes ${command.argument ? `one ${command.argument}` : "no arguments"}`);
@@ -40,6 +43,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ args) 
     argument: ARGUMENT_READERS[command.argument ?? ""]?.(rest[0]) ?? rest[0],
     allArguments: rest,
     keepRegistry: values["keep-registry"] ?? false,
+    replaceRegistry: values["replace-registry"] ?? false,
     backendOnly: values["backend-only"] ?? false,
     acceptPause: values["accept-pause"] ?? false,
     limit: parseWholeNumber("--limit", values.limit ?? "20", 1_000),
