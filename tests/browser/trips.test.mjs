@@ -48,12 +48,12 @@ describe("an endpoint's cross-origin requests", () => {
     );
   });
 
-  test("the client falls back to HTTP and handshake headers if the deployment lacks head frames", async () => {
+  test("the client falls back to HTTP headers and SubscribeStatic if the deployment lacks head frames", async () => {
     relay.editRequest = (text) => text.replace("; format=grpc-web", "").replace("conclave.calls, ", "");
     const [page] = await tabs(1, "newer", { url: relay.url });
     await send(await peer("newer-peer"), "agent:newer", "hello");
     assert.ok(relay.calls.includes("OPTIONS Publish") && !relay.calls.includes("socket Publish"));
-    assert.equal(await page.evaluate(async () => (await window.endpoint.statistics()).subscribeStatic), 0);
+    assert.ok((await page.evaluate(async () => (await window.endpoint.statistics()).subscribeStatic)) > 0);
   });
 
   test("a post does not wait for cached Registry keys to be refreshed", async () => {

@@ -218,27 +218,6 @@ describe("Connection", () => {
     assert.equal((await stream.next()).end.isFromServer, false);
   });
 
-  test("a WebSocket sends its token as a subprotocol, and retries once with a new token if rejected", async () => {
-    take();
-    let asked = 0;
-    const stream = new Connection("http://127.0.0.1", () => `token ${asked++}`).openDuplex(PATH);
-    stream.send(Buffer.from("update"));
-    await settle();
-    const [first] = FakeSocket.all;
-    const subprotocol = (token) => `conclave.bearer.${Buffer.from(token).toString("base64url")}`;
-    assert.deepEqual(first.protocols, ["grpc-web", subprotocol("token 0")]);
-    first.open();
-    first.say("grpc-status:16\r\n", 0x80);
-    await settle();
-    const [, second] = FakeSocket.all;
-    second.open();
-    assert.deepEqual(second.protocols, ["grpc-web", subprotocol("token 1")]);
-    assert.deepEqual(second.sent, first.sent);
-    second.say("grpc-status:16\r\n", 0x80);
-    assert.equal((await stream.next()).end.code, "unauthenticated");
-    assert.equal(FakeSocket.all.length, 2);
-  });
-
   /** Creates a connection that has fallen back to HTTP streaming after a WebSocket failed. */
   const fallenBack = async (door) => {
     const connection = new Connection("http://127.0.0.1");
@@ -376,6 +355,7 @@ describe("Subscription", () => {
     await settle();
     const socket = FakeSocket.all.at(-1);
     socket.open();
+    if (socket.protocols.length > 0) socket.say("", 0x40);
     say(socket, "started", { keepaliveIntervalMs: 30_000 });
     await new Promise((resolve) => setTimeout(resolve));
     say(socket, "applied", { id: 1n, targets: [] });

@@ -6,6 +6,7 @@ import { messageResponse } from "../support/fetch_interceptor.mjs";
 import { frame } from "../support/raw_http.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
+const { AgentProofSource } = await import(new URL("backend/transport/agent_proof.js", dist));
 const { Connection } = await import(new URL("backend/transport/connection.js", dist));
 const { REOPEN } = await import(new URL("backend/transport/stream.js", dist));
 
@@ -26,7 +27,8 @@ async function start(t, greeting = "") {
   const emit = (type, more) => socket.dispatchEvent(Object.assign(new Event(type), more));
   const say = (lines, ...body) =>
     emit("message", { data: new Uint8Array(Buffer.concat([frame(Buffer.from(lines), 0x40), ...body])).buffer });
-  const connection = new Connection("http://127.0.0.1:9");
+  const proofs = Object.assign(new AgentProofSource(async () => "deployment"), { sign: () => "proof" });
+  const connection = new Connection("http://127.0.0.1:9").forAgent(proofs);
   const stream = connection.openDuplex("/a.B/C");
   await settle();
   emit("open");

@@ -63,16 +63,16 @@ async function converse(t, name, behaviour) {
   return await endpoint.statistics();
 }
 
-test("an endpoint keeps its WebSocket behind a proxy that picks the first subprotocol", async (t) => {
-  const { subscribeStatic } = await converse(t, "first", { choose: ([first]) => first });
-  assert.equal(subscribeStatic, 0);
+test("an endpoint keeps its WebSocket behind a proxy that picks the subprotocol itself", async (t) => {
+  for (const [name, choose] of Object.entries({ first: (all) => all[0], last: (all) => all.at(-1) }))
+    assert.equal((await converse(t, name, { choose })).subscribeStatic, 0, name);
 });
 
-test("an endpoint falls back to SubscribeStatic if a proxy hides the subprotocol from either side", async (t) => {
-  const withoutCalls = (all) => all.filter((name) => name !== "conclave.calls");
+test("an endpoint falls back to SubscribeStatic if a proxy hides the subprotocol from the server", async (t) => {
+  const offer = (all) => all.filter((name) => name !== "conclave.calls");
   for (const [name, behaviour] of Object.entries({
-    client: { choose: () => "grpc-web" },
-    server: { offer: withoutCalls, choose: () => "conclave.calls" },
+    hidden: { offer },
+    claimed: { offer, choose: () => "conclave.calls" },
   }))
     assert.ok((await converse(t, name, behaviour)).subscribeStatic > 0, name);
 });

@@ -203,7 +203,7 @@ describe("conclave check, on the plain backend", () => {
   });
 
   test("`check` reports a WebSocket that is cut off, as happens at the free plan's CPU limit", async (t) => {
-    // Cut the socket at the sixth chunk, during the deliveries. The handshake and the stream's start take at most three
+    // Cut the socket at the sixth chunk, during the deliveries. The handshake and the stream's start take at most four
     // chunks, and each delivery takes one more.
     let chunks = 0;
     const onSocket = (client, upstream) => upstream.on("data", () => ++chunks === 6 && client.destroy());

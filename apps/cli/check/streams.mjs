@@ -5,8 +5,9 @@
 import { on } from "node:events";
 import { unescape } from "node:querystring";
 import { cursorToWire } from "#client/backend/envelopes";
-import { encodeFrame } from "#client/backend/transport/frames";
+import { encodeFrame, prependHeadFrame } from "#client/backend/transport/frames";
 import { SubscriptionService } from "#client/backend/transport/protobuf";
+import { SUBPROTOCOLS } from "#client/backend/transport/socket";
 import { encode, rpcPath } from "#client/backend/transport/wire";
 import { StepFailure } from "./step.mjs";
 
@@ -41,12 +42,17 @@ export async function* streamOverHttp(connection, topic, signal) {
 
 /** @type {StreamTransport} */
 export async function* streamOverWebSocket(connection, topic, signal) {
-  // Node's WebSocket accepts custom headers, unlike the browser's.
-  const options = /** @type {never} */ ({ headers: connection.headers });
+  // Like a browser, send the cookie in the handshake and the credential in the head frame. Node's WebSocket accepts
+  // custom headers.
+  const { cookie, ...head } = connection.headers;
+  const options = /** @type {never} */ ({ protocols: SUBPROTOCOLS, headers: cookie ? { cookie } : {} });
   const socket = new WebSocket(`${connection.url.replace(/^http/, "ws")}${rpcPath(subscribe)}`, options);
   socket.binaryType = "arraybuffer";
   const value = { id: 1n, adds: [cursorToWire({ topic, after: 0n })] };
-  socket.onopen = () => socket.send(encodeFrame(encode(subscribe.input, { request: { case: "update", value } })));
+  socket.onopen = () => {
+    socket.send(prependHeadFrame(head));
+    socket.send(encodeFrame(encode(subscribe.input, { request: { case: "update", value } })));
+  };
   let end = "the WebSocket failed";
   socket.onclose = ({ code }) => (end = `the WebSocket closed with code ${code}`);
   signal.addEventListener("abort", () => socket.close());

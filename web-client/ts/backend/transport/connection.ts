@@ -255,7 +255,7 @@ export class Connection {
     const options = {
       ...caller,
       http: this.#shared.sender,
-      socket: this.#duplex?.calls,
+      socket: this.#proofs === undefined ? undefined : this.#duplex?.calls,
       onTime: this.#proofs?.startOffsetMeasurement(),
       timeoutMs,
       expectedRouterInstance,

@@ -3,11 +3,10 @@
  * Every WebSocket message is one binary frame, and the server's last message is a trailer frame. Start at
  * `openSocketTransport`.
  *
- * An endpoint's socket also carries unary calls; see `socket_calls.ts`. In that case each side starts with a *head
- * frame*, which holds headers. The client's head frame contains the token and the agent's proof, and the server's is
- * called the *greeting*.
+ * A caller's token and proof travel in a *head frame*, a first message that holds headers, and never in the handshake,
+ * whose URL and subprotocols end up in logs. The server replies with its own head frame, called the *greeting*. Such a
+ * socket can also carry unary calls; see `socket_calls.ts`.
  */
-import { toBase64url } from "../../rules/util/base64url.js";
 import { isArrayBuffer } from "../../rules/util/type_guards.js";
 import { type CallerIdentity, identityHeaders } from "./credential.js";
 import { type ResponseItem, encodeFrame, FrameReader, prependHeadFrame } from "./frames.js";
@@ -19,21 +18,14 @@ import { type StreamTransport, REOPEN } from "./stream.js";
 const START_MS = 10_000;
 /** The offset added to a gRPC status code to form a WebSocket close code. */
 const CLOSE_CODE_BASE = 4000;
-/** The subprotocol prefix that carries the token, because a page cannot set WebSocket headers. */
-const TOKEN_SUBPROTOCOL = "conclave.bearer.";
-/** The subprotocol prefix that carries the agent's proof, because a page cannot set WebSocket headers. */
-const PROOF_SUBPROTOCOL = "conclave.agent.";
-/**
- * A neutral subprotocol for the server to select, so that it does not have to echo the one that contains the token or
- * the proof.
- */
-const SUBPROTOCOL = "grpc-web";
-/**
- * The subprotocol for a socket that starts with a head frame and can also carry unary calls. The deployment prefers it.
- * It is offered first, because some proxies tell the client that the first subprotocol was selected regardless of the
- * server's choice.
- */
+/** The subprotocol for a socket that starts with a head frame and can also carry unary calls. */
 const CALLS_SUBPROTOCOL = "conclave.calls";
+/**
+ * The subprotocols that a socket with a head frame offers. `CALLS_SUBPROTOCOL` comes first, because some proxies tell
+ * the client that the first one was selected regardless of the server's choice. The server selects the other in order
+ * to report an error, such as a disallowed origin, without reading the head frame.
+ */
+export const SUBPROTOCOLS = [CALLS_SUBPROTOCOL, "grpc-web"];
 /** The largest message that may be sent on a `CALLS_SUBPROTOCOL` socket before the server has admitted the caller. */
 const EARLY_BYTES_MAX = 16 * 1024;
 
@@ -78,7 +70,7 @@ export function hasWebSockets(): boolean {
 export function preconnectSocket(url: string, signal: AbortSignal): () => WebSocket | undefined {
   let socket: WebSocket | undefined;
   try {
-    socket = connect(url, [CALLS_SUBPROTOCOL, SUBPROTOCOL]);
+    socket = connect(url, SUBPROTOCOLS);
   } catch {
     // Expected: a SecurityError, which is reported later when the stream itself tries to connect.
   }
@@ -115,18 +107,15 @@ type SocketPhase =
  */
 export function openSocketTransport(
   url: string,
-  { token, proof }: CallerIdentity,
+  caller: CallerIdentity,
   sink: (item: ResponseItem) => void,
   onConnectResult: (isConnected: boolean) => void,
   early?: WebSocket,
 ): StreamTransport {
-  const protocols = token === undefined ? [] : [TOKEN_SUBPROTOCOL + toBase64url(new TextEncoder().encode(token))];
-  if (proof !== undefined) protocols.push(PROOF_SUBPROTOCOL + proof);
-  if (protocols.length > 0) protocols.unshift(SUBPROTOCOL);
-  if (proof !== undefined) protocols.unshift(CALLS_SUBPROTOCOL);
+  const hasHeadFrame = (early ?? caller.token ?? caller.proof) !== undefined;
   let socket: WebSocket;
   try {
-    socket = early ?? connect(url, protocols);
+    socket = early ?? connect(url, hasHeadFrame ? SUBPROTOCOLS : []);
   } catch (cause) {
     // The page's security policy or the mixed-content rules may forbid the WebSocket.
     queueMicrotask(() => {
@@ -159,17 +148,14 @@ export function openSocketTransport(
   }, START_MS);
 
   const flush = () => {
-    const maySendEarly =
-      socket.protocol !== CALLS_SUBPROTOCOL || waiting.every(({ length }) => length <= EARLY_BYTES_MAX);
+    const maySendEarly = !hasHeadFrame || waiting.every(({ length }) => length <= EARLY_BYTES_MAX);
     if (phase === "working" || (phase === "open" && maySendEarly))
       for (const bytes of waiting.splice(0)) socket.send(bytes);
   };
   const onOpen = () => {
     if (phase !== "connecting") return;
     phase = "open";
-    if (socket.protocol === CALLS_SUBPROTOCOL) socket.send(prependHeadFrame(identityHeaders({ token, proof })));
-    // This deployment needs the proof in the handshake, which the early socket did not send, so reconnect.
-    else if (early !== undefined) return end(REOPEN);
+    if (hasHeadFrame) socket.send(prependHeadFrame(identityHeaders(caller)));
     flush();
   };
   if (early !== undefined && early.readyState === WebSocket.OPEN) onOpen();
@@ -177,10 +163,9 @@ export function openSocketTransport(
   socket.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
     if (phase === "closed") return;
     const bytes = isArrayBuffer(data) ? new Uint8Array(data) : new Uint8Array();
-    const carriesCalls = socket.protocol === CALLS_SUBPROTOCOL;
-    const item = carriesCalls && calls.receive(bytes) ? undefined : parseSingleFrame(bytes);
+    const item = hasHeadFrame && calls.receive(bytes) ? undefined : parseSingleFrame(bytes);
     if (phase !== "working") {
-      const problem = item && validateFirstFrame(item, carriesCalls);
+      const problem = item && validateFirstFrame(item, hasHeadFrame, socket.protocol);
       if (problem !== undefined) {
         onConnectResult(false);
         return end(problem);
@@ -225,11 +210,13 @@ function parseSingleFrame(bytes: Uint8Array): ResponseItem {
  * Checks the first frame received on a WebSocket. Returns the status to fail the stream with, or `undefined` if the
  * frame shows that the socket works. Not called if that frame is the server's greeting (a frame of headers).
  */
-function validateFirstFrame(item: ResponseItem, expectsGreeting: boolean): CallStatus | undefined {
-  if ("message" in item)
-    return expectsGreeting ? localStatus("internal", "the server did not select the WebSocket subprotocol") : undefined;
+function validateFirstFrame(item: ResponseItem, hasHeadFrame: boolean, protocol: string): CallStatus | undefined {
+  const headFrameIgnored = localStatus("internal", "the server did not select the WebSocket subprotocol");
+  if ("message" in item) return hasHeadFrame ? headFrameIgnored : undefined;
   const { end } = item;
   if (!end.isFromServer) return end;
+  // A server that has not read the head frame has not rejected the credential in it.
+  if (end.code === "unauthenticated" && hasHeadFrame && protocol !== CALLS_SUBPROTOCOL) return headFrameIgnored;
   return NON_PROXY_CODES.includes(end.code)
     ? undefined
     : localStatus("unavailable", `the WebSocket failed (${formatStatus(end)})`);
