@@ -7,7 +7,7 @@
 // Open http://127.0.0.1:8787/demo/, choose a name, and talk to `counter`.
 
 import { contentText, type Message } from "@conclave/client";
-import { AgentObject } from "@conclave/client/cloudflare";
+import { AgentObject, withPlacement } from "@conclave/client/cloudflare";
 
 interface Env {
   readonly COUNTER: DurableObjectNamespace<Counter>;
@@ -34,7 +34,7 @@ export default {
   async fetch(request, env) {
     const [, name = "", action] = new URL(request.url).pathname.split("/");
     if (request.method !== "POST" || !AGENTS.includes(name)) return new Response(null, { status: 404 });
-    const agent = env.COUNTER.getByName(name);
+    const agent = withPlacement(env.COUNTER, env).getByName(name);
     // Each start keeps the agent awake for ten seconds. In production, put this behind your login.
     return action === "start" ? new Response(await agent.start()) : agent.fetch(request);
   },

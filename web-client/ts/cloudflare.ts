@@ -14,6 +14,7 @@ export {
   routeOperator,
   type RouteOperatorOptions,
 } from "./cloudflare/operator_route.js";
+export { withPlacement } from "./cloudflare/placement.js";
 export type { TimerContext } from "./cloudflare/timer_context.js";
 export type { Reply } from "./agents/reply.js";
 export type { MessageContext } from "./agents/types.js";

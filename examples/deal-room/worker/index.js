@@ -1,4 +1,5 @@
 // The deal room's routes. A deal's two users can read it, but only support staff can change it.
+import { withPlacement } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
 import { isSupport, parseUser, sendMail, getSignedInUser } from "./stand_ins.js";
 import { witnessNames } from "./witness.js";
@@ -7,7 +8,7 @@ export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard 
 export { Witness } from "./witness.js";
 
 const statusResponse = (code) => new Response(null, { status: code });
-const getWitnesses = (env, id) => witnessNames(id).map((name) => env.Witness.getByName(name));
+const getWitnesses = (env, id) => witnessNames(id).map((name) => withPlacement(env.Witness, env).getByName(name));
 
 // Expected: the body is not valid JSON. The route then rejects the request because its fields are missing.
 const readJsonBody = async (request) => (await request.json().catch(() => undefined)) ?? {};

@@ -112,6 +112,7 @@ export const nameTakenError = (name: string, cause: unknown): ConclaveError =>
   new ConclaveError(
     "name-taken",
     `the name ${name} belongs to a key that this object does not have. If you have changed the name in \`getByName\`, change it back. ` +
+      "If you have changed the object's jurisdiction, for example by adding `withPlacement`, undo that. " +
       `If the storage was lost, suspend that name, and start a successor: return a new \`name\` from \`options\`, with "${name}" and all ` +
       "earlier names in `previousNames`",
     { cause },

@@ -1,9 +1,10 @@
 // The HTTP routes that the page uses to reach the assistant. Only signed-in users get this far.
 
 import { configuredModel } from "./model.ts";
+import { assistants } from "./placement.ts";
 
 export async function routeAssistant(request: Request, env: Env, user: string): Promise<Response> {
-  const assistant = env.Assistant.getByName("assistant");
+  const assistant = assistants(env).getByName("assistant");
   const { pathname, searchParams } = new URL(request.url);
   // The hash of the user's post, which identifies the draft of its answer.
   const post = searchParams.get("post") ?? "";

@@ -5,6 +5,7 @@ import { routeConclave } from "conclave/worker";
 import { routeAssistant } from "./assistant_routes.ts";
 import { authenticate, routeLogin } from "./login.ts";
 import { routeOrders } from "./order_routes.ts";
+import { assistants } from "./placement.ts";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 export { Assistant } from "./assistant.ts";
@@ -15,7 +16,7 @@ export default {
     const authenticateOperator = authenticateWithSecret("assistant", env.CONCLAVE_OPERATOR_TOKEN);
     return (
       (await routeConclave(request, env, ctx, { authenticate })) ??
-      (await routeOperator(request, env.Assistant, { authenticateOperator })) ??
+      (await routeOperator(request, assistants(env), { authenticateOperator })) ??
       routeApp(request, env)
     );
   },

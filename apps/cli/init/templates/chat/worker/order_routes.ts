@@ -1,12 +1,13 @@
 // The HTTP routes for a user's own orders and receipts. Only signed-in users get this far.
 
 import type { UserAddress } from "@conclave/client";
+import { assistants } from "./placement.ts";
 
 /** An order belongs to one user, so no cache may store it. */
 const PRIVATE = { "cache-control": "no-store" };
 
 export async function routeOrders(request: Request, env: Env, user: UserAddress): Promise<Response> {
-  const assistant = env.Assistant.getByName("assistant");
+  const assistant = assistants(env).getByName("assistant");
   const { pathname, searchParams } = new URL(request.url);
 
   switch (`${request.method} ${pathname}`) {
