@@ -9,11 +9,16 @@ import { buffer } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import { Code, connect, expectFailure } from "../support/clients.mjs";
+import { readPages } from "../../apps/cli/operate/backup.mjs";
+import { BackupArchive } from "../../apps/cli/operate/backup_archive.mjs";
 import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
 import { DeploymentClient as OperatorLink } from "../../apps/cli/operate/deployment_client.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
-import { OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
+import { BACKUP_KEY, OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
+
+// Some tests read or write a backup in this process.
+Object.assign(process.env, BACKUP_KEY, { CONCLAVE_BACKUP_PUBLIC_KEY: "" });
 
 /**
  * Starts an in-memory S3 server that supports GET and PUT, and returns the environment variables for using it. `fault`
@@ -73,7 +78,7 @@ describe("backup and restore", () => {
   test("restoring to an empty deployment copies envelopes and the Registry key, with a new Router id", async (context) => {
     const place = path.join(folder.path, "whole");
     await operate(deployment.url, "backup", place);
-    assert.equal(fs.statSync(path.join(place, "registry/000000.page")).mode & 0o077, 0);
+    assert.equal(fs.statSync(path.join(place, "registry/000000.page.age")).mode & 0o077, 0);
     const empty = await start();
     context.after(() => empty.stop());
     const { routerInstance } = await operate(empty.url, "restore", place);
@@ -90,23 +95,26 @@ describe("backup and restore", () => {
     await registerAgent(deployment.url, "alice");
     assert.equal((await operate(deployment.url, "callers")).callers[0].caller, "ip:127.0.0.1");
     await operate(deployment.url, "backup", place);
-    const pages = fs.globSync("*/*.page", { cwd: place });
-    const having = (text) => pages.filter((page) => fs.readFileSync(path.join(place, page)).includes(text));
-    assert.deepEqual([having("alice"), having("127.0.0.1")], [["registry/000000.page"], []]);
+    const archive = new BackupArchive(place);
+    const pages = [];
+    await readPages(archive, await archive.readManifest(), "Read", async (object, _, page) =>
+      pages.push({ object, page }),
+    );
+    const having = (text) => pages.filter(({ page }) => page.includes(text)).map(({ object }) => object);
+    assert.deepEqual([having("alice"), having("127.0.0.1")], [["registry"], []]);
   });
 
-  test("backup refuses to overwrite, and restore requires confirmation and valid checksums", async () => {
+  test("backup refuses to overwrite, and restore requires confirmation and undamaged files", async () => {
     const place = path.join(folder.path, "damaged");
     const errorOf = async (...words) => (await runOperator(deployment.url, [...words, place])).stderr;
     await operate(deployment.url, "backup", place);
     const { routerInstance } = await postCommand(deployment.url, "status");
     assert.match(await errorOf("backup"), /already contains a backup/);
     assert.match(await errorOf("restore"), /needs confirmation/);
-    fs.appendFileSync(path.join(place, "shard-1/000000.page"), "x");
-    assert.match(await errorOf("restore", "--yes"), /shard-1\/000000.page does not match its checksum/);
-    const manifest = path.join(place, "manifest.json");
-    fs.writeFileSync(manifest, fs.readFileSync(manifest, "utf8").replace('"shard-1",', ""));
-    assert.match(await errorOf("verify-backup"), /manifest.json does not match its checksum/);
+    fs.appendFileSync(path.join(place, "shard-1/000000.page.age"), "x");
+    assert.match(await errorOf("restore", "--yes"), /shard-1\/000000.page.age cannot be decrypted/);
+    fs.appendFileSync(path.join(place, "manifest.json.age"), "x");
+    assert.match(await errorOf("verify-backup"), /manifest.json.age cannot be decrypted/);
     assert.equal((await postCommand(deployment.url, "status")).routerInstance, routerInstance);
   });
 
@@ -141,7 +149,7 @@ describe("backup and restore", () => {
     context.after(() => seeded.stop());
     await operate(seeded.url, "backup", place);
     assert.match(
-      (await runOperator(deployment.url, ["restore", place, "--yes"])).stderr,
+      (await runOperator(deployment.url, ["restore", place, "--yes", "--replace-registry"])).stderr,
       /needs the CONCLAVE_REGISTRY_SEED/,
     );
     assert.match(
@@ -214,7 +222,7 @@ describe("backup and restore", () => {
     await restart({ CONCLAVE_REGISTRY_KEY: registry.firstKey });
     const warned = await runOperator(site.url, ["status"]);
     assert.match(warned.stdout, /its key does not match CONCLAVE_REGISTRY_KEY.*restore/);
-    const { stdout, stderr } = await runOperator(site.url, ["restore", place, "--yes"]);
+    const { stdout, stderr } = await runOperator(site.url, ["restore", place, "--yes", "--replace-registry"]);
     assert.match(stdout, /number of shards from 1 to 4/, stderr);
     assert.deepEqual(await readAll(site.url), expected);
     await publish(site.url, "after the restore");
@@ -234,6 +242,17 @@ describe("backup and restore", () => {
     const [{ cursor }] = (await sayToAll("new")).envelopeMetas;
     assert.ok(cursor.sequenceId > takenMs * 1024);
     assert.deepEqual((await readAll())[0].at(-1).meta.cursor, cursor);
+  });
+
+  test("restore rejects --keep-registry together with --replace-registry", async () => {
+    const { code, stderr } = await runOperator(deployment.url, [
+      "restore",
+      "any",
+      "--keep-registry",
+      "--replace-registry",
+    ]);
+    assert.equal(code, 2);
+    assert.match(stderr, /cannot be used together/);
   });
 
   test("abort-backup ends a backup that was started but never finished", async () => {
@@ -259,7 +278,7 @@ describe("backup and restore", () => {
     // The page is read twice, first to verify it and then to restore it. Fail the second read.
     const bucket = await startBucket(
       context,
-      ({ method, url }) => method === "GET" && url.endsWith("shard-1/000000.page") && ++reads === 2 && 403,
+      ({ method, url }) => method === "GET" && url.endsWith("shard-1/000000.page.age") && ++reads === 2 && 403,
     );
     const run = (command) => runOperator(deployment.url, [command, "r2://bucket", "--yes"], bucket);
     await run("backup");

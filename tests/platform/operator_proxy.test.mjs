@@ -73,7 +73,7 @@ test("a proxy's response is not mistaken for a response from the deployment", as
 });
 
 test("`backup` expands ~ to the home folder and makes an existing page file private", async () => {
-  const page = path.join(folder.path, "home/registry/000000.page");
+  const page = path.join(folder.path, "home/registry/000000.page.age");
   fs.mkdirSync(path.dirname(page), { recursive: true });
   fs.writeFileSync(page, "", { mode: 0o644 });
   await runOperator(deployment.url, ["backup", "~/home"], { HOME: folder.path });

@@ -12,6 +12,7 @@ import { GATEWAY_PACKAGE } from "../../apps/cli/shared/native_binaries.mjs";
 import { connect } from "../support/clients.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { KeySetServer, keyPair } from "../support/issuer.mjs";
+import { BACKUP_KEY } from "../support/operator.mjs";
 import { OLDEST_NODE } from "../support/project.mjs";
 import { UserMachine, waitForExit, pressCtrlC, waitUntilReady } from "../support/release.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
@@ -128,7 +129,9 @@ describe("conclave dev", () => {
 
   test("`conclave operate` finds the dev server's token, and does not send it to any other URL", async () => {
     const url = await waitUntilReady(user.start(["dev"]));
+    Object.assign(user.env, BACKUP_KEY);
     await waitForExit(user.start(["operate", "backup", "copy", "--url", url], [OLDEST_NODE]));
+    await waitForExit(user.start(["operate", "verify-backup", "copy", "--url", url], [OLDEST_NODE]));
     const rejection = await user.run(1, "operate", "status", "--url", "http://127.0.0.1:1");
     assert.match(rejection, /no token for http:\/\/127\.0\.0\.1:1: .*set the environment variable/);
     assert.ok(rejection.includes(`has the token for --url ${url}`), rejection);

@@ -12,6 +12,7 @@ import { test } from "node:test";
 import { launch } from "../support/browser.mjs";
 import { exportTo, press, send, waitForCertified } from "../support/chat_page.mjs";
 import { writePastWorker } from "../support/backdated_worker.mjs";
+import { BACKUP_KEY } from "../support/operator.mjs";
 import { waitForExit, pressCtrlC, waitUntilServing, UserMachine } from "../support/release.mjs";
 import { read } from "../support/samples.mjs";
 import { StarterApp, USER } from "../support/starter_app.mjs";
@@ -103,6 +104,8 @@ test("a post and its file survive 400 days and server and browser loss, and the 
   const browser = await launch();
   t.after(() => browser.close().finally(() => machine.stop()));
   await machine.initStarter();
+  // Only a run in a terminal creates a backup key, so supply one.
+  Object.assign(machine.env, BACKUP_KEY);
   // The frontend does not change during this test, so build it once instead of at every start.
   machine.write("wrangler.jsonc", machine.read("wrangler.jsonc").replace(/^ *"build":.*\n/m, ""));
   await waitForExit(machine.shell("npm run build"));

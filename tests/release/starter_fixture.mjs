@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { Member, takeMessage } from "../support/machine.mjs";
+import { BACKUP_KEY } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
 import { RELEASE, pressCtrlC, waitUntilServing } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
@@ -34,7 +35,7 @@ export class Starter {
     // The fixture has no `package.json`, so link the Worker's only other dependency by name.
     const machine = this.#machine.link("zod");
     machine.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
-    Object.assign(machine.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
+    Object.assign(machine.env, BACKUP_KEY, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
     this.#server = machine.spawn([
       process.execPath,
       path.join(root, "node_modules/wrangler/bin/wrangler.js"),

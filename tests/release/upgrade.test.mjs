@@ -156,7 +156,7 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       await (await starter.device("later.sqlite")).close();
       assert.notDeepEqual(await devices(), before);
       await device.close();
-      await starter.command("operate", "restore", "backup", "--yes");
+      await starter.command("operate", "restore", "backup", "--yes", "--replace-registry");
       assert.deepEqual(await devices(), before);
     });
   });

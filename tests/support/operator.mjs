@@ -9,6 +9,9 @@ const script = fileURLToPath(new URL("../../apps/cli/conclave.mjs", import.meta.
 /** The environment variable that enables operator commands on a deployment. */
 export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-bytes-and-more" };
 
+/** The environment variable that gives `conclave operate` the tests' key for encrypting and decrypting backups. */
+export const BACKUP_KEY = { CONCLAVE_BACKUP_KEY_FILE: fileURLToPath(new URL("backup_key.txt", import.meta.url)) };
+
 /** Call options that authenticate an RPC as the operator. */
 export const AS_OPERATOR = { headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` } };
 
@@ -19,7 +22,14 @@ export const AS_OPERATOR = { headers: { authorization: `Bearer ${OPERATOR.CONCLA
  * @returns {Promise<{ code: unknown, stdout: string, stderr: string }>}
  */
 export function runOperator(url, words, variables = {}, signal) {
-  const env = { ...process.env, ...OPERATOR, CONCLAVE_URL: url, ...variables };
+  const env = {
+    ...process.env,
+    ...OPERATOR,
+    ...BACKUP_KEY,
+    CONCLAVE_BACKUP_PUBLIC_KEY: "",
+    CONCLAVE_URL: url,
+    ...variables,
+  };
   return new Promise((resolve) => {
     execFile(process.execPath, [script, "operate", ...words], { env, signal }, (error, stdout, stderr) =>
       resolve({ code: error ? error.code : 0, stdout, stderr }),

@@ -2,10 +2,12 @@
 // (crates/topiclog/src/host).
 
 /** @import { Manifest } from "./backup_archive.mjs" */
+/** @import { Encryption } from "./backup_keys.mjs" */
 /** @import { Context } from "./commands.mjs" */
 import { logger } from "../shared/log.mjs";
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
 import { BackupArchive } from "./backup_archive.mjs";
+import { KEY_FILE_VARIABLE, PUBLIC_KEY_VARIABLE, SAVED_KEY_FILE, createKey, findEncryption } from "./backup_keys.mjs";
 import { forEachInParallel } from "./deployment_client.mjs";
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { showProgress, formatSize } from "../shared/terminal.mjs";
@@ -13,9 +15,12 @@ import { showProgress, formatSize } from "../shared/terminal.mjs";
 export const NOT_IN_BACKUP =
   "Not in the backup: agents' keys and conversations, your app's own rows, your settings and secrets.";
 
-/** Runs the `backup` command, which copies a snapshot of the backend to a folder or bucket. */
-export async function backUp(/** @type {Context} */ { deployment, agent, argument, backendOnly }) {
+/** Runs the `backup` command, which copies an encrypted snapshot of the backend to a folder or bucket. */
+export async function backUp(
+  /** @type {Context} */ { deployment, agent, argument, backendOnly, isInteractive, confirm },
+) {
   const archive = new BackupArchive(argument);
+  const encryption = (await findEncryption()) ?? (await offerNewKey(isInteractive, confirm));
   const { identifier } = await deployment.call("status");
   // An agent registers on first use, so open it before taking the snapshot. A restored Registry will then list it.
   const warnings = backendOnly ? [] : agentWarnings(await checkAgent(agent));
@@ -23,17 +28,49 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   showProgress(`Taking a snapshot of ${identifier}`);
   /** @type {Manifest} */
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
-  await copyBackend(deployment, archive, manifest);
+  await copyBackend(deployment, archive, encryption, manifest);
   const advice = pinRegistryKeyAdvice(manifest);
   // Make the advice to pin the Registry's key a warning, except for a local deployment, which is usually a trial whose
   // data is deleted on purpose.
   if (!deployment.url.startsWith("http:")) warnings.push(...advice.splice(0));
   const lines = [
     `Wrote ${describeBackup(manifest)} to ${argument}.`,
+    `It is encrypted to ${encryption.publicKeys.map(abbreviateKey).join(" and ")}, and cannot be restored without the private key.`,
     NOT_IN_BACKUP,
     ...advice.map((note) => `note: ${note}`),
   ];
-  return buildCommandResult(summarizeManifest(manifest), lines, warnings);
+  return buildCommandResult({ ...summarizeManifest(manifest), publicKeys: encryption.publicKeys }, lines, warnings);
+}
+
+/** Shortens a post-quantum public key, which has about 2,000 characters. An X25519 key has 62. */
+const abbreviateKey = (/** @type {string} */ key) => (key.length > 62 ? `${key.slice(0, 61)}…` : key);
+
+/**
+ * Creates a key if the operator agrees. Throws in an unattended run, where nobody would copy the key, so that it would
+ * be lost together with the machine.
+ * @param {boolean} isInteractive @param {Context["confirm"]} confirm
+ */
+async function offerNewKey(isInteractive, confirm) {
+  if (!isInteractive) {
+    throw new Failure(
+      `there is no key to encrypt the backup with; set the environment variable ${PUBLIC_KEY_VARIABLE} to your public key (age1…).\n` +
+        "To create a key, run this command once in a terminal, without --yes, or run `age-keygen`.",
+    );
+  }
+  await confirm(
+    `Backups are encrypted, and this folder has no key yet. If you already have one, set ${PUBLIC_KEY_VARIABLE} instead.`,
+    "create key",
+  );
+  const encryption = await createKey();
+  // Print this immediately, because the key remains in use even if this backup fails.
+  console.error(`
+Saved the private key in ${SAVED_KEY_FILE}.
+Store a copy elsewhere now, such as in a password manager, and never with the backups. Without it, no backup can be restored.
+To restore on another machine, set ${KEY_FILE_VARIABLE} to the path of that copy.
+A scheduled job needs only the public key, in this environment variable:
+  ${PUBLIC_KEY_VARIABLE}=${encryption.publicKeys[0]}
+`);
+  return encryption;
 }
 
 /**
@@ -45,7 +82,7 @@ function pinRegistryKeyAdvice(/** @type {Manifest} */ { registry }) {
   if (registry?.isPinned !== false) return [];
   return [
     "if this deployment loses its data, it will restart with a new key, and a later restore will break any devices and exports created in the meantime. " +
-      `Set this variable now, so that it waits for the restore instead:\n  CONCLAVE_REGISTRY_KEY=${registry.firstKey}`,
+      `To make it wait for the restore instead, run \`npx conclave deploy\`, which pins the key, or set this secret yourself:\n  CONCLAVE_REGISTRY_KEY=${registry.firstKey}`,
   ];
 }
 
@@ -63,8 +100,11 @@ export function buildCommandResult(json, lines, warnings) {
   };
 }
 
-/** @param {Context["deployment"]} deployment @param {BackupArchive} archive @param {Manifest} manifest */
-async function copyBackend(deployment, archive, manifest) {
+/**
+ * @param {Context["deployment"]} deployment @param {BackupArchive} archive @param {Encryption} encryption
+ * @param {Manifest} manifest
+ */
+async function copyBackend(deployment, archive, encryption, manifest) {
   const { backup, objects } = manifest;
   // If this call fails, the deployment eventually discards the snapshot on its own.
   const end = () =>
@@ -84,7 +124,7 @@ async function copyBackend(deployment, archive, manifest) {
       while (request.cursor !== null && !signal.aborted) {
         if (isInterrupted) throw new Failure("the backup was interrupted");
         const { fields, data } = await deployment.callWithData("backup-page", request);
-        await archive.writePage(object, manifest.pages[object].length, fields.sha256, data);
+        await archive.writePage(encryption, object, manifest.pages[object].length, fields.sha256, data);
         manifest.pages[object].push(fields.sha256);
         manifest.bytes += data.length;
         request.cursor = fields.cursor;
@@ -92,7 +132,7 @@ async function copyBackend(deployment, archive, manifest) {
       }
       finished += 1;
     });
-    await archive.writeManifest(manifest);
+    await archive.writeManifest(encryption, manifest);
   } finally {
     process.off("SIGINT", interrupt);
     await end();
@@ -105,7 +145,7 @@ export async function abortBackup(/** @type {Context} */ { deployment }) {
   return { json: {}, text: "No backup is running now." };
 }
 
-/** Runs the `verify-backup` command, which checks all the checksums in a backup. */
+/** Runs the `verify-backup` command, which decrypts a backup and checks all its checksums. */
 export async function verifyBackup(/** @type {Context} */ { argument }) {
   const archive = new BackupArchive(argument);
   const manifest = await archive.readManifest();
@@ -117,7 +157,7 @@ export async function verifyBackup(/** @type {Context} */ { argument }) {
 }
 
 /**
- * Reads and verifies every page of a backup and passes it to `use`, in order within each object. `verb` is the first
+ * Decrypts and verifies every page of a backup and passes it to `use`, in order within each object. `verb` is the first
  * word of the progress line.
  * @param {BackupArchive} archive
  * @param {Manifest} manifest
@@ -142,7 +182,10 @@ export function summarizeManifest(/** @type {Manifest} */ { pages, objects, ...r
   return rest;
 }
 
-/** Describes a backup by its deployment, date and size, as a phrase for use in a sentence. */
-export function describeBackup(/** @type {Manifest} */ { identifier, takenMs, bytes }) {
-  return `the backup of ${identifier} from ${new Date(takenMs).toISOString()} (${formatSize(bytes)})`;
+/**
+ * Describes a backup by its deployment, date and size, as a phrase for use in a sentence. It points out an unencrypted
+ * backup, which anyone with write access could have put in the place of an encrypted one.
+ */
+export function describeBackup(/** @type {Manifest} */ { identifier, takenMs, bytes, isEncrypted }) {
+  return `the ${isEncrypted === false ? "UNENCRYPTED " : ""}backup of ${identifier} from ${new Date(takenMs).toISOString()} (${formatSize(bytes)})`;
 }

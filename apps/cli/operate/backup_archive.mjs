@@ -1,21 +1,28 @@
 // Reads and writes the files of a backup: one file per page of each Durable Object, plus a manifest with their
-// checksums.
+// checksums. Each file is encrypted separately in the age format.
 //
-// The manifest is written last, so a backup without one is known to be incomplete.
+// The manifest is written last, so a backup without one is known to be incomplete. It also decides whether the pages
+// are encrypted, so unencrypted pages are only ever read as part of a backup from version 0.8.0 or earlier.
 
+/** @import { Decryption, Encryption } from "./backup_keys.mjs" */
 /** @import { Snapshot } from "./deployment_client.mjs" */
 import { createHash } from "node:crypto";
-import { Failure } from "../shared/failure.mjs";
+import { Failure, errorMessage } from "../shared/failure.mjs";
 import { quoteUntrusted } from "../shared/terminal.mjs";
+import { KEY_FILE_VARIABLE, findDecryption } from "./backup_keys.mjs";
 import { openStore } from "./backup_stores.mjs";
 
 const MANIFEST = "manifest.json";
 const FORMAT = "conclave-backup-1";
 
+/** The suffix of an encrypted file's name. */
+const ENCRYPTED = ".age";
+
 /**
- * The index of a backup. `pages` maps each Durable Object to the checksums of its pages.
+ * The index of a backup. `pages` maps each Durable Object to the checksums of its decrypted pages. `isEncrypted` is not
+ * stored, but set according to the file that the manifest was read from.
  *
- * @typedef {Snapshot & { bytes: number, pages: Record<string, string[]> }} Manifest
+ * @typedef {Snapshot & { bytes: number, pages: Record<string, string[]>, isEncrypted?: boolean }} Manifest
  */
 
 const sha256 = (/** @type {Buffer | string} */ content) => createHash("sha256").update(content).digest("hex");
@@ -24,9 +31,16 @@ const pageName = (/** @type {string} */ object, /** @type {number} */ number) =>
   return `${object}/${String(number).padStart(6, "0")}.page`;
 };
 
+const toBuffer = (/** @type {Uint8Array} */ bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
 /** One backup, in a folder or a bucket. */
 export class BackupArchive {
   #store;
+  /**
+   * The keys for reading, which `readManifest` sets unless the backup is unencrypted.
+   * @type {Decryption | undefined}
+   */
+  #decryption;
 
   constructor(/** @type {string} */ place) {
     this.place = place;
@@ -35,20 +49,71 @@ export class BackupArchive {
 
   /** Throws if this location already contains a completed backup. */
   async requireNoExistingBackup() {
-    if ((await this.#store.read(MANIFEST)) !== undefined)
+    if ((await this.#readManifestFiles()).some(Boolean))
       throw new Failure(`${this.place} already contains a backup; choose another location`);
   }
 
-  writeManifest(/** @type {Manifest} */ manifest) {
+  /** @param {Encryption} encryption @param {Manifest} manifest */
+  writeManifest(encryption, manifest) {
     const file = { format: FORMAT, sha256: sha256(JSON.stringify(manifest)), manifest };
-    return this.#store.write(MANIFEST, Buffer.from(`${JSON.stringify(file, null, 2)}\n`));
+    return this.#write(encryption, MANIFEST, `${JSON.stringify(file, null, 2)}\n`);
   }
 
-  /** @returns {Promise<Manifest>} */
+  /**
+   * @param {Encryption} encryption
+   * @param {string} object @param {number} number @param {string} checksum @param {Buffer} page
+   */
+  writePage(encryption, object, number, checksum, page) {
+    if (sha256(page) !== checksum)
+      throw new Failure(`${pageName(object, number)} was corrupted in transit from the deployment`);
+    return this.#write(encryption, pageName(object, number), page);
+  }
+
+  /**
+   * Reads the manifest, after finding the private key if the backup is encrypted. Call this before `readPage`.
+   * @returns {Promise<Manifest>}
+   */
   async readManifest() {
-    const bytes = await this.#store.read(MANIFEST);
-    if (!bytes)
-      throw new Failure(`${this.place} has no ${MANIFEST}: either it is not a backup, or the backup did not finish`);
+    const [encrypted, unencrypted] = await this.#readManifestFiles();
+    if (encrypted && unencrypted) {
+      throw new Failure(
+        `${this.place} has an unencrypted ${MANIFEST} next to ${MANIFEST}${ENCRYPTED}; remove the one that is not part of your backup`,
+      );
+    }
+    if (unencrypted) return { ...this.#parseManifest(unencrypted), isEncrypted: false };
+    if (!encrypted) {
+      throw new Failure(
+        `${this.place} has no ${MANIFEST}${ENCRYPTED}: either it is not a backup, or the backup did not finish`,
+      );
+    }
+    this.#decryption ??= await findDecryption();
+    if (!this.#decryption) {
+      throw new Failure(
+        `the backup in ${this.place} is encrypted; set the environment variable ${KEY_FILE_VARIABLE} to the path of the file with its private key`,
+      );
+    }
+    return { ...this.#parseManifest(await this.#decrypt(this.#decryption, MANIFEST, encrypted)), isEncrypted: true };
+  }
+
+  /**
+   * Returns a decrypted page, after verifying its checksum.
+   * @param {string} object @param {number} number @param {string} checksum
+   */
+  async readPage(object, number, checksum) {
+    const name = pageName(object, number);
+    const stored = await this.#store.read(this.#storedName(name));
+    if (!stored) throw this.#damagedError(name, "is missing");
+    const page = this.#decryption ? await this.#decrypt(this.#decryption, name, stored) : stored;
+    if (sha256(page) !== checksum) throw this.#damagedError(name, "does not match its checksum");
+    return page;
+  }
+
+  #readManifestFiles() {
+    return Promise.all([MANIFEST + ENCRYPTED, MANIFEST].map((name) => this.#store.read(name)));
+  }
+
+  /** @param {Buffer} bytes @returns {Manifest} */
+  #parseManifest(bytes) {
     let file;
     try {
       file = JSON.parse(bytes.toString());
@@ -70,23 +135,30 @@ export class BackupArchive {
     return file.manifest;
   }
 
-  /** @param {string} object @param {number} number @param {string} checksum @param {Buffer} page */
-  writePage(object, number, checksum, page) {
-    if (sha256(page) !== checksum)
-      throw new Failure(`${pageName(object, number)} was corrupted in transit from the deployment`);
-    return this.#store.write(pageName(object, number), page);
+  /** @param {Encryption} encryption @param {string} name @param {Buffer | string} content */
+  async #write({ encrypter }, name, content) {
+    await this.#store.write(name + ENCRYPTED, toBuffer(await encrypter.encrypt(content)));
   }
 
-  /** @param {string} object @param {number} number @param {string} checksum */
-  async readPage(object, number, checksum) {
-    const name = pageName(object, number);
-    const bytes = await this.#store.read(name);
-    if (!bytes) throw this.#damagedError(name, "is missing");
-    if (sha256(bytes) !== checksum) throw this.#damagedError(name, "does not match its checksum");
-    return bytes;
+  /** @param {Decryption} decryption @param {string} name @param {Buffer} bytes */
+  async #decrypt({ decrypter, keyFile }, name, bytes) {
+    try {
+      return toBuffer(await decrypter.decrypt(bytes));
+    } catch (error) {
+      // The library has no error types. Once the key has opened the manifest, a page that it cannot open is damaged.
+      if (name !== MANIFEST || !errorMessage(error).includes("no identity matched"))
+        throw this.#damagedError(name, "cannot be decrypted");
+      throw new Failure(
+        `the key in ${keyFile} does not open the backup in ${this.place}; set the environment variable ${KEY_FILE_VARIABLE} to the path of the file with the right key`,
+      );
+    }
+  }
+
+  #storedName(/** @type {string} */ name) {
+    return this.#decryption ? name + ENCRYPTED : name;
   }
 
   #damagedError(/** @type {string} */ name, /** @type {string} */ how) {
-    return new Failure(`the backup in ${this.place} is damaged: ${name} ${how}`);
+    return new Failure(`the backup in ${this.place} is damaged: ${this.#storedName(name)} ${how}`);
   }
 }

@@ -18,9 +18,7 @@ export function openStore(/** @type {string} */ place) {
   if (place.startsWith("r2://")) return openBucketStore(place.slice("r2://".length));
   if (place.includes("://")) throw new Failure(`"${place}" is neither a folder nor r2://BUCKET/PREFIX`);
   if (`${path.resolve(place)}${path.sep}`.startsWith(`${path.resolve(APP)}${path.sep}`)) {
-    throw new Failure(
-      `everything in ${APP}/ is public, and a backup can contain the Registry's private key: choose another folder`,
-    );
+    throw new Failure(`everything in ${APP}/ is public, so anyone could download the backup: choose another folder`);
   }
   return openFolderStore(place);
 }
@@ -34,7 +32,6 @@ function openFolderStore(/** @type {string} */ root) {
         .catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error))),
     async write(name, bytes) {
       const file = path.join(root, name);
-      // Restrict access to the file's owner, because a backup can contain the Registry's private key.
       await fs.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
       writePrivately(file, bytes);
     },

@@ -5,6 +5,7 @@
 import { parseAgentName, parseUserId } from "../shared/addresses.mjs";
 import { VERBOSE_OPTION } from "../shared/log.mjs";
 import { abortBackup, backUp, verifyBackup } from "./backup.mjs";
+import { KEY_FILE_VARIABLE, PUBLIC_KEY_VARIABLE, SAVED_KEY_FILE } from "./backup_keys.mjs";
 import { eraseUser } from "./erase.mjs";
 import {
   issueAdmissionToken,
@@ -31,6 +32,7 @@ import { listCallers, deleteFile, deleteTopic, reportStatus, listTopics } from "
  * @property {number} limit
  * @property {number} days
  * @property {boolean} now
+ * @property {boolean} isInteractive Whether `confirm` asks a person, which needs a terminal and no `--yes`.
  * @property {(consequence: string, word: string) => Promise<void>} confirm
  *
  * @typedef {object} Command
@@ -89,6 +91,8 @@ const CALLER =
   "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, user:USER_ID, program:NAME, agent:AGENT_ID or ip:ADDRESS,\nas printed by `callers`.";
 const PLACE = `PLACE is a folder or r2://BUCKET/PREFIX. For a bucket, set the environment variables R2_ACCESS_KEY_ID,
 R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.com).`;
+const PRIVATE_KEY = `The backup's private key is read from the file that the environment variable ${KEY_FILE_VARIABLE} names,
+or else from ${SAVED_KEY_FILE}.`;
 
 /** @type {Record<string, Command>} */
 export const COMMANDS = {
@@ -161,10 +165,11 @@ export const COMMANDS = {
     argument: "USER",
     options: ["backend-only"],
     summary: "Permanently erase a user from the backend and from your agent",
-    details: `Retires the user's devices and erases your agent's direct conversations with them.
+    details: `Retires the user's devices, erases your agent's direct conversations with them, and deletes the user's uploads.
+Stops if it cannot reach your agent's operator route. If your Worker has no agent, pass --backend-only.
 If your agent is a successor, its predecessors' stores are deleted too, including every other user's conversations.
 
-Revoke the user's login first. Run the command again if it is interrupted, and after any restore.`,
+Revoke the user's login first. Run the command again if it is interrupted, and after a restore that replaces the Registry.`,
     run: eraseUser,
   },
   "admission-token": {
@@ -185,7 +190,10 @@ Revoke the user's login first. Run the command again if it is interrupted, and a
     argument: "PLACE",
     options: ["backend-only"],
     summary: "Back up all of the backend's data while the deployment keeps serving",
-    details: `${PLACE}\n\nKeep the backup secret: it contains the push keys, and may contain the Registry's private key.
+    details: `${PLACE}\n\nThe backup is encrypted with age. The first run in a terminal creates a key in ${SAVED_KEY_FILE}.
+Store a copy elsewhere, because no backup can be restored without it. A scheduled job needs only the public key, in the
+environment variable ${PUBLIC_KEY_VARIABLE}. To use several keys, separate them with commas.
+
 Exits with 3 if the backup succeeded but your agent is unreachable or not working, or if
 CONCLAVE_REGISTRY_KEY is not set on a remote deployment.`,
     run: backUp,
@@ -193,15 +201,17 @@ CONCLAVE_REGISTRY_KEY is not set on a remote deployment.`,
   "abort-backup": { summary: "Discard the snapshot of an abandoned backup", run: abortBackup },
   "verify-backup": {
     argument: "PLACE",
-    summary: "Verify a backup's checksums without contacting a deployment",
-    details: PLACE,
+    summary: "Decrypt a backup and verify its checksums, without contacting a deployment",
+    details: `${PLACE}\n\n${PRIVATE_KEY}`,
     run: verifyBackup,
   },
   restore: {
     argument: "PLACE",
     options: ["keep-registry", "replace-registry"],
     summary: "Replace the backend's data with a backup, and check your agent",
-    details: `${PLACE}\n\nThe deployment must have the same identifier and Registry seed as the backup, and takes on the backup's shard count.
+    details: `${PLACE}\n\n${PRIVATE_KEY}
+
+The deployment must have the same identifier and Registry seed as the backup, and takes on the backup's shard count.
 It serves no data until the restore finishes. If the restore is interrupted, run it again.
 
 The Registry, which holds the names, devices and suspensions, is kept if it has every registration and retirement in

@@ -49,6 +49,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ args) 
     limit: parseWholeNumber("--limit", values.limit ?? "20", 1_000),
     days: parseWholeNumber("--days", values.days ?? "7", 365),
     now: values.now ?? false,
+    isInteractive: Boolean(process.stdin.isTTY) && !values.yes,
     confirm: values.yes ? async () => {} : confirm,
   });
   endProgress();
