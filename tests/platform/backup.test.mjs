@@ -280,9 +280,9 @@ describe("backup and restore", () => {
       context,
       ({ method, url }) => method === "GET" && url.endsWith("shard-1/000000.page.age") && ++reads === 2 && 403,
     );
-    const run = (command) => runOperator(deployment.url, [command, "r2://bucket", "--yes"], bucket);
+    const run = (...words) => runOperator(deployment.url, [...words, "r2://bucket", "--yes"], bucket);
     await run("backup");
-    assert.match((await run("restore")).stderr, /run this command again/);
+    assert.match((await run("restore", "--replace-registry")).stderr, /run this command again/);
     await deployment.stop();
     deployment = await start(state);
     const status = await runOperator(deployment.url, ["status"]);
