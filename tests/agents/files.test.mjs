@@ -214,6 +214,13 @@ test("`FileCache` evicts the least recently used file when it exceeds its size o
   assert.equal(await listed(), "cde");
 });
 
+test("`FileCache.delete` rejects if the cache fails, whereas a read is only skipped", async () => {
+  const broken = { existing: () => Promise.reject(new Error("the disk is gone")) };
+  const cache = new FileCache(broken, "memory:broken", new Log({}));
+  await assert.rejects(cache.delete(new Set(["a"])), /the disk is gone/);
+  assert.equal(await cache.read("a", 1), undefined);
+});
+
 for (const runtime of ["Bun", "Deno"]) {
   test(`${runtime} uploads and downloads a file`, async () => {
     const members = ["up", "down"].map((way) =>

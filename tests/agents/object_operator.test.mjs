@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { conversation } from "../../target/client-package/dist/app.js";
-import { Endpoint } from "../../target/client-package/dist/node.js";
+import { Endpoint, readFiles } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
-import { AS_OPERATOR, operate, OPERATOR, runOperator } from "../support/operator.mjs";
+import { AS_OPERATOR, operate, OPERATOR, postCommand, runOperator } from "../support/operator.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { loginToken, WITH_USERS } from "../support/users.mjs";
 
@@ -21,7 +21,10 @@ describe("operator commands on an app with an AgentObject", { timeout: 16 * DEFA
   before(async () => {
     await objects.listen();
     const variables = { ...WITH_USERS, ...OPERATOR, CONCLAVE_IDENTIFIER: "plain", CONCLAVE_LIMITS_FACTOR: "100" };
-    await objects.start(variables, "tests/support/agent_objects/with_operator.js");
+    await objects.start(
+      { ...variables, CONCLAVE_FILES_ENABLED: "true" },
+      "tests/support/agent_objects/with_operator.js",
+    );
     await desk("start");
   });
   after(() => objects.stop());
@@ -41,6 +44,36 @@ describe("operator commands on an app with an AgentObject", { timeout: 16 * DEFA
     await chat.send(text);
     await eventually("the reply", async () => (await chat.load()).rows.some((row) => row.text === `re: ${text}`));
     return device.name;
+  }
+
+  /** Returns every topic that has an envelope at the backend, in hex. */
+  async function storedTopics() {
+    const request = { object: "shard-0", limit: 100, cursor: null };
+    const { topics, cursor } = await postCommand(`${objects.url}/conclave`, "largest-topics", request);
+    assert.equal(cursor, null);
+    return topics.map(({ topic }) => topic);
+  }
+
+  const arePublished = async (topics) => {
+    const stored = await storedTopics();
+    return topics.map((topic) => stored.includes(topic));
+  };
+
+  /** Uploads `text` as a file, and returns its content part and the result of `readFiles` for it. */
+  async function upload(device, text) {
+    const part = await device.attach(new Blob([text]), { name: "note.txt" });
+    return { part, file: readFiles([part])[0] };
+  }
+
+  /** Posts `parts` to the agent, waits until its reply is certified, and returns the conversation's topic in hex. */
+  async function post(device, ...parts) {
+    const earlier = await storedTopics();
+    await device.send("agent:desk", [{ type: "text", text: "see this" }, ...parts]);
+    await eventually("the reply", async () => (await device.history("agent:desk")).total === 2);
+    await Promise.all([device.settled(), desk("settle")]);
+    const added = (await storedTopics()).filter((topic) => topic.startsWith("00") && !earlier.includes(topic));
+    assert.equal(added.length, 1);
+    return added[0];
   }
 
   const areStored = (texts) => Promise.all(texts.map((text) => desk("isStored", text)));
@@ -73,8 +106,83 @@ describe("operator commands on an app with an AgentObject", { timeout: 16 * DEFA
     assert.match(stdout, /Devices erased: 1\nConversations erased: 1\n/);
     assert.deepEqual(await areStored(texts), [false, false, false, true]);
 
-    assert.match(stdout, /^Not erased: .*free pages/m);
+    assert.match(stdout, /^Not erased:$[^]*free pages[^]*recovered for 30 days/m);
     assert.equal(await desk("allowsSecureDelete"), false, "turn it on, and remove the warning about free pages");
+  });
+
+  test("erase-user deletes the user's topics and uploads, and a restore does not bring them back", async (t) => {
+    const folder = temporaryFolder();
+    t.after(() => folder.remove());
+    const backup = path.join(folder.path, "backup");
+    const [nora, omar, reader] = await Promise.all(["nora", "omar", "pia"].map((user) => newDevice(t, user)));
+    const [posted, elsewhere] = await Promise.all([upload(nora, "her scan"), upload(nora, "her slides")]);
+    const [his, cited] = await Promise.all([upload(omar, "his invoice"), upload(omar, "his menu")]);
+    const files = [posted, elsewhere, his, cited].map(({ file }) => file);
+    // Each of them also cites one of the other's files.
+    const topics = [await post(nora, posted.part, cited.part), await post(omar, his.part, elsewhere.part)];
+    // The topics as they appear in the agent's push subscriptions, and the files' entries in its cache's index.
+    const inAgent = [
+      ...topics.map((topic) => Buffer.from(topic, "hex").toString("base64url")),
+      ...files.map(({ digest }) => `["${digest}",`),
+    ];
+    assert.deepEqual(await areStored(inAgent), Array(6).fill(true));
+    await operate(objects.url, "backup", backup);
+
+    const { stdout } = await runOperator(objects.url, ["erase-user", "nora", "--yes"]);
+    assert.match(stdout, /Conversations erased: 1\nFiles erased: 2\n/);
+    assert.deepEqual(await areStored([...inAgent, topics[0]]), [false, true, false, false, true, false, false]);
+    // Neither a restart nor the device, which is still open, publishes to the topic again.
+    await objects.restart();
+    await desk("settle");
+    assert.deepEqual(await arePublished(topics), [false, true]);
+
+    async function assertServed(device) {
+      const read = (file) =>
+        device.download(file).then(
+          (blob) => blob.text(),
+          ({ code }) => code,
+        );
+      assert.deepEqual(await Promise.all(files.map(read)), ["not-found", "not-found", "his invoice", "his menu"]);
+    }
+    await assertServed(reader);
+    await operate(objects.url, "restore", backup);
+    await desk("settle");
+    assert.deepEqual(await arePublished(topics), [false, true]);
+    // A new device has no cached copies.
+    await assertServed(await newDevice(t, "pia"));
+  });
+
+  test("erase-user deletes the topics of a conversation that the agent started and has forgotten", async (t) => {
+    const device = await newDevice(t, "quinn");
+    const earlier = await storedTopics();
+    await desk("send", device.address, "a reminder");
+    await Promise.all([device.settled(), desk("settle")]);
+    await desk("forget", device.address);
+    const topics = (await storedTopics()).filter((topic) => !earlier.includes(topic));
+    // The conversation's topic, and the device's invitation topic.
+    assert.deepEqual(topics.map((topic) => topic.slice(0, 2)).toSorted(), ["00", "01"]);
+    await operate(objects.url, "erase-user", "quinn");
+    assert.deepEqual(await arePublished(topics), [false, false]);
+  });
+
+  test("erase-user deletes the topics that an interrupted run left, even if it lists no devices", async (t) => {
+    const device = await newDevice(t, "rosa");
+    const topic = await post(device);
+    await device.close();
+    // The run is interrupted once the agent has forgotten the conversation, and the agent is reset.
+    assert.equal((await erase({ user: device.user })).conversations, 1);
+    await objects.restart();
+    assert.deepEqual([await arePublished([topic]), await areStored([device.name])], [[true], [false]]);
+    assert.equal((await operate(objects.url, "erase-user", "nobody")).devices, 0);
+    assert.deepEqual([await arePublished([topic]), await areStored([topic])], [[false], [false]]);
+  });
+
+  test("the topics of another user's device are kept, even if the erase call lists it", async (t) => {
+    const device = await newDevice(t, "sam");
+    const topic = await post(device);
+    await erase({ user: "user:tess", devices: [device.address] });
+    await operate(objects.url, "erase-user", "tess");
+    assert.deepEqual(await arePublished([topic]), [true]);
   });
 
   test("an erasure fails if `onErase` throws, and a retry completes it", async () => {

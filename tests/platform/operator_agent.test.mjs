@@ -2,12 +2,12 @@
 // operator route in front of a real backend. `release/drill.test.mjs` runs the same commands with a real agent.
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { agentWarnings, checkAgent } from "../../apps/cli/operate/agent_health.mjs";
-import { BackupArchive } from "../../apps/cli/operate/backup_archive.mjs";
 import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
 import { AgentRouteClient } from "../../apps/cli/shared/agent_route_client.mjs";
 import { Failure } from "../../apps/cli/shared/failure.mjs";
@@ -113,21 +113,27 @@ describe("operator commands that call the agent", () => {
     for (const command of ["backup", "restore"]) await operate(url, command, path.join(folder.path, "behind-a-login"));
   });
 
-  test("`erase-user` skips the agent only if its route is missing or `--backend-only` is set", async () => {
-    onRoute = () => [403];
-    assert.match((await run("erase-user", "dana")).stderr, /HTTP 403.*\nNothing was changed.*--backend-only/);
-    assert.ok(!calls.includes("retire-user"));
+  test("`erase-user` changes nothing without the agent's route, unless `--backend-only` is set", async () => {
+    // A single-page app responds to any path with 200.
+    for (const status of [200, 403, 404, 405]) {
+      onRoute = () => [status];
+      const { code, stderr } = await run("erase-user", "dana");
+      assert.equal(code, 1);
+      assert.match(stderr, new RegExp(`HTTP ${status}.*routeOperator.*\nNothing was changed.*--backend-only`));
+    }
+    assert.deepEqual(new Set(calls), new Set(["devices", "purge"]));
     assert.equal((await operate(url, "erase-user", "dana", "--backend-only")).hasAgent, false);
-    onRoute = () => [404];
-    assert.equal((await operate(url, "erase-user", "dana")).hasAgent, false);
   });
 
   test("a backup with an unsupported part fails with a single error before anything changes", async () => {
-    const archive = new BackupArchive(path.join(folder.path, "older"));
-    fs.cpSync(whole, archive.place, { recursive: true });
-    await archive.writeManifest({ ...(await archive.readManifest()), agentStore: { pages: ["0".repeat(64)] } });
+    const place = path.join(folder.path, "older");
+    const manifest = { agentStore: { pages: ["0".repeat(64)] } };
+    const sha256 = createHash("sha256").update(JSON.stringify(manifest)).digest("hex");
+    fs.mkdirSync(place);
+    const file = { format: "conclave-backup-1", sha256, manifest };
+    fs.writeFileSync(path.join(place, "manifest.json"), JSON.stringify(file));
     for (const command of ["verify-backup", "restore"]) {
-      const { code, stderr } = await run(command, archive.place);
+      const { code, stderr } = await run(command, place);
       assert.equal(code, 1);
       assert.match(
         stderr,
@@ -156,6 +162,11 @@ describe("erase-user", () => {
   class World {
     devices = ["u-1", "u-2"];
     conversations = new Set(["agent:u-1", "agent:u-2"]);
+    /** The backend's topics and files. Each conversation's topic is named after its address. */
+    stored = new Set([...this.conversations, "file-1", "file-2"]);
+    remembered = new Set();
+    queued = new Set();
+    cached = new Set(["file-1", "file-2"]);
     calls = 0;
     failing = 0;
 
@@ -164,7 +175,13 @@ describe("erase-user", () => {
       return answer;
     }
 
-    #command(name, { after = "0" } = {}) {
+    #command(name, { after = "0", topics, files } = {}) {
+      if (name === "uploads") return { files: [...this.stored].filter((id) => id.startsWith("file-")).slice(0, 1) };
+      if (name === "remember-erased") return [...topics, ...files].map((id) => this.remembered.add(id));
+      if (name === "delete-erased") {
+        for (const id of [...topics, ...files]) this.stored.delete(id);
+        return { isDone: true };
+      }
       if (name === "devices") return { devices: this.devices };
       if (name === "suspended") return { names: ["another"] };
       if (name === "erase-user") return { devices: this.devices.splice(0).length };
@@ -175,8 +192,19 @@ describe("erase-user", () => {
     /** Erases at most one conversation per call. */
     #erase({ devices }) {
       if (devices.length > 32) throw new Failure("too-large");
-      const isDone = !devices.some((device) => this.conversations.delete(device));
-      return { isDone, conversations: Number(!isDone) };
+      const erased = devices.find((device) => this.conversations.delete(device));
+      if (erased === undefined) return { isDone: true, conversations: 0 };
+      // The agent can publish to a topic until it has forgotten the conversation.
+      this.stored.add(erased);
+      this.queued.add(erased);
+      return { isDone: false, conversations: 1 };
+    }
+
+    /** Returns at most one queued topic per call. */
+    #purge({ topics = [], files = [] }) {
+      for (const topic of topics) this.queued.delete(topic);
+      for (const file of files) this.cached.delete(file);
+      return { topics: [...this.queued].slice(0, 1) };
     }
 
     run(options) {
@@ -185,7 +213,7 @@ describe("erase-user", () => {
         confirm: async () => {},
         deployment: { call: async (name, fields) => this.#answer(this.#command(name, fields)) },
         agent: {
-          exists: async () => this.#answer(true),
+          purge: async (call) => this.#answer(this.#purge(call)),
           erase: async (call) => this.#answer(this.#erase(call)),
         },
         ...options,
@@ -193,18 +221,19 @@ describe("erase-user", () => {
     }
 
     get left() {
-      return [this.devices.length, this.conversations.size];
+      return [this.devices.length, this.conversations.size, this.stored.size, this.queued.size, this.cached.size];
     }
   }
 
   test("rerunning `erase-user` completes a run that was killed after any call", async () => {
     const whole = new World();
-    assert.match((await whole.run()).text, /Devices erased: 2\nConversations erased: 2\n/);
+    assert.match((await whole.run()).text, /Devices erased: 2\nConversations erased: 2\nFiles erased: 2\n/);
     for (let failing = 1; failing <= whole.calls; failing += 1) {
       const world = Object.assign(new World(), { failing });
       await assert.rejects(world.run(), /killed/);
       await world.run();
-      assert.deepEqual(world.left, [0, 0], `killed after call ${failing}`);
+      assert.deepEqual(world.left, [0, 0, 0, 0, 0], `killed after call ${failing}`);
+      assert.deepEqual(world.remembered, new World().stored);
     }
   });
 
@@ -212,13 +241,13 @@ describe("erase-user", () => {
     const world = new World();
     world.devices = Array.from({ length: 4_000 }, (_, index) => `u-${4_000 - index}`);
     await world.run();
-    assert.deepEqual(world.left, [0, 0]);
+    assert.deepEqual(world.left, [0, 0, 0, 0, 0]);
   });
 
   test("`erase-user` changes nothing without confirmation or if the agent is unreachable", async () => {
     for (const [options, message] of [
       [{ confirm: (preview) => Promise.reject(new Failure(preview)) }, /Devices: 2\nThe agent's direct/],
-      [{ agent: { exists: () => Promise.reject(new Failure("down")) } }, /Nothing was changed/],
+      [{ agent: { purge: () => Promise.reject(new Failure("down")) } }, /Nothing was changed/],
     ]) {
       const world = new World();
       await assert.rejects(world.run(options), message);

@@ -2,13 +2,15 @@
 //
 // Each step is idempotent and destroys nothing that an earlier step needs, so running the command again completes an
 // interrupted erasure. In particular, the Registry's entries go last, because only the Registry lists the user's
-// devices.
+// devices, and the agent keeps each erased conversation's topics until it is told that the backend has deleted them.
 
 /** @import { AgentRouteClient } from "../shared/agent_route_client.mjs" */
 /** @import { Context } from "./commands.mjs" */
 /** @import { DeploymentClient } from "./deployment_client.mjs" */
+import { UnexpectedResponse } from "../shared/agent_route_client.mjs";
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { showProgress, quoteUntrusted } from "../shared/terminal.mjs";
+import { eraseTopics, eraseUploads } from "./erased_data.mjs";
 import { requireUnhashedUserId } from "./registry_commands.mjs";
 
 /**
@@ -16,18 +18,30 @@ import { requireUnhashedUserId } from "./registry_commands.mjs";
  */
 const DEVICES_AT_ONCE = 32;
 
-const LEFT =
-  "Not erased: your agent's group conversations and cached files; encrypted messages and files, until they expire; the last two posts of each conversation, in encrypted form; deleted text and the user's id in the free pages of the Durable Objects' SQLite files, until those pages are reused; your app's logs and any data that its `onErase` does not delete; data held by other agents, other people's devices and the user's own devices; and older backups.";
+/** The maximum number of files that the agent accepts in one purge call. */
+const FILES_AT_ONCE = 256;
+
+const LEFT = `Not erased:
+- group conversations, and the encrypted posts of conversations with anyone but your current agent
+- the user's encrypted invitations, your agent's uploads and files with no recorded uploader, until they expire
+- deleted text and the user's id in the free pages of the Durable Objects' SQLite files, until those pages are reused
+- on Cloudflare, the Durable Objects' history, from which deleted data can be recovered for 30 days
+- deleted envelopes and files in the archive, which does not serve them, for CONCLAVE_ARCHIVE_KEEP_DELETED_DAYS
+- your app's logs, and any data that its \`onErase\` does not delete
+- data held by other agents and on people's devices, including the user's
+- older backups`;
 
 /** Runs the `erase-user` command. */
 export async function eraseUser(/** @type {Context} */ { deployment, agent, argument: id, backendOnly, confirm }) {
   const user = `user:${id}`;
   const { devices } = await deployment.call("devices", { user: id });
   if (devices.length === 0) requireUnhashedUserId(id);
-  const hasAgent = !backendOnly && (await agent.exists().catch(abortErasure));
+  const hasAgent = !backendOnly;
+  if (hasAgent) await agent.purge({}).catch(abortErasure);
   await confirm(
     [
       `This permanently erases ${quoteUntrusted(user)} at ${deployment.url} and retires all of the user's devices.`,
+      "The files that the user uploaded will be deleted.",
       `Devices: ${devices.length}`,
       hasAgent
         ? "The agent's direct conversations with these devices will be erased.\nThe store of any former agent will be deleted entirely."
@@ -39,9 +53,13 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
   try {
     const addresses = await retireDevices(deployment, id);
     const conversations = hasAgent ? await eraseInAgent(agent, user, addresses) : 0;
+    if (hasAgent) await eraseQueuedTopics(deployment, agent);
+    const files = await eraseUploads(deployment, id, async (digests) => {
+      if (hasAgent) await evictFiles(agent, digests);
+    });
     if (hasAgent) await requireUnsuspended(deployment, addresses);
     const erased = await deployment.call("erase-user", { user: id, listed: addresses.length });
-    const json = { ...erased, conversations, hasAgent };
+    const json = { ...erased, conversations, files, hasAgent };
     return { json, text: resultText(user, json) };
   } catch (error) {
     throw new Failure(
@@ -51,12 +69,15 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
 }
 
 /**
- * Aborts the erasure because the check for an agent failed. A login page or an outage may be hiding an agent, so only
- * the operator can decide to skip it.
+ * Aborts the erasure because the agent's route did not respond. An agent may exist without a route, or behind a login
+ * page or an outage, so only the operator can decide that there is none.
  * @param {unknown} error @returns {never}
  */
 function abortErasure(error) {
-  throw new Failure(`${errorMessage(error)}\nNothing was changed. If your Worker has no agent, use --backend-only.`);
+  const hint = error instanceof UnexpectedResponse ? " from the same release as this command" : "";
+  throw new Failure(
+    `${errorMessage(error)}${hint}\nNothing was changed. If your Worker has no agent, use --backend-only.`,
+  );
 }
 
 /**
@@ -95,6 +116,28 @@ async function eraseInAgent(agent, user, devices) {
 }
 
 /**
+ * Deletes the topics of the conversations that the agent has erased, including any that an interrupted run left. The
+ * agent has stopped publishing to them.
+ * @param {DeploymentClient} deployment @param {AgentRouteClient} agent
+ */
+async function eraseQueuedTopics(deployment, agent) {
+  let { topics } = await agent.purge({});
+  while (topics.length > 0) {
+    await eraseTopics(deployment, topics);
+    ({ topics } = await agent.purge({ topics }));
+  }
+}
+
+/**
+ * Deletes the agent's cached copies of files.
+ * @param {AgentRouteClient} agent @param {string[]} digests
+ */
+async function evictFiles(agent, digests) {
+  for (let at = 0; at < digests.length; at += FILES_AT_ONCE)
+    await agent.purge({ files: digests.slice(at, at + FILES_AT_ONCE) });
+}
+
+/**
  * Throws if any of the devices is suspended. A device's first post may still be waiting at the backend. To reject that
  * post, the agent needs the device's agent card, which the Registry does not serve for a suspended name.
  * @param {DeploymentClient} deployment @param {string[]} addresses
@@ -111,14 +154,15 @@ async function requireUnsuspended(deployment, addresses) {
 
 /**
  * @param {string} user
- * @param {{ devices: number, conversations: number, hasAgent: boolean, wasSuspended: boolean }} erased
+ * @param {{ devices: number, conversations: number, files: number, hasAgent: boolean, wasSuspended: boolean }} erased
  */
-function resultText(user, { devices, conversations, hasAgent, wasSuspended }) {
+function resultText(user, { devices, conversations, files, hasAgent, wasSuspended }) {
   const lines = [
     `The backend no longer has a record of ${quoteUntrusted(user)}. Devices erased: ${devices}`,
     hasAgent ? `Conversations erased: ${conversations}` : "No agent was involved, so no conversations were erased.",
+    `Files erased: ${files}`,
   ];
-  if (devices + conversations === 0)
+  if (devices + conversations + files === 0)
     lines.push(
       "Nothing was found. Either the user has already been erased, or the id is spelled differently (ids are case-sensitive).",
     );

@@ -7,16 +7,11 @@ import { quoteUntrusted } from "./terminal.mjs";
 
 export const ROUTE_PATH = "/conclave/agent-operator/";
 
-/**
- * The HTTP statuses that a server may return for an unknown path. They include 200 because a single-page app serves its
- * page for any path.
- */
-const UNKNOWN_PATH_STATUSES = [200, 404, 405];
-
 /** A predicate for each call that distinguishes its result from JSON returned by an unrelated route. */
 const IS_RESULT = {
   health: (/** @type {any} */ result) => Array.isArray(result.problems),
   erase: (/** @type {any} */ result) => result.isDone !== undefined,
+  purge: (/** @type {any} */ result) => Array.isArray(result.topics),
 };
 
 /**
@@ -25,17 +20,8 @@ const IS_RESULT = {
  */
 export class UnexpectedResponse extends Failure {}
 
-/** The error thrown when the server is up but has no route for the path. */
-class MissingRoute extends UnexpectedResponse {}
-
 /** The error thrown when `routeOperator` has rejected a call and retrying would not help. */
-export class AgentRejection extends Failure {
-  /** @param {string} message @param {string} code The client's error code. */
-  constructor(message, code) {
-    super(message);
-    this.code = code;
-  }
-}
+export class AgentRejection extends Failure {}
 
 export class AgentRouteClient {
   #token;
@@ -66,19 +52,12 @@ export class AgentRouteClient {
   }
 
   /**
-   * Returns whether the Worker has the route. The probe does not open the agent, because the route checks the token and
-   * then rejects the GET request.
+   * Deletes the agent's subscriptions to `topics`, which the backend has deleted, and its cached copies of `files`.
+   * Returns the next topics of erased conversations that the backend must delete. An empty call changes nothing.
+   * @param {{ topics?: string[], files?: string[] }} erased @returns {Promise<{ topics: string[] }>}
    */
-  async exists() {
-    try {
-      await this.#call("erase");
-      // The real route rejects a GET, so this response came from something else.
-      return false;
-    } catch (error) {
-      if (error instanceof MissingRoute) return false;
-      if (error instanceof AgentRejection && error.code === "unimplemented") return true;
-      throw error;
-    }
+  purge(erased) {
+    return this.#call("purge", JSON.stringify(erased));
   }
 
   /** @param {keyof typeof IS_RESULT} name @param {string} [body] */
@@ -98,7 +77,6 @@ export class AgentRouteClient {
     const { code, message, retryable } = result;
     if (typeof code !== "string" || typeof retryable !== "boolean") {
       const text = `the response from ${this.origin} (HTTP ${status}) did not come from \`routeOperator\`; check the address, and that your Worker calls \`routeOperator\``;
-      if (UNKNOWN_PATH_STATUSES.includes(status)) throw new MissingRoute(text);
       const failure = httpFailure(status, text);
       throw failure instanceof TemporaryFailure ? failure : new UnexpectedResponse(text);
     }
@@ -106,7 +84,7 @@ export class AgentRouteClient {
       status === 401
         ? `${this.origin} ${REJECTS_TOKEN}, and check the \`authenticateOperator\` option of \`routeOperator\``
         : `${this.origin} returned ${quoteUntrusted(`${code}: ${message}`)}`;
-    throw retryable || status === 429 ? new TemporaryFailure(text) : new AgentRejection(text, code);
+    throw retryable || status === 429 ? new TemporaryFailure(text) : new AgentRejection(text);
   }
 }
 

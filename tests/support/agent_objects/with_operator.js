@@ -2,7 +2,7 @@
 // An app that includes the backend, an `AgentObject` and the operator route. `POST /NAME/METHOD` calls a method on the
 // object NAME.
 
-import { contentText } from "@conclave/client";
+import { contentText, readFiles } from "@conclave/client";
 import { AgentObject, authenticateWithSecret, routeOperator } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
 
@@ -13,7 +13,8 @@ export class Agent extends AgentObject {
     return this.ctx.storage.kv.get("deployed") ?? {};
   }
 
-  onMessage({ content }) {
+  async onMessage({ content }) {
+    for (const file of readFiles(content)) await this.withEndpoint((endpoint) => endpoint.download(file));
     return `re: ${contentText(content)}`;
   }
 
@@ -34,6 +35,19 @@ export class Agent extends AgentObject {
 
   runSql(statement) {
     this.ctx.storage.sql.exec(statement);
+  }
+
+  send(address, text) {
+    return this.withEndpoint((endpoint) => endpoint.send(address, text));
+  }
+
+  forget(address) {
+    return this.withEndpoint((endpoint) => endpoint.forget(address));
+  }
+
+  /** Resolves once the agent has nothing left to publish, and has subscribed to all of its topics. */
+  settle() {
+    return this.withEndpoint((endpoint) => endpoint.waitUntilIdle({ quietMs: 0 }));
   }
 
   deleteValue(key) {

@@ -11,6 +11,9 @@ import { MessageServer } from "../../../web-client/ts/agents/server.ts";
 import { ObjectDatabase } from "../../../web-client/ts/hosts/durable_object/database.ts";
 import { SECOND } from "./scheduler.mjs";
 
+/** Stands in for `ErasureLeftovers`, because the simulated engine has no topic ids, files or push subscriptions. */
+const NO_LEFTOVERS = { evictCitedFiles: async () => 0, queueTopics: async () => {} };
+
 export class SimulatedObject {
   #storage;
   #database;
@@ -28,7 +31,7 @@ export class SimulatedObject {
     const budget = new ReplyBudget(storage);
     this.#storage = storage;
     this.#database = `${agent.prefix}agent`;
-    this.#opened = { parts, budget };
+    this.#opened = { parts, budget, leftovers: NO_LEFTOVERS };
     new MessageServer(parts, app.onMessage, { replies: budget }).run().catch(app.onFailure);
     runUpkeep(new StorageCleanup(storage, endpoint.clock, app.onFailure), endpoint.clock).catch(app.onFailure);
   }

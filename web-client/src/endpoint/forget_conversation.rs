@@ -5,7 +5,7 @@ use conclave_conversation::address::{ParsedAddress, agent_address};
 use conclave_conversation::engine::{Input, SendError};
 use conclave_conversation::store::Transition;
 use conclave_conversation::values::ConversationId;
-use conclave_crypto::{AgentCard, AgentName};
+use conclave_crypto::{AgentCard, AgentName, base64url, invitation_topic};
 use futures_channel::oneshot;
 use wasm_bindgen::prelude::*;
 
@@ -25,33 +25,57 @@ impl EndpointHandle {
     /// If `writes_tombstone` is set, a conversation that has not started yet is also barred from ever
     /// starting, by writing a tombstone for it. This may require a Registry lookup.
     pub async fn forget(&self, address: String, writes_tombstone: bool) -> Result<(), Failure> {
-        let destination = ParsedAddress::parse(&address, self.card.agent_name())
-            .map_err(|error| address_failure(&error))?;
-        let [name] = destination.other_members() else {
-            return Err(Failure::new(
-                Code::InvalidAddress,
-                "an agent's address must be `agent:NAME`",
-            ));
-        };
+        let (destination, name) = self.parse_peer(&address)?;
         let card = if writes_tombstone {
             self.resolve_membership(&destination)
                 .await?
-                .card_named(name)
+                .card_named(&name)
                 .cloned()
         } else {
             None
         };
         // Unpin first, because the engine resumes its own deletion after a crash, but nothing would retry the
         // unpinning.
-        self.registry.unpin(name).await?;
+        self.registry.unpin(&name).await?;
         let (responder, deleted) = oneshot::channel();
         self.inbox
-            .send(DriverMessage::Forget(name.clone(), card.map(Box::new), responder));
+            .send(DriverMessage::Forget(name, card.map(Box::new), responder));
         deleted.await.map_err(|_| self.endpoint_ended_failure())
+    }
+
+    /// Returns the topics, in base64url, on which the local agent publishes to the agent at `address` alone:
+    /// that agent's invitation topic, and the topic of their direct conversation, even if it is forgotten.
+    /// Pins the agent's card, which may require a Registry lookup.
+    pub async fn peer_topics(&self, address: String) -> Result<Vec<String>, Failure> {
+        let (destination, name) = self.parse_peer(&address)?;
+        let membership = self.resolve_membership(&destination).await?;
+        let Some(card) = membership.card_named(&name).cloned() else {
+            return Ok(Vec::new());
+        };
+        let mut topics = vec![base64url::encode(&invitation_topic::for_agent(card.agent_id()))];
+        let direct = self
+            .with_driver(move |driver| driver.engine.direct_topic(&card))
+            .await?;
+        topics.extend(direct.map(|topic| base64url::encode(topic.as_bytes())));
+        Ok(topics)
     }
 }
 
 impl EndpointHandle {
+    /// Parses the address of a single other agent, and returns it with that agent's name.
+    fn parse_peer(&self, address: &str) -> Result<(ParsedAddress, AgentName), Failure> {
+        let destination =
+            ParsedAddress::parse(address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
+        let [name] = destination.other_members() else {
+            return Err(Failure::new(
+                Code::InvalidAddress,
+                "an agent's address must be `agent:NAME`",
+            ));
+        };
+        let name = name.clone();
+        Ok((destination, name))
+    }
+
     /// Fails with `forgotten` if the conversation has been permanently deleted (has a tombstone).
     pub(super) async fn ensure_not_forgotten(&self, id: ConversationId) -> Result<(), Failure> {
         let is_forgotten = self.with_driver(move |driver| driver.engine.is_forgotten(&id));

@@ -25,6 +25,7 @@ import type { MessageContext } from "../agents/types.js";
 import { AwakeAgent, type AgentComponents } from "./awake_agent.js";
 import { getAwakeAgentMap } from "./awake_agent_map.js";
 import { eraseUser } from "./erasure.js";
+import { ErasureLeftovers, queuedTopics } from "./erasure_leftovers.js";
 import { toHealthProblem, requireKeyInRegistry } from "./health.js";
 import { AgentSuccessionStore } from "./agent_succession_store.js";
 import { restartMaintenance } from "./maintenance.js";
@@ -32,7 +33,7 @@ import { loopbackBackendOptions } from "./loopback_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ReplyBudget } from "./reply_budget.js";
 import { type JsonResponse, respondWith } from "./rules/json_response.js";
-import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
+import type { EraseProgress, EraseRequest, PurgeProgress, PurgeRequest } from "./rules/erasure.js";
 import { nameTakenError, parseFormerNames } from "./rules/agent_succession.js";
 import { AlarmSchedule } from "./alarm_schedule.js";
 import type { TimerContext } from "./timer_context.js";
@@ -316,13 +317,24 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async #erase(agent: AwakeAgent, opened: AgentComponents, erasure: EraseRequest): Promise<EraseProgress> {
     const { user } = erasure;
     const erased = await eraseUser(this.ctx.storage, opened, erasure);
-    if (!erased.isDone || this.onErase === undefined) return erased;
+    if (!erased.isDone) return erased;
+    // Wait even without an `onErase`, because a running handler may still be caching one of the user's files.
     if (!(await agent.waitForMessagesOf(user, ERASE_WAIT_MS))) return { ...erased, isDone: false };
+    if (this.onErase === undefined) return erased;
     const timeoutError = () => new Error(`\`onErase\` took longer than ${ON_ERASE_MS_MAX / 1000} s`);
     await withDeadline({ ms: ON_ERASE_MS_MAX, late: timeoutError }, undefined, (signal) =>
       abortable(Promise.resolve(this.onErase?.(user)), signal),
     );
     return erased;
+  }
+
+  /** @internal Handles a purge request that `routeOperator` has authenticated. An empty one does not wake the agent. */
+  conclavePurge(purge: PurgeRequest): Promise<JsonResponse> {
+    return respondWith(async (): Promise<PurgeProgress> => {
+      if (purge.topics.length + purge.files.length > 0)
+        await this.#withOpenAgent(({ leftovers }) => leftovers.purge(purge));
+      return { topics: queuedTopics(this.ctx.storage) };
+    });
   }
 
   /**
@@ -444,7 +456,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       const storageCleanup = new StorageCleanup(storage, endpoint.clock, this.#report);
       const admitsAll = (given.accept ?? "all") === "all";
       const webhook = { url, signingKey };
-      return { endpoint, parts: getClientServices(endpoint), webhook, budget, storageCleanup, admitsAll, concurrency };
+      const parts = getClientServices(endpoint);
+      const leftovers = new ErasureLeftovers(storage, endpoint);
+      return { endpoint, parts, webhook, budget, storageCleanup, leftovers, admitsAll, concurrency };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;

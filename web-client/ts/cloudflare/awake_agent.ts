@@ -22,6 +22,7 @@ import type { ClientServices } from "../app/client_services.js";
 import { MessageServer } from "../agents/server.js";
 import type { MessageHandler } from "../agents/types.js";
 import { CrashLoopGuard } from "./crash_loop_guard.js";
+import type { ErasureLeftovers } from "./erasure_leftovers.js";
 import { HandlerSlots } from "./handler_concurrency_slots.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
@@ -60,6 +61,7 @@ export interface AgentComponents {
   readonly webhook: WebhookTarget;
   readonly budget: ReplyBudget;
   readonly storageCleanup: StorageCleanup;
+  readonly leftovers: ErasureLeftovers;
   /** Whether the agent accepts every invitation, that is, whether its `accept` option is `"all"`. */
   readonly admitsAll: boolean;
   /** The maximum number of concurrent calls to the app's `onMessage` and `onTimer`. */

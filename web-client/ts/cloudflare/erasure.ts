@@ -4,7 +4,8 @@
  * (`agent_succession_store.ts`).
  *
  * `conclave operate erase-user` retires the user's devices, and then calls `eraseUser` repeatedly until it reports
- * completion. Each call has limited CPU time, so it erases only one batch. Every step is idempotent.
+ * completion. Each call has limited CPU time, so it erases only one batch. Every step is idempotent. The command
+ * then deletes the conversations' topics, which `erasure_leftovers.ts` has queued for it.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { hasCode } from "../rules/errors.js";
@@ -12,15 +13,20 @@ import type { AgentAddress } from "../rules/types.js";
 import type { ClientServices } from "../app/client_services.js";
 import { deleteHighWaterMarks } from "../users/author_checker.js";
 import { AgentSuccessionStore } from "./agent_succession_store.js";
+import type { ErasureLeftovers } from "./erasure_leftovers.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
 
 /** The maximum number of conversations deleted per call. */
 const BATCH_SIZE = 32;
 
+/** The number of posts after which a call starts on no further conversation. Reading a post verifies it. */
+const BATCH_POSTS = 2_000;
+
 interface ErasureDependencies {
   readonly parts: ClientServices;
   readonly budget: ReplyBudget;
+  readonly leftovers: ErasureLeftovers;
 }
 
 export async function eraseUser(
@@ -43,10 +49,7 @@ export async function eraseUser(
   return forgotten;
 }
 
-/**
- * Deletes one batch of conversations with the user's devices, without using the network. The final call also deletes
- * the user's device list.
- */
+/** Deletes one batch of conversations with the user's devices. The final call also deletes the user's device list. */
 async function deleteConversations(
   agent: ErasureDependencies,
   { user, devices: listed }: EraseRequest,
@@ -58,11 +61,16 @@ async function deleteConversations(
   const devices = [...new Set([...listed, ...stored, ...(await directory.verifiedDeviceAddresses(user))])];
   directory.markErased(user, devices);
   let conversations = 0;
+  let posts = 0;
   for (const device of devices) {
     // An incorrect device list must not cause another user's conversation to be deleted.
     const owner = await directory.storedUserOf(device);
     if (owner !== undefined && owner !== user) continue;
-    if (conversations === BATCH_SIZE) return { isDone: false, conversations };
+    if (conversations === BATCH_SIZE || posts >= BATCH_POSTS) return { isDone: false, conversations };
+    const length = await agent.leftovers.evictCitedFiles(device);
+    posts += length;
+    // The topics of any other device are queued once its agent card has shown that it is the user's.
+    if (owner !== undefined || length > 0) await agent.leftovers.queueTopics(device);
     await endpoint.forget(device);
     await deleteDeviceData(agent, device);
     if (owner !== undefined) conversations += 1;
@@ -72,8 +80,9 @@ async function deleteConversations(
 }
 
 /**
- * Blocks the listed devices from starting a conversation, since a first post may still be waiting at the backend. This
- * takes one Registry lookup per device.
+ * Blocks the listed devices from starting a conversation, since a first post may still be waiting at the backend, and
+ * queues their topics, which also covers conversations that were forgotten earlier. This takes one Registry lookup per
+ * device.
  */
 async function blockNewConversations(agent: ErasureDependencies, { user, devices }: EraseRequest): Promise<void> {
   const { endpoint, directory } = agent.parts;
@@ -85,6 +94,7 @@ async function blockNewConversations(agent: ErasureDependencies, { user, devices
       return false;
     });
     if (!isHers) continue;
+    await agent.leftovers.queueTopics(device);
     await endpoint.forgetAndBar(device);
     await deleteDeviceData(agent, device);
   }

@@ -14,6 +14,7 @@ const HEALTH = { path: "health", method: "GET", body: null };
 const ECHOES = {
   getByName: (name) => ({
     conclaveErase: async (erasure) => ({ status: 200, body: { name, erasure } }),
+    conclavePurge: async (purge) => ({ status: 200, body: { name, purge } }),
     conclaveHealth: async () => ({ status: 200, body: { name } }),
   }),
 };
@@ -56,7 +57,7 @@ test("routeOperator() returns null for other paths without reading the request b
 
 test("a request gets 401 if its secret is wrong or the configured secret is missing or too short", async () => {
   for (const authorization of ["", "Bearer desk", `Bearer ${SECRET}x`, SECRET])
-    for (const target of [{}, HEALTH])
+    for (const target of [{}, HEALTH, { path: "purge", body: "{}" }])
       await assertRejected(401, "unauthenticated", { ...target, headers: { authorization } });
   for (const secret of [undefined, "", "x".repeat(31)]) {
     const headers = { authorization: `Bearer ${secret}` };
@@ -100,6 +101,27 @@ test("an erase request is rejected unless its body has exactly one valid user an
   await assertRejected(400, "invalid-options", { body: JSON.stringify(tooMany) });
   for (const devices of ['"all"', '["agent:till"]', "[".repeat(60_000) + "]".repeat(60_000)])
     await assertRejected(400, "invalid-address", { body: `{"user":"user:ann","devices":${devices}}` });
+});
+
+test("a purge request is rejected unless it lists only valid topics and files, up to 256 of each", async () => {
+  const request = (purge) => ({ path: "purge", body: JSON.stringify(purge) });
+  const topic = `00${"ab".repeat(16)}`;
+  const invitations = `01${"ab".repeat(32)}`;
+  const file = "cd".repeat(32);
+  const full = { topics: [topic, ...Array(255).fill(invitations)], files: Array(256).fill(file) };
+  assert.deepEqual((await call(request(full))).purge, full);
+  assert.deepEqual((await call(request({}))).purge, { topics: [], files: [] });
+  for (const purge of [
+    { user: "user:ann" },
+    { topics: topic },
+    { topics: [[topic]] },
+    { topics: [file] },
+    { topics: [topic.toUpperCase()] },
+    { files: [topic] },
+    { topics: [...full.topics, topic] },
+    { files: [...full.files, file] },
+  ])
+    await assertRejected(400, "invalid-options", request(purge));
 });
 
 test("an internal error is logged and returns a retryable 503 that does not leak its message", async (t) => {

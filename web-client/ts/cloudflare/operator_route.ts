@@ -1,7 +1,7 @@
 /**
  * The route in the app's Worker through which `conclave operate` checks an agent's health and erases a user from it. It
- * is needed because the backend cannot access an agent's Durable Object. `health.ts` and `erasure.ts` do the actual
- * work.
+ * is needed because the backend cannot access an agent's Durable Object. `health.ts`, `erasure.ts` and
+ * `erasure_leftovers.ts` do the actual work.
  *
  * The route must not be usable from a browser, which would attach the visitor's cookies automatically.
  */
@@ -10,9 +10,9 @@ import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 import { errorFields } from "../rules/log/line.js";
 import { readBody } from "../rules/util/read_body.js";
 import { type JsonResponse, failureResponse } from "./rules/json_response.js";
-import { type EraseRequest, parseEraseRequest } from "./rules/erasure.js";
+import { type EraseRequest, parseEraseRequest, parsePurgeRequest, type PurgeRequest } from "./rules/erasure.js";
 
-const PATH = /^\/conclave\/agent-operator\/(erase|health)\/?$/;
+const PATH = /^\/conclave\/agent-operator\/(erase|health|purge)\/?$/;
 const BODY_BYTES_MAX = 131_072;
 const SECRET_LENGTH_MIN = 32;
 
@@ -39,17 +39,19 @@ export interface RouteOperatorOptions {
 interface AgentStub {
   conclaveErase(erasure: EraseRequest): Promise<JsonResponse>;
   conclaveHealth(): Promise<JsonResponse>;
+  conclavePurge(purge: PurgeRequest): Promise<JsonResponse>;
 }
 
 /**
  * Handles the requests with which `conclave operate` checks an {@link AgentObject} and erases a user's conversations
- * from it. `agents` is the Durable Object binding for your class. For any other request, resolves with `null` without
- * reading the body.
+ * from it. `agents` is the namespace through which your other routes reach the agent; see {@link withPlacement}. For
+ * any other request, resolves with `null` without reading the body.
  *
  * @example
  * ```ts
  * const authenticateOperator = authenticateWithSecret("shouter", env.CONCLAVE_OPERATOR_TOKEN);
- * return (await routeOperator(request, env.Shouter, { authenticateOperator })) ?? myApp(request);
+ * const agents = withPlacement(env.Shouter, env);
+ * return (await routeOperator(request, agents, { authenticateOperator })) ?? myApp(request);
  * ```
  */
 export async function routeOperator(
@@ -88,7 +90,9 @@ async function handleOperatorCall(
     return errorResponse(401, "unauthenticated", "send the operator's token as `Authorization: Bearer TOKEN`");
   try {
     const agent = agents.getByName(caller.agent) as AgentStub;
-    return await (call === "health" ? handleHealth(request, agent) : handleErase(request, agent));
+    if (call === "health") return await handleHealth(request, agent);
+    if (call === "purge") return await handlePost(request, parsePurgeRequest, (purge) => agent.conclavePurge(purge));
+    return await handlePost(request, parseEraseRequest, (erasure) => agent.conclaveErase(erasure));
   } catch (thrown) {
     // An exception here usually means that the Durable Object was reset. It is safe to log, because only authenticated
     // callers get this far, so strangers cannot exhaust the log's rate limit.
@@ -100,21 +104,26 @@ async function handleHealth({ method }: Request, agent: AgentStub): Promise<Json
   return method === "GET" ? agent.conclaveHealth() : errorResponse(405, "unimplemented", "this call requires GET");
 }
 
-async function handleErase({ method, url, headers, body }: Request, agent: AgentStub): Promise<JsonResponse> {
+/** Checks a call that has a JSON body, and passes the parsed body to `forward`. */
+async function handlePost<Body>(
+  { method, url, headers, body }: Request,
+  parse: (json: ArrayBuffer) => Body,
+  forward: (parsed: Body) => Promise<JsonResponse>,
+): Promise<JsonResponse> {
   if (method !== "POST") return errorResponse(405, "unimplemented", "this call requires POST");
   if (new URL(url).search !== "") return errorResponse(400, "invalid-options", "this call takes no query parameters");
   if (!/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(headers.get("content-type") ?? ""))
     return errorResponse(400, "invalid-options", "send `Content-Type: application/json`");
   const json = await readBody(body, BODY_BYTES_MAX);
   if (json === undefined) return errorResponse(413, "too-large", `the body exceeds ${BODY_BYTES_MAX} bytes`);
-  let erasure: EraseRequest;
+  let parsed: Body;
   try {
-    erasure = parseEraseRequest(await json.arrayBuffer());
+    parsed = parse(await json.arrayBuffer());
   } catch (thrown) {
     if (thrown instanceof ConclaveError) return failureResponse(thrown, 400);
     throw thrown;
   }
-  return agent.conclaveErase(erasure);
+  return forward(parsed);
 }
 
 const errorResponse = (status: number, code: ErrorCode, message: string): JsonResponse =>

@@ -661,6 +661,24 @@ export class Endpoint {
   }
 
   /**
+   * @internal Returns `agent`'s invitation topic and the topic of the direct conversation with it, in base64url. This
+   *   requires the agent card, so it may query the Registry.
+   */
+  peerTopics(agent: AgentAddress): Promise<string[]> {
+    return this.#client.call("peerTopics", [agent]);
+  }
+
+  /** @internal Removes the push subscriptions to these topics (base64url) of deleted conversations. */
+  unsubscribePush(topics: string[]): Promise<void> {
+    return this.#client.call("unsubscribePush", [topics]);
+  }
+
+  /** @internal Deletes the cached copies of the files with these digests. */
+  evictFiles(digests: ReadonlySet<string>): Promise<void> {
+    return this.#files.evict(digests);
+  }
+
+  /**
    * Lists the known and blocked agents.
    *
    * @throws {@link ConclaveError}

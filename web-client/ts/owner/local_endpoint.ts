@@ -167,6 +167,7 @@ export const OPERATIONS = {
     events.onStoreChange({ kind: "contacts" });
     await deleteArrivalTimes(handle.database(), address);
   }),
+  peerTopics: defineOperation([String], ({ handle }, address) => handle.peer_topics(address)),
   conversations: defineOperation([], ({ handle }) => handle.conversations()),
   name: defineOperation([], ({ handle }) => handle.name()),
   card: defineOperation([], ({ handle }) => handle.card()),
@@ -186,6 +187,7 @@ export const OPERATIONS = {
   choosePush: defineOperation([String], ({ push }, targetJson) =>
     push.setTarget(JSON.parse(targetJson) as PushTarget | null),
   ),
+  unsubscribePush: defineOperation([toStrings], ({ push }, topics) => push.unsubscribe(topics)),
   safetyNumber: defineOperation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),

@@ -1,5 +1,5 @@
 /**
- * Defines the request and response of the erase call. The format must remain stable, because
+ * Defines the requests and responses of the erase and purge calls. The format must remain stable, because
  * `conclave operate erase-user` and the agent may come from different releases.
  */
 import { isAgent, looksLikeDevice, parseUserId } from "../../rules/addresses.js";
@@ -10,6 +10,13 @@ import type { AgentAddress, UserAddress } from "../../rules/types.js";
 
 /** The maximum number of devices per erase request. Each needs a Registry lookup, and a call has limited time. */
 const DEVICES_MAX = 32;
+
+/** The maximum number of topics, and of files, in a purge request or response. */
+export const PURGE_ITEMS_MAX = 256;
+
+/** A group topic (17 bytes) or an invitation topic (33 bytes), in lowercase hex. */
+const TOPIC = /^(00[0-9a-f]{32}|01[0-9a-f]{64})$/;
+const DIGEST = /^[0-9a-f]{64}$/;
 
 /** The operator's request to erase a user. */
 export interface EraseRequest {
@@ -25,6 +32,20 @@ export interface EraseProgress {
   readonly conversations: number;
 }
 
+/** The operator's request to delete what the agent keeps for erased topics and files. An empty one changes nothing. */
+export interface PurgeRequest {
+  /** The topics from an earlier response that the backend has since deleted. */
+  readonly topics: readonly string[];
+  /** The digests of the files that the backend is about to delete. */
+  readonly files: readonly string[];
+}
+
+/** The response to a purge request. */
+export interface PurgeProgress {
+  /** The next topics of erased conversations that the backend must delete. Empty once there are none left. */
+  readonly topics: readonly string[];
+}
+
 /**
  * Parses the body of an erase request. Parsing is strict, with nothing repaired or ignored, because an erasure cannot
  * be undone.
@@ -32,18 +53,42 @@ export interface EraseProgress {
  * @throws `invalid-options` or `invalid-address`.
  */
 export function parseEraseRequest(body: ArrayBuffer): EraseRequest {
-  const { text, value } = parseJson(body);
-  if (!isObject(value)) throw invalidOptionsError("the body is not a JSON object");
-  for (const { path, problem } of jsonDifferences(text)) throw invalidOptionsError(`\`${path.join(".")}\` ${problem}`);
-  const { user, devices = [], ...others } = value;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalidOptionsError(`unknown field \`${unknown}\`; the fields are: user, devices`);
+  const { user, devices = [] } = parseFields(body, ["user", "devices"]);
   const userId = parseUserId(user);
   if (userId === undefined) throw new ConclaveError("invalid-address", "`user` must be `user:ID`");
   if (!Array.isArray(devices) || !devices.every(isDevice))
     throw new ConclaveError("invalid-address", "`devices` must be an array of addresses such as `agent:u-…`");
   if (devices.length > DEVICES_MAX) throw invalidOptionsError(`one call takes at most ${DEVICES_MAX} \`devices\``);
   return { user: `user:${userId}`, devices };
+}
+
+/**
+ * Parses the body of a purge request, as strictly as an erase request.
+ *
+ * @throws `invalid-options`.
+ */
+export function parsePurgeRequest(body: ArrayBuffer): PurgeRequest {
+  const { topics = [], files = [] } = parseFields(body, ["topics", "files"]);
+  return { topics: parseHexList("topics", topics, TOPIC), files: parseHexList("files", files, DIGEST) };
+}
+
+function parseHexList(field: string, value: unknown, pattern: RegExp): string[] {
+  if (!Array.isArray(value) || !value.every((item) => typeof item === "string" && pattern.test(item)))
+    throw invalidOptionsError(`\`${field}\` must be an array of valid ids in lowercase hex`);
+  if (value.length > PURGE_ITEMS_MAX)
+    throw invalidOptionsError(`one call takes at most ${PURGE_ITEMS_MAX} \`${field}\``);
+  return value;
+}
+
+/** Parses a JSON object that has no fields other than `fields`. */
+function parseFields(body: ArrayBuffer, fields: readonly string[]): Record<string, unknown> {
+  const { text, value } = parseJson(body);
+  if (!isObject(value)) throw invalidOptionsError("the body is not a JSON object");
+  for (const { path, problem } of jsonDifferences(text)) throw invalidOptionsError(`\`${path.join(".")}\` ${problem}`);
+  const unknown = Object.keys(value).find((field) => !fields.includes(field));
+  if (unknown !== undefined)
+    throw invalidOptionsError(`unknown field \`${unknown}\`; the fields are: ${fields.join(", ")}`);
+  return value;
 }
 
 const isDevice = (value: unknown): value is AgentAddress => isAgent(value) && looksLikeDevice(value);

@@ -35,6 +35,12 @@ interface CachedFile {
   readonly bytes: number;
 }
 
+interface OperationOptions {
+  /** Whether to create the cache's database if it is missing. Otherwise, the operation is skipped. */
+  readonly creates: boolean;
+  readonly signal?: AbortSignal;
+}
+
 /** The cache's index in its stored JSON form. */
 type StoredIndex = readonly (readonly [digest: string, bytes: number])[];
 
@@ -123,11 +129,30 @@ export class FileCache {
     );
   }
 
-  /** Runs `work` on the cache's database once this tab's earlier operations have finished. Never rejects. */
-  #withDatabase(
-    { creates, signal }: { creates: boolean; signal?: AbortSignal },
-    work: (database: Database) => Promise<void>,
-  ): Promise<unknown> {
+  /** Deletes the files with these digests. Unlike `read` and `write`, it rejects if the cache fails. */
+  delete(digests: ReadonlySet<string>): Promise<void> {
+    const decide: TransactionCallback = ([index]) => {
+      const files = readIndex(index);
+      const deleted = files.filter(({ digest }) => digests.has(digest));
+      if (deleted.length === 0) return [];
+      return [
+        ...deleted.flatMap(pieceDeleteChanges),
+        indexWriteChange(files.filter(({ digest }) => !digests.has(digest))),
+      ];
+    };
+    return this.#enqueue({ creates: false }, (database) =>
+      database.transact(true, [TABLE], [rowAt(TABLE, INDEX_KEY)], decide),
+    );
+  }
+
+  /** Runs `work` like `#enqueue`, but never rejects. */
+  #withDatabase(options: OperationOptions, work: (database: Database) => Promise<void>): Promise<unknown> {
+    void this.#enqueue(options, work);
+    return this.#previous;
+  }
+
+  /** Runs `work` on the cache's database once this tab's earlier operations have finished. Logs any failure. */
+  #enqueue({ creates, signal }: OperationOptions, work: (database: Database) => Promise<void>): Promise<void> {
     const name = cacheDatabase(this.#store);
     const run = async (): Promise<void> => {
       // The endpoint may have closed, and its store may have been deleted since.
@@ -139,13 +164,13 @@ export class FileCache {
       }
       if (database !== undefined) await work(database).finally(() => database.close());
     };
-    this.#previous = this.#previous
-      .then(run)
+    const result = this.#previous.then(run);
+    this.#previous = result
       .catch(async (thrown: unknown) => {
         this.#log.info("file cache skipped", errorFields(thrown));
         if (thrown instanceof ConclaveError && thrown.code === "corrupt") await this.#host.remove(name);
       })
       .catch(this.#log.failureHandler("removing the damaged file cache"));
-    return this.#previous;
+    return result;
   }
 }

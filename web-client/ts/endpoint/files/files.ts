@@ -145,6 +145,11 @@ export class FileTransfers {
     });
   }
 
+  /** Deletes the cached copies of the files with these digests. */
+  evict(digests: ReadonlySet<string>): Promise<void> {
+    return this.#cache.delete(digests);
+  }
+
   /** Runs a transfer until it finishes, the caller aborts it, or the endpoint closes. */
   async #transfer<T>(
     total: number,

@@ -54,7 +54,7 @@ export class PushReconciler {
   readonly #rows: PushRowStore;
   /**
    * Whether the engine loads conversations on demand, as in a Durable Object. Such an engine lists only the topics that
-   * it has loaded, so only `reconcileTopicPage` can tell that a subscription is no longer needed.
+   * it has loaded, so an ordinary update cannot tell that a subscription is no longer needed.
    */
   readonly #isLazy: boolean;
   /**
@@ -170,6 +170,15 @@ export class PushReconciler {
     });
     // The update does not read the page if the deployment has rejected the webhook, but the sweep must still proceed.
     return page ?? readPage();
+  }
+
+  /** Removes the subscriptions to the topics of deleted conversations, without waiting for the next sweep. */
+  async unsubscribe(topics: readonly string[]): Promise<void> {
+    await this.#update(undefined, async () => ({
+      listed: [],
+      covers: (topic) => topics.includes(topic),
+      stored: await this.#rows.rounds(topics),
+    }));
   }
 
   async #run(): Promise<void> {

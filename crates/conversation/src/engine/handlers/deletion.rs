@@ -4,6 +4,7 @@
 use conclave_crypto::{AgentCard, AgentName};
 
 use crate::address::agent_address;
+use crate::binding::{ConversationTopic, TopicKeys};
 use crate::engine::Engine;
 use crate::engine::io::{OpenError, SendError, StepBuilder, TimerId};
 use crate::engine::topics::WatchedConversation;
@@ -79,6 +80,14 @@ impl Engine {
             return Ok(false);
         }
         Ok(self.tombstones.contains(id) || self.has_stored_tombstone(id)?)
+    }
+
+    /// Derives the topic of the direct conversation with `peer`. It depends only on the two agents' keys, so
+    /// the conversation may be forgotten or not started. Returns `None` if the two cannot have one.
+    pub fn direct_topic(&self, peer: &AgentCard) -> Option<ConversationTopic> {
+        let local = self.shared.local();
+        let keys = TopicKeys::derive(&local.direct_membership(peer)?, &local.key)?;
+        Some(keys.topic())
     }
 
     /// Returns whether any forgotten conversation still has records left to delete from the store. Deletions
