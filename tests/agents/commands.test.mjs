@@ -187,7 +187,7 @@ test("`serve` holds back messages from an impostor who took a contact's name aft
   await operate(machine.url, "backup", machine.file("backup"));
   await machine.command("late", "send", "trusting", "genuine");
   await server.line(/acknowledged/);
-  await operate(machine.url, "restore", machine.file("backup"), "--yes");
+  await operate(machine.url, "restore", machine.file("backup"), "--replace-registry");
   await machine.command("late", "send", "trusting", "stolen", "--store", "thief.db");
   await server.line(/held back/);
   assert.doesNotMatch(fs.readFileSync(machine.file("trusted"), "utf8"), /stolen/);

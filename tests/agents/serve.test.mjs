@@ -242,7 +242,7 @@ test("a device known to be retired stays retired after a restore from before its
   await retireDevice(phone, stolen.address);
   const states = async () => (await listDevices(keeper, phone.user, { maxAgeMs: 0 })).map(({ state }) => state);
   assert.deepEqual(await states(), ["active", "retired"]);
-  await operate(machine.url, "restore", machine.file("backup"), "--yes");
+  await operate(machine.url, "restore", machine.file("backup"), "--replace-registry");
   assert.deepEqual(await states(), ["active", "retired"]);
   const judgement = await checkAuthor(keeper, stolen.address, { author: stolen.address });
   assert.deepEqual(judgement, { from: phone.user, device: "retired" });
