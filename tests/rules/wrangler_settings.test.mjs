@@ -14,7 +14,8 @@ import { read, readSamples } from "../support/samples.mjs";
 const SHARED = {
   compatibility_flags: ["global_fetch_strictly_public", "no_web_socket_compression"],
   limits: { cpu_ms: 300_000 },
-  observability: { enabled: true },
+  observability: { enabled: true, logs: { invocation_logs: false } },
+  code_update_strategy: { mode: "immediate" },
 };
 
 const SHIPPED = ["wrangler.toml", "apps/cli/init/templates/*/wrangler.*", "examples/*/wrangler.*"];
@@ -22,8 +23,9 @@ const SHIPPED = ["wrangler.toml", "apps/cli/init/templates/*/wrangler.*", "examp
 /** Parses JSONC by evaluating it as a JavaScript expression, which allows comments and trailing commas. */
 const parseJsonc = (text) => new Function(`return ${text}`)();
 
-function assertAgrees({ compatibility_flags, limits, observability }) {
-  const own = { compatibility_flags: compatibility_flags.toSorted(), limits, observability };
+function assertAgrees({ compatibility_flags, limits, observability, durable_objects }) {
+  const { code_update_strategy } = durable_objects;
+  const own = { compatibility_flags: compatibility_flags.toSorted(), limits, observability, code_update_strategy };
   // The TOML parser returns objects with a null prototype, so clone them into plain objects before comparing.
   assert.deepEqual(structuredClone(own), SHARED);
 }
@@ -33,7 +35,7 @@ test("each glob pattern matches at least one wrangler configuration", () => {
 });
 
 for (const file of fs.globSync(SHIPPED, { cwd: root })) {
-  test(`${file} has the shared compatibility flags, CPU limit and observability settings`, () => {
+  test(`${file} has the shared compatibility flags, CPU limit, update strategy and observability settings`, () => {
     const parse = file.endsWith(".toml") ? parseToml : parseJsonc;
     assertAgrees(parse(read(file)));
   });
@@ -48,4 +50,9 @@ test("the sample in docs/deploy.md has the shared CPU limit and observability se
   const [{ code }] = readSamples("docs/deploy.md", "jsonc");
   const { limits, observability } = SHARED;
   assert.deepEqual(parseJsonc(`{${code}}`), { limits, observability });
+});
+
+test("the changes in docs/vite.md set the shared update strategy", () => {
+  const [, strategy] = /^\+ +"code_update_strategy": (.*),$/m.exec(read("docs/vite.md")) ?? [];
+  assert.deepEqual(parseJsonc(strategy), SHARED.code_update_strategy);
 });
