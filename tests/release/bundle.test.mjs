@@ -52,8 +52,14 @@ describe("conclave bundle", () => {
     fs.renameSync(user.file("self-hosted"), prefix);
     fs.rmSync(user.file("node_modules"), { recursive: true });
 
-    const [startGateway, startWorkerd, prepare] = units.match(/(?<=^ExecStart(Pre)?=).*/gm);
+    const [startGateway, startWorkerd, prepare, checkSecrets] = units.match(/(?<=^ExecStart(Pre)?=).*/gm);
     await waitForExit(user.shell(prepare));
+    // The "+" tells systemd to run the command as root.
+    const check = () => user.shell(checkSecrets.replace(/^\+/, "").replace("/etc/conclave/", ""));
+    user.write("secrets.env", `CONCLAVE_OPERATOR_TOKEN=${token}\nCONCLAVE_METRICS_TOKEN=${token}\n`);
+    assert.match(await waitForExit(check(), 1), /^error: CONCLAVE_METRICS_TOKEN in secrets\.env would be ignored/);
+    user.write("secrets.env", `CONCLAVE_OPERATOR_TOKEN=${token}\n`);
+    await waitForExit(check());
     // Without systemd, workerd opens its own port.
     const workerd = user.shell(startWorkerd.replace("-S http=3", "--socket-addr=http=127.0.0.1:0 --control-fd=3 3>&1"));
     const { port } = JSON.parse(await workerd.line(/"port"/));
@@ -112,6 +118,7 @@ describe("conclave bundle", () => {
       /--secret CONCLAVE_REGISTRY_SEED/,
     );
     assert.match(await user.run(2, "bundle", NAMED, "--secret=CONCLAVE_REGISTRY_SEED=x"), /takes no value/);
+    assert.match(await user.run(2, "bundle", NAMED, "--secret=CONCLAVE_AUTH_API_KEY_a-b"), /systemd ignores/);
     assert.match(
       await user.run(1, "bundle", NAMED, "--var=CONCLAVE_SHARD=2"),
       /CONCLAVE_SHARD: is not a recognised variable/,

@@ -96,6 +96,7 @@ export const main = defineCommand(
     });
     copySite(path.join(folder, "site"));
     copy(fs.realpathSync(workerd), path.join(folder, "bin/workerd"));
+    copy(new URL("check_secrets.sh", import.meta.url), path.join(folder, "bin/check-secrets"));
     copy(gateway, path.join(folder, GATEWAY_PROGRAM));
     writeLicences(folder, gateway);
     console.log(
@@ -118,6 +119,9 @@ function checkVariableNames(/** @type {string[]} */ variables, /** @type {string
   // The error does not quote the name, in case a secret's value was passed by mistake.
   if (!names.every((name) => /^CONCLAVE_[\w-]+$/.test(name)))
     throw new UsageFailure("each name must start with CONCLAVE_, and --secret takes no value");
+  const unreadable = secrets.find((name) => name.includes("-"));
+  if (unreadable)
+    throw new UsageFailure(`systemd ignores the variable ${unreadable}; use only letters, digits and _ in its name`);
   const exposed = variables.find((name) => SECRET_NAME.test(name) || secrets.includes(name));
   if (exposed)
     throw new UsageFailure(`any user on the server could read the value of ${exposed}; use only --secret ${exposed}`);
