@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { checkSameDeployment } from "../../apps/cli/deploy/account.mjs";
 import { SECRET_NAME } from "../../apps/cli/shared/variables.mjs";
 import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Cloudflare } from "../support/cloudflare.mjs";
@@ -13,10 +12,13 @@ import { UserMachine, waitForExit, waitUntilReady } from "../support/release.mjs
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const SECRETS = ".conclave/secrets/chat.json";
+const KEYS = "registry-keys.json";
+const OTHER_KEY = `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${"B".repeat(42)}A`;
 const CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 const WITH_CREDENTIALS = { CONCLAVE_IDENTIFIER: "x", CONCLAVE_AUTH_ENABLED: true };
 const source = (name) => fs.readFileSync(path.join(root, name), "utf8");
 const variable = (name, text) => ({ type: "plain_text", name, text });
+const secret = (name, text) => ({ type: "secret_text", name, text });
 const objects = (name, class_name = name) => ({ type: "durable_object_namespace", name, class_name });
 const valuesOf = ({ bindings }, wanted) =>
   Object.fromEntries(bindings.filter(({ type }) => type === wanted).map(({ name, text }) => [name, text]));
@@ -35,6 +37,15 @@ describe("conclave deploy", () => {
   let cloudflare;
   const configure = (vars, more) =>
     user.write("wrangler.jsonc", `// Mine.\n${JSON.stringify({ ...CONFIG, vars, ...more })}`);
+  const livePin = () => valuesOf(cloudflare.worker, "secret_text").CONCLAVE_REGISTRY_KEY;
+  const recordedKeys = () => JSON.parse(user.read(KEYS)).map(({ worker, key }) => [worker, key]);
+  const record = (key) =>
+    user.write(KEYS, JSON.stringify([{ account: cloudflare.accounts[0].id, worker: "chat", identifier: "x", key }]));
+  /** Makes the account contain a running backend that also has the bindings `more`. */
+  const runBackend = (...more) => {
+    const bindings = [variable("CONCLAVE_IDENTIFIER", "x"), ...CLASSES.map((name) => objects(name)), ...more];
+    cloudflare.worker = { migrationTag: "v1", bindings };
+  };
 
   beforeEach(async () => {
     user = new UserMachine().unpack("conclave").link("wrangler");
@@ -46,6 +57,7 @@ describe("conclave deploy", () => {
     );
     cloudflare = new Cloudflare();
     Object.assign(user.env, await cloudflare.start(), { CLOUDFLARE_ACCOUNT_ID: cloudflare.accounts[0].id });
+    user.env.NODE_OPTIONS += ` --import=${new URL("../support/workers_dev.mjs", import.meta.url)}`;
   });
   afterEach(async () => {
     cloudflare.stop();
@@ -77,11 +89,12 @@ describe("conclave deploy", () => {
     assert.equal(upload.files, undefined, "none of our pages takes a path of the user's domain");
     assert.deepEqual(valuesOf(upload, "plain_text"), vars);
     assert.equal(user.read("wrangler.jsonc"), written);
+    assert.deepEqual(cloudflare.codeUpdateStrategy, { mode: "immediate" });
 
     const { secrets } = JSON.parse(user.read(SECRETS));
     assert.deepEqual(valuesOf(upload, "secret_text"), secrets);
     assert.equal(fs.statSync(user.file(SECRETS)).mode & 0o077, 0);
-    for (const secret of Object.values(secrets)) assert.ok(!output.includes(secret));
+    for (const value of Object.values(secrets)) assert.ok(!output.includes(value));
 
     // Check that the real Worker accepts the uploaded variables and secrets.
     const flags = Object.entries({ ...vars, ...secrets }).map(([name, value]) => `--var=${name}=${value}`);
@@ -98,7 +111,7 @@ describe("conclave deploy", () => {
     cloudflare.rejected = undefined;
     await user.run(0, "deploy", "--yes");
     assert.deepEqual(Object.keys(secrets), ["CONCLAVE_OPERATOR_TOKEN"]);
-    assert.deepEqual(valuesOf(cloudflare.worker, "secret_text"), secrets);
+    assert.deepEqual(valuesOf(cloudflare.uploads[0], "secret_text"), secrets);
   });
 
   test("on the free plan, advises changing the plan instead of removing the CPU limit", async () => {
@@ -118,24 +131,103 @@ describe("conclave deploy", () => {
       SECRETS,
       JSON.stringify({ owner: "another account", origins: [], secrets: { CONCLAVE_AUTH_API_KEY_app: "theirs" } }),
     );
-    await user.run(0, "deploy");
+    cloudflare.worker.bindings.push(secret("CONCLAVE_REGISTRY_KEY", cloudflare.registryKey));
+    assert.match(await user.run(0, "deploy"), /is pinned, but is not recorded/);
     const { CONCLAVE_AUTH_API_KEY_app } = JSON.parse(user.read(SECRETS)).secrets;
     assert.notEqual(CONCLAVE_AUTH_API_KEY_app, "theirs");
-    assert.deepEqual(valuesOf(cloudflare.worker, "secret_text"), { CONCLAVE_AUTH_API_KEY_app });
+    assert.deepEqual(valuesOf(cloudflare.uploads[0], "secret_text"), { CONCLAVE_AUTH_API_KEY_app });
     assert.equal(fs.readdirSync(user.file(".conclave/secrets")).length, 2);
   });
 
   test("an upgrade uploads no secrets, and fails if the Cloudflare account cannot be read", async () => {
-    const bindings = [variable("CONCLAVE_IDENTIFIER", "first"), ...CLASSES.map((name) => objects(name))];
-    cloudflare.worker = { migrationTag: "v1", bindings };
-    configure({ CONCLAVE_IDENTIFIER: "first" });
+    runBackend(secret("CONCLAVE_REGISTRY_KEY", OTHER_KEY));
+    record(OTHER_KEY);
+    configure({ CONCLAVE_IDENTIFIER: "x" });
     cloudflare.rejected = /deployments/;
     assert.match(await user.run(1, "deploy"), /cannot read your Cloudflare account/);
     assert.deepEqual(cloudflare.uploads, []);
 
     cloudflare.rejected = undefined;
-    await user.run(0, "deploy");
+    assert.doesNotMatch(await user.run(0, "deploy"), /warning: the Registry/);
     assert.deepEqual(valuesOf(cloudflare.uploads[0], "secret_text"), {});
+    assert.deepEqual(cloudflare.codeUpdateStrategy, { mode: "immediate" });
+    assert.equal(livePin(), OTHER_KEY);
+  });
+
+  test("pins a recreated Worker to the recorded key in its first upload, with the app's own update strategy", async () => {
+    record(OTHER_KEY);
+    const code_update_strategy = { mode: "deferred", max_delay: 30 };
+    configure({ CONCLAVE_IDENTIFIER: "x" }, { durable_objects: { ...CONFIG.durable_objects, code_update_strategy } });
+    assert.match(await user.run(0, "deploy", "--yes"), /will wait for you to restore a backup/);
+    assert.equal(valuesOf(cloudflare.uploads[0], "secret_text").CONCLAVE_REGISTRY_KEY, OTHER_KEY);
+    assert.equal(livePin(), OTHER_KEY);
+    assert.deepEqual(recordedKeys(), [["chat", OTHER_KEY]]);
+    assert.deepEqual(cloudflare.codeUpdateStrategy, code_update_strategy);
+  });
+
+  test("deploys to a Worker that has no version, and pins its key once its address responds", async () => {
+    cloudflare.hasEmptyWorker = true;
+    cloudflare.unreachableRequests = 2;
+    configure({ CONCLAVE_IDENTIFIER: "x" });
+    assert.doesNotMatch(await user.run(0, "deploy", "--yes"), /will replace its code/);
+    assert.equal(livePin(), cloudflare.registryKey);
+    assert.deepEqual(recordedKeys(), [["chat", cloudflare.registryKey]]);
+
+    await waitForExit(user.spawn(["node", "node_modules/wrangler/bin/wrangler.js", "deploy"]));
+    assert.equal(cloudflare.uploads.length, 2);
+    assert.equal(livePin(), cloudflare.registryKey, "a plain `wrangler deploy` keeps the pin");
+  });
+
+  test("pins another environment to its own key, at the address in --url", async () => {
+    record(OTHER_KEY);
+    cloudflare.prefix = "/backend";
+    const vars = { CONCLAVE_IDENTIFIER: "x" };
+    configure(vars, { env: { staging: { vars, durable_objects: CONFIG.durable_objects } } });
+    const url = "https://chat-staging.example.workers.dev/backend";
+    const output = await user.run(0, "deploy", "--yes", "--env=staging", `--url=${url}`);
+    assert.match(output, /empty deployment with a new key, although the Worker "chat"/);
+    assert.equal(livePin(), cloudflare.registryKey);
+    assert.deepEqual(recordedKeys(), [
+      ["chat", OTHER_KEY],
+      ["chat-staging", cloudflare.registryKey],
+    ]);
+  });
+
+  test("pins a running backend's real key, and exits with 3 until it has the operator token", async () => {
+    const token = "t".repeat(32);
+    runBackend(secret("CONCLAVE_OPERATOR_TOKEN", token));
+    configure({ CONCLAVE_IDENTIFIER: "x" });
+    const flags = ["--fresh", "--var=CONCLAVE_IDENTIFIER=x", `--var=CONCLAVE_OPERATOR_TOKEN=${token}`];
+    const dev = () => waitUntilReady(user.start(["dev", ...flags]));
+    cloudflare.backend = await dev();
+    assert.match(await user.run(3, "deploy"), /Deployed "chat"[^]*is not pinned: .*set CONCLAVE_OPERATOR_TOKEN/);
+    assert.equal(livePin(), undefined);
+
+    user.env.CONCLAVE_OPERATOR_TOKEN = token;
+    await user.run(0, "deploy");
+    const { thumbprintUri } = await connect(cloudflare.backend).registry.getSigner({});
+    assert.equal(livePin(), thumbprintUri);
+    assert.deepEqual(recordedKeys(), [["chat", thumbprintUri]]);
+
+    const local = await connect(await dev()).registry.getSigner({});
+    assert.notEqual(local.thumbprintUri, thumbprintUri, "a local run is not pinned");
+  });
+
+  test("records the key even if it cannot be pinned, so that the next deploy pins it", async () => {
+    configure({ CONCLAVE_IDENTIFIER: "x" });
+    cloudflare.rejected = /^PUT .*secrets$/;
+    assert.match(await user.run(3, "deploy", "--yes"), /is not pinned: wrangler could not set CONCLAVE_REGISTRY_KEY/);
+    assert.deepEqual(recordedKeys(), [["chat", cloudflare.registryKey]]);
+  });
+
+  test("fails without uploading if a binding would point at other data", async () => {
+    runBackend({ type: "r2_bucket", name: "ConclaveArchive", bucket_name: "old" });
+    const r2_buckets = [{ binding: "ConclaveArchive", bucket_name: "old", jurisdiction: "eu" }];
+    // The applied migration must not count as a deletion.
+    const migrations = [{ tag: "v0", deleted_classes: CLASSES }, ...CONFIG.migrations];
+    configure({ CONCLAVE_IDENTIFIER: "x" }, { r2_buckets, migrations });
+    assert.match(await user.run(1, "deploy"), /existing data in the bucket old.*without a `jurisdiction`/);
+    assert.deepEqual(cloudflare.uploads, []);
   });
 
   test("refuses to replace an unrelated Worker without --yes, or to choose between several accounts", async () => {
@@ -204,33 +296,6 @@ describe("conclave deploy", () => {
     fs.rmSync(user.file("node_modules/wrangler"));
     assert.match(await user.run(1, "deploy"), /npm install --save-dev wrangler/);
   });
-});
-
-test("checkSameDeployment() rejects a changed identifier, jurisdiction, class or archive bucket", () => {
-  const settings = { ...CONFIG, vars: { CONCLAVE_IDENTIFIER: "x" }, r2_buckets: [] };
-  const withBucket = { ...settings, r2_buckets: [{ binding: "ConclaveArchive", bucket_name: "old" }] };
-  const identifier = variable("CONCLAVE_IDENTIFIER", "x");
-  const shards = objects("ConclaveShard");
-  const bucket = (name) => ({ type: "r2_bucket", name, bucket_name: "old" });
-  for (const [running, rejection] of [
-    [[variable("CONCLAVE_IDENTIFIER", "first")], /IDENTIFIER cannot change.*"first"/],
-    [[identifier, variable("CONCLAVE_JURISDICTION", "eu")], /JURISDICTION cannot change/],
-    [[identifier, objects("ConclaveShard", "Mine")], /class Mine; bind it as ConclaveShard/],
-  ]) {
-    assert.throws(() => checkSameDeployment(settings, running), rejection);
-  }
-  const archived = [identifier, shards, bucket("ConclaveArchive")];
-  assert.throws(() => checkSameDeployment(settings, archived), /bucket old/);
-  checkSameDeployment(withBucket, archived);
-  checkSameDeployment(
-    {
-      ...settings,
-      migrations: [{ tag: "v2", renamed_classes: [{ from: "Mine", to: "ConclaveShard" }] }],
-    },
-    [identifier, objects("ConclaveShard", "Mine")],
-  );
-  // Bindings that belong to the app rather than to Conclave may be removed.
-  checkSameDeployment(settings, [identifier, shards, bucket("ARCHIVE"), objects("SHARD", "Mine")]);
 });
 
 test("SECRET_NAME matches exactly the variables that docs/configuration.md marks as secret", () => {

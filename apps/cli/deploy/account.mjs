@@ -1,23 +1,22 @@
-// Queries Cloudflare for the user's account and what is already deployed there, so that a deploy never cuts a
-// deployment off from its data.
+// Queries Cloudflare for the user's account and what is already deployed there.
 
-/** @import { Settings } from "./settings.mjs" */
 /** @import { Wrangler } from "./wrangler.mjs" */
 import { Failure } from "../shared/failure.mjs";
 
 /**
- * @typedef {{ name: string, type: string, text?: string, json?: unknown, bucket_name?: string, class_name?: string }}
- *   Binding
+ * @typedef {{
+ *   name: string, type: string, text?: string, json?: unknown, bucket_name?: string, jurisdiction?: string,
+ *   class_name?: string, script_name?: string, environment?: string,
+ * }} Binding
+ * @typedef {{ bindings: Binding[], migrationTag?: string }} DeployedWorker The version of a Worker that serves its
+ *   traffic. `migrationTag` is the tag of the last Durable Object migration that was applied.
  */
 
-/** Cloudflare's error code for a Worker that does not exist. */
-const NO_SUCH_WORKER = 10007;
+/** Cloudflare's error codes for a Worker that does not exist, and for one that has no versions. */
+const NOTHING_DEPLOYED = [10007, 10222];
 
-/** The variables that must never change after the first deploy. If one does, the Durable Objects reject every call. */
-const IMMUTABLE_VARIABLES = ["CONCLAVE_IDENTIFIER", "CONCLAVE_JURISDICTION"];
-
-/** The bindings of the Durable Objects that store the deployment's data. */
-const DATA_BINDINGS = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
+/** Matches wrangler's error for an empty list of deployments, which has no code. */
+const NO_DEPLOYMENTS = /^The Worker \S+ has no deployments\.$/;
 
 /**
  * Logs in to Cloudflare if necessary, and returns the id of the account to deploy to.
@@ -46,63 +45,26 @@ export async function chooseAccount(wrangler, known, mayAsk) {
 }
 
 /**
- * @returns {Promise<Binding[] | undefined>} The bindings of the deployed Worker, or `undefined` if no Worker has this
- *   name.
+ * Returns the deployed Worker, or `undefined` if nothing is deployed under this name. A Worker can exist without a
+ * version, for example after its first deploy has failed.
+ * @returns {Promise<DeployedWorker | undefined>}
  */
-export async function deployedBindings(/** @type {Wrangler} */ wrangler, /** @type {string} */ name) {
+export async function deployedWorker(/** @type {Wrangler} */ wrangler, /** @type {string} */ name) {
   const status = await runJsonQuery(wrangler, "deployments", "status", `--name=${name}`);
-  if (status.records.some(({ code }) => code === NO_SUCH_WORKER)) return undefined;
+  if (
+    status.records.some(({ code = 0, message = "" }) => NOTHING_DEPLOYED.includes(code) || NO_DEPLOYMENTS.test(message))
+  )
+    return undefined;
   const [{ version_id }] = parseQueryResult(status).versions;
-  return (
-    parseQueryResult(await runJsonQuery(wrangler, "versions", "view", version_id, `--name=${name}`)).resources
-      .bindings ?? []
+  const { resources } = parseQueryResult(
+    await runJsonQuery(wrangler, "versions", "view", version_id, `--name=${name}`),
   );
+  return { bindings: resources.bindings ?? [], migrationTag: resources.script_runtime?.migration_tag };
 }
 
 /** Returns whether a Worker with these bindings includes the Conclave backend. */
 export const hasBackend = (/** @type {Binding[]} */ bindings) =>
   bindings.some((binding) => binding.name === "CONCLAVE_IDENTIFIER");
-
-/**
- * Throws if the new settings would cut the deployed backend off from its data, by changing its identifier,
- * jurisdiction, Durable Object classes or archive bucket.
- */
-export function checkSameDeployment(/** @type {Settings} */ settings, /** @type {Binding[]} */ bindings) {
-  const { file, name, vars, r2_buckets } = settings;
-  const findBinding = (/** @type {string} */ wanted) => bindings.find((binding) => binding.name === wanted);
-  for (const variable of IMMUTABLE_VARIABLES) {
-    const deployed = String(findBinding(variable)?.text ?? findBinding(variable)?.json ?? "");
-    if (deployed !== String(vars[variable] ?? "")) {
-      throw new Failure(
-        `${variable} cannot change, because the data of "${name}" is tied to it; set it to "${deployed}" in ${file}`,
-      );
-    }
-  }
-  for (const binding of DATA_BINDINGS) {
-    const className = findBinding(binding)?.class_name;
-    if (className !== undefined && !bindingKeepsClass(settings, binding, className))
-      throw new Failure(`"${name}" has existing data in the class ${className}; bind it as ${binding} in ${file}`);
-  }
-  const bucket = findBinding("ConclaveArchive")?.bucket_name;
-  if (bucket !== undefined && r2_buckets.find(({ binding }) => binding === "ConclaveArchive")?.bucket_name !== bucket) {
-    throw new Failure(
-      `"${name}" has existing data in the bucket ${bucket}; bind it as ConclaveArchive under \`r2_buckets\` in ${file}`,
-    );
-  }
-}
-
-/**
- * Returns whether `binding` will still refer to the Durable Objects of `className` after the deploy, allowing for
- * renamed classes.
- * @param {Settings} settings
- * @param {string} binding
- * @param {string} className
- */
-function bindingKeepsClass({ durable_objects, migrations }, binding, className) {
-  const bound = durable_objects.bindings.find(({ name }) => name === binding)?.class_name;
-  const renamings = migrations.flatMap((migration) => migration.renamed_classes ?? []);
-  return bound === className || renamings.some(({ from, to }) => from === className && to === bound);
-}
 
 function runJsonQuery(/** @type {Wrangler} */ wrangler, /** @type {string[]} */ ...args) {
   return wrangler.run([...args, "--json"], { quiet: true });

@@ -27,7 +27,7 @@ export function prepareSecrets(settings, deployed, isNew) {
   const missing = Object.fromEntries(names.map((name) => [name, (isNew && kept.secrets[name]) || newSecret()]));
   Object.assign(kept.secrets, missing);
   saveSecrets(settings.name, kept);
-  return { kept, missing: names.length > 0 ? missing : undefined };
+  return { kept, missing };
 }
 
 /**

@@ -7,9 +7,10 @@ import { workerConfig } from "../shared/package_contents.mjs";
 import { SECRET_NAME } from "../shared/variables.mjs";
 
 /**
- * @typedef {Pick<Config, "account_id" | "compatibility_flags" | "durable_objects" | "migrations" | "r2_buckets"> & {
- *   file: string, name: string, vars: Record<string, unknown> }} Settings The project's wrangler configuration. `file`
- *   is the path of the configuration file that the user edits. `vars` contains only the backend's variables.
+ * @typedef {Pick<
+ *   Config, "account_id" | "compatibility_flags" | "durable_objects" | "exports" | "migrations" | "r2_buckets"
+ * > & { file: string, name: string, vars: Record<string, unknown> }} Settings The project's wrangler configuration.
+ *   `file` is the path of the configuration file that the user edits. `vars` contains only the backend's variables.
  */
 
 /**
@@ -33,6 +34,15 @@ export function readSettings(wrangler, choice) {
 /** Returns the compatibility flags that the backend is tested with but the project does not set. */
 export function missingCompatibilityFlags(/** @type {Settings} */ { compatibility_flags: own }) {
   return (workerConfig().compatibility_flags ?? []).filter((flag) => !own.includes(flag));
+}
+
+/**
+ * Returns the flags that make `wrangler deploy` restart the Durable Objects at once, unless the app has chosen a
+ * strategy. By default, they keep running with their old code and secrets for up to five minutes, and a stream that was
+ * opened with a revoked key would stay open.
+ */
+export function codeUpdateFlags(/** @type {Settings} */ { durable_objects }) {
+  return durable_objects.code_update_strategy ? [] : ["--durable-objects-code-update-mode=immediate"];
 }
 
 /** @param {typeof import("wrangler")} wrangler @param {{ config?: string, env?: string }} choice @returns {Config} */

@@ -28,19 +28,22 @@ export class Wrangler {
   }
 
   /**
-   * Runs a wrangler command on the user's terminal, or captures its output if `quiet` is set. `records` is wrangler's
-   * machine-readable output.
+   * Runs a wrangler command on the user's terminal, or captures its output if `quiet` is set. A quiet command reads
+   * `input` from its standard input. `records` is wrangler's machine-readable output.
    * @returns {Promise<{
-   *   code: number, stdout: string, stderr: string, records: { code?: number, targets?: string[] }[],
+   *   code: number, stdout: string, stderr: string,
+   *   records: { code?: number, message?: string, targets?: string[] }[],
    * }>}
    */
-  async run(/** @type {string[]} */ args, { quiet = false } = {}) {
+  async run(/** @type {string[]} */ args, { quiet = false, input = "" } = {}) {
     const report = path.join(this.#folder, "report.jsonl");
     fs.writeFileSync(report, "");
     const child = spawn(process.execPath, [this.#script, ...args, ...this.#flags], {
-      stdio: quiet ? ["ignore", "pipe", "pipe"] : "inherit",
+      stdio: quiet ? [input ? "pipe" : "ignore", "pipe", "pipe"] : "inherit",
       env: { WRANGLER_SEND_METRICS: "false", ...process.env, ...this.#account, WRANGLER_OUTPUT_FILE_PATH: report },
     });
+    // Ignore a broken pipe, because the exit code reports that wrangler stopped before it read its input.
+    child.stdin?.on("error", () => {}).end(input);
     const output = { stdout: "", stderr: "" };
     child.stdout?.setEncoding("utf8").on("data", (text) => (output.stdout += text));
     child.stderr?.setEncoding("utf8").on("data", (text) => (output.stderr += text));
