@@ -224,7 +224,11 @@ describe("conclave deploy", () => {
     runBackend({ type: "r2_bucket", name: "ConclaveArchive", bucket_name: "old" });
     const r2_buckets = [{ binding: "ConclaveArchive", bucket_name: "old", jurisdiction: "eu" }];
     // The applied migration must not count as a deletion.
-    const migrations = [{ tag: "v0", deleted_classes: CLASSES }, ...CONFIG.migrations];
+    const migrations = [
+      { tag: "trial", new_sqlite_classes: CLASSES },
+      { tag: "reset", deleted_classes: CLASSES },
+      ...CONFIG.migrations,
+    ];
     configure({ CONCLAVE_IDENTIFIER: "x" }, { r2_buckets, migrations });
     assert.match(await user.run(1, "deploy"), /existing data in the bucket old.*without a `jurisdiction`/);
     assert.deepEqual(cloudflare.uploads, []);

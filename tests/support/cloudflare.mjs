@@ -4,7 +4,7 @@
 // - A Worker without a version has no `script` (`preUploadApiChecks`) and an empty list of deployments
 //   (`versionsDeploymentsStatusHandler`). Requests for its content fail with code 10222 (`NO_VERSIONS_ERR_CODE`).
 // - An upload keeps only those earlier bindings whose type is in `keep_bindings` (`createWorkerUploadForm`).
-// - `code_update_strategy` is sent with an upload that deploys itself, or else with the deployment (`createDeployment`).
+// - `code_update_strategy` is sent with an upload that deploys itself, or else separately (`createDeployment`).
 //
 // A version's `resources` follow Cloudflare's API reference for Workers script versions.
 
