@@ -12,7 +12,7 @@ use conclave_operations::{
 };
 use conclave_topiclog::command::{CommandMessageBody, OperatorCommand, REQUEST_BYTES_MAX};
 use wasm_bindgen::{JsError, prelude::wasm_bindgen};
-use worker::{Context, Env, Request, console_log, web_sys::Response, worker_sys};
+use worker::{Env, Request, console_log, web_sys::Response, worker_sys};
 
 use crate::{
     bindings::{RequestBodyReader, header},
@@ -131,8 +131,8 @@ pub async fn handle_suspension(
         OperatorCommand::ResumeCaller(caller)
     };
     let to_error = |failure: Status| JsError::new(&failure.message);
-    let settings = environment::settings(&env).map_err(to_error)?;
-    let scope = Rc::new(Context::new(context));
-    let backend = WorkerPlatform { env, scope }.backend(&settings.backend);
+    let platform = WorkerPlatform::new(env, context);
+    let settings = environment::settings(&platform.env).map_err(to_error)?;
+    let backend = platform.backend(&settings.backend);
     backend.run_command(&command).await.map(drop).map_err(to_error)
 }

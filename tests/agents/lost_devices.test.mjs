@@ -40,7 +40,7 @@ test("devices registered after a backup receive posts again after a restore, whe
   const closed = await device("dana", "closed");
   await stayed.send(shop.address, "before").finally(closed.close);
 
-  await operate(deployment.url, "restore", `${folder.path}/young`);
+  await operate(deployment.url, "restore", `${folder.path}/young`, "--replace-registry");
   const recipients = () => usableDevices(shop, old.user, NOW);
   await until("the open device", async () => (await recipients()).includes(stayed.address), 2 * DEFAULT_DEADLINE_MS);
   assert.deepEqual(await recipients(), [old.address, stayed.address].sort());
@@ -56,7 +56,7 @@ test("a device lost in a restore cannot re-register if its name is suspended, an
   await operate(deployment.url, "backup", `${folder.path}/suspended`);
   const lost = await device("fay", "lost");
   await lost.close();
-  await operate(deployment.url, "restore", `${folder.path}/suspended`);
+  await operate(deployment.url, "restore", `${folder.path}/suspended`, "--replace-registry");
   await operate(deployment.url, "suspend-name", lost.address);
   const warnings = [];
   const logger = { debug() {}, info() {}, error() {}, warn: (...line) => warnings.push(JSON.stringify(line)) };
@@ -75,7 +75,7 @@ test("an erased user's device stays retired for itself and for its peers, also a
   assert.deepEqual(await operated.call("retire-user", user), { devices: [erased.address.slice(6)], next: null });
   assert.deepEqual(await operated.call("erase-user", { ...user, listed: 1 }), { devices: 1, wasSuspended: false });
   await operate(deployment.url, "backup", `${folder.path}/erased`);
-  await operate(deployment.url, "restore", `${folder.path}/erased`);
+  await operate(deployment.url, "restore", `${folder.path}/erased`, "--replace-registry");
 
   await using reopened = await device("erin", "old");
   await until("the device to learn it", () => reopened.state.connection.isRetired);

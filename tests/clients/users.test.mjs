@@ -159,7 +159,7 @@ test("the operator can list, retire, back up and restore devices, and suspend a 
   const place = path.join(folder.path, "backup");
   await operate(deployment.url, "backup", place);
   await newDevice("hana");
-  await operate(deployment.url, "restore", place);
+  await operate(deployment.url, "restore", place, "--replace-registry");
   assert.deepEqual(statesOf(await lookUp("userId", "hana")), [
     [kept.name, ACTIVE],
     [lost.name, RETIRED],

@@ -19,6 +19,9 @@ const APP_PREFIX = "/conclave";
 /** The header that distinguishes the deployment's own responses from those of a proxy or another server. */
 const DEPLOYMENT_HEADER = "conclave-operator";
 
+/** Part of the error message that the Registry reports when its key is pinned but its storage is empty. */
+export const REGISTRY_LOST_MESSAGE = "waiting for a restore";
+
 /**
  * @typedef {{
  *   name: string, state: string, bytes: number | null, error: string | null, reshardTo?: number,
@@ -28,6 +31,7 @@ const DEPLOYMENT_HEADER = "conclave-operator";
  *   identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
  *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
  *   error: string | null, objects: ObjectStatus[], settings: [label: string, text: string][],
+ *   registry: { firstKey: string, isPinned: boolean } | null,
  * }} Status
  * @typedef {{
  *   backup: string, identifier: string, shards: number, version: string, takenMs: number,
@@ -35,6 +39,7 @@ const DEPLOYMENT_HEADER = "conclave-operator";
  *   registry?: { firstKey: string, isPinned: boolean },
  * }} Snapshot
  * @typedef {{ name: string, state: string, registeredMs: number, openedMs: number, retiredMs: number | null }} Device
+ * @typedef {{ topics: string[], files: string[] }} ErasedData
  * @typedef {{ envelopes: number, bytes: number }} Usage
  * @typedef {{
  *   "status": Status,
@@ -51,11 +56,16 @@ const DEPLOYMENT_HEADER = "conclave-operator";
  *   "retire-device": { changed: boolean },
  *   "retire-user": { devices: string[], next: string | null },
  *   "erase-user": { devices: number, wasSuspended: boolean },
+ *   "uploads": { files: string[] },
+ *   "remember-erased": unknown,
+ *   "list-erased": ErasedData & { next: number | null },
+ *   "delete-erased": { isDone: boolean },
  *   "name-token": { token: string },
  *   "rotate-key": { key: string, signsFromMs: number },
  *   "backup-begin": Snapshot,
  *   "backup-page": { sha256: string, cursor: string | null },
  *   "backup-end": unknown,
+ *   "compare-registry": { missing: number, isEmpty: boolean },
  *   "restore-begin": { restore: string },
  *   "restore-piece": unknown,
  *   "restore-page": unknown,

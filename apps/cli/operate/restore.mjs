@@ -2,30 +2,41 @@
 
 /** @import { Manifest } from "./backup_archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
-/** @import { Status } from "./deployment_client.mjs" */
+/** @import { DeploymentClient, ErasedData, Status } from "./deployment_client.mjs" */
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
 import { BackupArchive } from "./backup_archive.mjs";
 import { describeBackup, NOT_IN_BACKUP, readPages, buildCommandResult, summarizeManifest } from "./backup.mjs";
 import { CommandRejection } from "./deployment_client.mjs";
+import { deleteErased, listErased } from "./erased_data.mjs";
 import { RestorePageSender } from "./restore_page_sender.mjs";
+import { describeRegistryOutcome, registryStatus, shouldKeepRegistry } from "./restore_registry.mjs";
 
 /** Runs the `restore` command. */
 export async function restore(/** @type {Context} */ context) {
-  const { deployment, agent, argument } = context;
+  const { deployment, agent, argument, confirm } = context;
   const before = await deployment.call("status");
   const archive = new BackupArchive(argument);
   const manifest = await archive.readManifest();
-  const routerInstance = await restoreBackend(context, archive, manifest, before);
+  const sender = await verifyAndProbe(deployment, archive, manifest);
+  const keepRegistry =
+    context.keepRegistry || (!context.replaceRegistry && (await shouldKeepRegistry(before, archive, manifest, sender)));
+  const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
+  const replaced = keepRegistry ? stored : `${stored}, names, retirements and suspensions`;
+  const warning = `This replaces ${replaced} at ${deployment.url} with ${describeBackup(manifest)}.`;
+  await confirm([warning, ...shardCountWarning(before, manifest)].join(" "), before.identifier);
+  // A Registry that is about to be replaced still knows what was erased, unless it cannot be opened.
+  const erased = keepRegistry || registryStatus(before).error === null ? await listErased(deployment) : [];
+  const routerInstance = await replaceData(deployment, { archive, manifest, sender, keepRegistry, erased });
   const lines = [
     `Restored ${describeBackup(manifest)}.`,
     `The Router instance is now ${routerInstance}. Any files uploaded since the backup are gone.`,
     ...shardCountWarning(before, manifest),
     NOT_IN_BACKUP,
-    "If you suspended any names or erased any users after the backup was taken, do so again.",
+    ...describeRegistryOutcome(keepRegistry, manifest),
   ];
   return buildCommandResult(
-    { ...summarizeManifest(manifest), routerInstance },
+    { ...summarizeManifest(manifest), routerInstance, isRegistryKept: keepRegistry },
     lines,
     agentWarnings(await checkAgent(agent)),
   );
@@ -39,37 +50,51 @@ function shardCountWarning(/** @type {Status} */ before, /** @type {Manifest} */
 }
 
 /**
- * Verifies the backup, asks for confirmation and uploads it. Returns the new Router instance.
- * @param {Context} context @param {BackupArchive} archive @param {Manifest} manifest @param {Status} before
+ * Verifies every page of the backup, and returns a sender that can get the largest of them to the deployment.
+ * @param {DeploymentClient} deployment @param {BackupArchive} archive @param {Manifest} manifest
  */
-async function restoreBackend({ deployment, keepRegistry, confirm }, archive, manifest, before) {
+async function verifyAndProbe(deployment, archive, manifest) {
   /** @type {Buffer} */
   let largestPage = Buffer.of();
   await readPages(archive, manifest, "Checked", async (_object, _checksum, page) => {
     if (page.length > largestPage.length) largestPage = page;
   });
-  const sender = await RestorePageSender.createByProbing(deployment, largestPage);
-  if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
-  const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
-  const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
-  const warning = `This replaces ${replaced} at ${deployment.url} with ${describeBackup(manifest)}.`;
-  await confirm([warning, ...shardCountWarning(before, manifest)].join(" "), before.identifier);
-  /** @type {(error: unknown) => never} */
-  const throwUnfinishedRestore = (error) => {
-    throw new Failure(
-      `${errorMessage(error)}\nThe deployment may remain unavailable until a restore finishes. Fix the cause and run this command again.`,
-    );
-  };
+  return RestorePageSender.createByProbing(deployment, largestPage);
+}
+
+/**
+ * Stops the deployment, uploads the backup, deletes what has been erased since, and starts the deployment again.
+ * Returns the new Router instance.
+ * @param {DeploymentClient} deployment
+ * @param {{
+ *   archive: BackupArchive, manifest: Manifest, sender: RestorePageSender, keepRegistry: boolean, erased: ErasedData[],
+ * }} plan
+ */
+async function replaceData(deployment, { archive, manifest, sender, keepRegistry, erased }) {
   const { restore } = await deployment
     .call("restore-begin", { ...summarizeManifest(manifest), keepRegistry })
     .catch((error) => {
       // An incompatible backup is rejected before the deployment stops serving, so a refusal needs no recovery advice.
-      return error instanceof CommandRejection ? Promise.reject(error) : throwUnfinishedRestore(error);
+      throw error instanceof CommandRejection ? error : unfinishedRestore(error);
     });
-  await readPages(archive, manifest, "Restored", (object, sha256, page) =>
-    sender.send({ restore, object, sha256 }, page),
-  ).catch(throwUnfinishedRestore);
-  const finish = { restore, keepRegistry, hasFiles: manifest.hasFiles };
-  const { routerInstance } = await deployment.call("restore-finish", finish).catch(throwUnfinishedRestore);
-  return routerInstance;
+  try {
+    const objects = manifest.objects.filter((object) => !keepRegistry || object !== "registry");
+    await readPages(archive, { ...manifest, objects }, "Restored", (object, sha256, page) =>
+      sender.restorePage({ restore, object, sha256 }, page),
+    );
+    for (const batch of erased) {
+      if (!keepRegistry) await deployment.call("remember-erased", batch);
+      await deleteErased(deployment, batch);
+    }
+    const finish = { restore, keepRegistry, hasFiles: manifest.hasFiles };
+    return (await deployment.call("restore-finish", finish)).routerInstance;
+  } catch (error) {
+    throw unfinishedRestore(error);
+  }
+}
+
+function unfinishedRestore(/** @type {unknown} */ error) {
+  return new Failure(
+    `${errorMessage(error)}\nThe deployment may remain unavailable until a restore finishes. Fix the cause and run this command again.`,
+  );
 }

@@ -60,15 +60,28 @@ export class RestorePageSender {
   }
 
   /** @param {{ restore: string, object: string, sha256: string }} fields @param {Buffer} page */
-  send(fields, page) {
-    if (page.length <= this.#pieceBytes) return this.#deployment.callWithData("restore-page", fields, page);
+  restorePage(fields, page) {
+    return this.#send("restore-page", fields, page);
+  }
+
+  /** Compares the deployment's Registry with one page of the backup's. Changes nothing. */
+  async compareRegistry(/** @type {string} */ sha256, /** @type {Buffer} */ page) {
+    return (await this.#send("compare-registry", { object: "registry", sha256 }, page)).fields;
+  }
+
+  /**
+   * @template {"restore-page" | "compare-registry"} C
+   * @param {C} command @param {{ object: string, sha256: string }} fields @param {Buffer} page
+   */
+  #send(command, fields, page) {
+    if (page.length <= this.#pieceBytes) return this.#deployment.callWithData(command, fields, page);
     // Retry the page as a whole, because the Durable Object buffers the pieces in memory and loses them if it restarts.
     return withRetries(async () => {
       for (let offset = 0; offset < page.length; offset += this.#pieceBytes) {
         const piece = page.subarray(offset, offset + this.#pieceBytes);
         await this.#deployment.callWithDataOnce("restore-piece", { ...fields, offset }, piece);
       }
-      return this.#deployment.callWithDataOnce("restore-page", fields);
+      return this.#deployment.callWithDataOnce(command, fields);
     });
   }
 }

@@ -3,15 +3,12 @@
 /** @import { Context } from "./commands.mjs" */
 /** @import { DeploymentClient, Usage } from "./deployment_client.mjs" */
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
-import { forEachInParallel } from "./deployment_client.mjs";
+import { forEachInParallel, REGISTRY_LOST_MESSAGE } from "./deployment_client.mjs";
 import { reshardWarnings } from "./reshard.mjs";
 import { showProgress, formatSize, formatTable } from "../shared/terminal.mjs";
 
 /** The names of the topic kinds, indexed by a topic's first byte. */
 const TOPIC_KINDS = ["group messages", "welcomes", "identity updates", "key packages", "commit log"];
-
-/** Part of the error message that the Registry reports when its key is pinned but its storage is empty. */
-const REGISTRY_LOST_MESSAGE = "waiting for a restore";
 
 const AGENT_STATES = {
   works: "works",
@@ -44,7 +41,7 @@ export async function reportStatus(/** @type {Context} */ { deployment, agent, b
   for (const warning of reshardWarnings(found)) warnings.add(warning);
   if ([...warnings].some((warning) => warning.includes(REGISTRY_LOST_MESSAGE)))
     warnings.add(
-      "run `conclave operate restore PLACE` or, only if this is a new deployment, leave CONCLAVE_REGISTRY_KEY empty",
+      "run `conclave operate restore PLACE` or, only if this is a new deployment, remove the pin in CONCLAVE_REGISTRY_KEY",
     );
   // Skip the agent check if the backend is down, because it would always fail.
   const health = found.serving && !backendOnly ? await checkAgent(agent) : undefined;

@@ -2,11 +2,16 @@
 
 use conclave_crypto::{Randomness, WIRE_VERSION, registry_keys::ROTATION_NOTICE_SECONDS};
 use conclave_grpc_web::Status;
-use conclave_proto::conclave::registry::v1::{Device, device::State};
-use conclave_registry::{Registry, RegistryConfiguration, SCHEMA};
+use conclave_proto::conclave::{
+    internal::v1::BackupPage,
+    registry::v1::{Device, device::State},
+};
+use conclave_registry::{Erased, ErasedPage, Registry, RegistryConfiguration, SCHEMA};
 use conclave_sql::Sql;
-use conclave_topiclog::command::{CommandMessageBody, CommandStep, OperatorCommand, RestorePlan};
-use prost::bytes::Bytes;
+use conclave_topiclog::command::{
+    CommandMessageBody, CommandStep, ERASED_BATCH_MAX, OperatorCommand, RestorePlan,
+};
+use prost::{Message as _, bytes::Bytes};
 use serde_json::{Value, json};
 
 /// Handles a call to the Registry's Durable Object. Operator commands are run here, and every other method is
@@ -46,6 +51,27 @@ pub fn handle(
             let erased = registry.erase_user(&user, listed)?;
             json!({ "devices": erased.devices, "wasSuspended": erased.was_suspended })
         }
+        OperatorCommand::RememberErased(erased) => {
+            let topics = erased
+                .topics
+                .iter()
+                .map(|topic| Erased::Topic(topic.as_bytes().to_vec().into()));
+            let files = erased
+                .files
+                .iter()
+                .map(|file| Erased::File(file.0.to_vec().into()));
+            registry.remember_erased(topics.chain(files))?;
+            json!({})
+        }
+        OperatorCommand::ListErased { after } => {
+            describe_erased(registry.list_erased(after, ERASED_BATCH_MAX)?)
+        }
+        OperatorCommand::CompareRegistry { page, .. } => {
+            let page = BackupPage::decode(page)
+                .map_err(|error| Status::invalid_argument(format!("invalid page: {error}")))?;
+            let comparison = registry.compare_with_backup(&page)?;
+            json!({ "missing": comparison.missing, "isEmpty": comparison.is_empty })
+        }
         OperatorCommand::Step(CommandStep::Keys) => json!({
             "firstKey": registry.signer().thumbprint_uri(),
             "isPinned": registry.is_key_pinned(),
@@ -64,6 +90,18 @@ pub fn handle(
         _ => return Err(command.unimplemented_error()),
     };
     Ok(CommandMessageBody::from(response).encode())
+}
+
+fn describe_erased(page: ErasedPage) -> Value {
+    let mut topics = Vec::new();
+    let mut files = Vec::new();
+    for item in page.items {
+        match item {
+            Erased::Topic(topic) => topics.push(hex::encode(topic)),
+            Erased::File(digest) => files.push(hex::encode(digest)),
+        }
+    }
+    json!({ "topics": topics, "files": files, "next": page.next })
 }
 
 fn describe_device(device: &Device) -> Value {

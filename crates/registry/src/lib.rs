@@ -13,23 +13,28 @@
 //! | `registration` | assigns names and keys, and issues agent cards |
 //! | `devices`, `device_list` | store users' devices, and decide which are active |
 //! | `device_readmission` | restores the agent card of a device that is missing from a backup |
-//! | `erasure` | removes a user's id |
+//! | `erasure`, `erased_data` | remove a user's id, and remember the topics and files deleted with it |
+//! | `backup_comparison` | tells a restore whether the Registry has everything that a backup has |
 //! | `name_registration_token`, `registration_rate_limit` | one-time tokens, and each caller's rate limit |
 //! | `suspension`, `caller_suspension` | suspend names and callers |
 //! | `key_rotation` | rotates the key that signs agent cards |
 //! | `directory` | looks up and lists agent cards |
 //! | `timestamp` | signs a hash together with the current time and the states of agents |
+//! | `agent_states` | tells the Dispatcher which agents are retired or suspended |
 //! | `access_list` | tells the Worker which keys and callers to accept |
 //!
 //! Names and keys are assigned permanently: an agent card never expires or changes.
 
 mod access_list;
+mod agent_states;
+mod backup_comparison;
 mod caller_suspension;
 pub mod configuration;
 mod device_list;
 mod device_readmission;
 mod devices;
 mod directory;
+mod erased_data;
 mod erasure;
 mod failure;
 mod key_rotation;
@@ -59,11 +64,14 @@ use prost::Message;
 use std::cell::RefCell;
 
 pub use access_list::ACCESS_METHOD;
+pub use agent_states::AGENT_STATES_METHOD;
+pub use backup_comparison::BackupComparison;
 pub use caller_suspension::SUSPENDED_CALLERS_MAX;
 pub use configuration::{AdmissionToken, AdmissionTokenError, NamePolicy, RegistryConfiguration};
 pub use device_list::{ACTIVE_DEVICES_MAX, ACTIVE_MS, LISTED_DEVICES_MAX};
 pub use devices::{IS_RETIRED_METHOD, RECENTLY_RETIRED_MAX};
 pub use directory::LIST_PAGE_LENGTH;
+pub use erased_data::{Erased, ErasedPage};
 pub use erasure::{DevicePage, ErasureResult};
 pub use key_rotation::RotationResult;
 pub use name_registration_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
@@ -211,6 +219,8 @@ impl<S: Sql> Registry<S> {
             Ok(RetireDeviceResponse { changed }.encode_to_vec())
         } else if path == IS_RETIRED_METHOD {
             Ok(vec![self.is_retired(request::parse_agent_id(request)?)?.into()])
+        } else if path == AGENT_STATES_METHOD {
+            self.report_agent_states(request)
         } else if path == ACCESS_METHOD {
             self.access_list(now_ns).map(|list| list.encode_to_vec())
         } else {

@@ -14,7 +14,7 @@ use conclave_sql::{MigrationError, Row, Schema, Sql, SqlError, Value};
 pub const SCHEMA: Schema = Schema {
     baseline: 3,
     tables: TABLES,
-    migrations: &[],
+    migrations: &[crate::erased_data::ADD_TABLE],
 };
 
 /// The statements that create the Registry's tables. `foundation` has a single row. A `seed` column is NULL

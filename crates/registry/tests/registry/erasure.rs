@@ -9,7 +9,7 @@ use conclave_proto::conclave::registry::v1::{
     device::State::{Active, Retired},
     lookup_user_request::By,
 };
-use conclave_registry::{ErasureResult, IS_RETIRED_METHOD, LISTED_DEVICES_MAX};
+use conclave_registry::{Erased, ErasureResult, IS_RETIRED_METHOD, LISTED_DEVICES_MAX};
 use conclave_sql::Sql;
 
 fn dana() -> UserId {
@@ -119,4 +119,39 @@ fn retire_user_returns_all_device_names_across_pages() {
             .devices,
         u64::from(max) + 1
     );
+}
+
+#[test]
+fn erased_topics_and_files_are_listed_once_each_in_pages() {
+    let registry = registry();
+    let items = [
+        Erased::Topic("a".into()),
+        Erased::File("a".into()),
+        Erased::Topic("b".into()),
+    ];
+    for _ in 0..2 {
+        registry.remember_erased(items.clone()).unwrap();
+    }
+    let first = registry.list_erased(0, 2).unwrap();
+    let second = registry
+        .list_erased(first.next.unwrap().try_into().unwrap(), 2)
+        .unwrap();
+    assert_eq!([first.items, second.items].concat(), items);
+    assert_eq!(second.next, None);
+}
+
+#[test]
+fn a_registry_without_the_table_of_erased_data_gains_it_and_keeps_its_devices() {
+    let file = File::new("before-erased-data");
+    let device = new_device(&file.open_with(default_configuration()), DANA, 1);
+    for statement in ["DROP TABLE erased", "DELETE FROM migration WHERE version > 3"] {
+        file.database().execute(statement, &[]).unwrap();
+    }
+    let registry = file.open_with(default_configuration());
+    registry.remember_erased([Erased::File("a".into())]).unwrap();
+    assert_eq!(
+        registry.list_erased(0, 9).unwrap().items,
+        [Erased::File("a".into())]
+    );
+    assert_eq!(states(&registry, &[device], 0), [Active]);
 }

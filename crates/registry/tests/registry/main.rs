@@ -1,5 +1,7 @@
 //! Tests the Registry through its RPCs, on SQLite.
 
+mod agent_states;
+mod backup_comparison;
 mod devices;
 mod directory;
 mod erasure;

@@ -182,6 +182,8 @@ fn open_rejects_storage_with_a_newer_schema() {
 fn open_rejects_storage_with_a_schema_older_than_the_baseline_without_changing_it() {
     let file = File::new("earlier");
     drop(file.open(None, 1).unwrap());
+    let to_baseline = "DELETE FROM migration WHERE version > 3";
+    file.database().execute(to_baseline, &[]).unwrap();
     for (ageing, found) in [
         ("UPDATE migration SET version = 2", 2),
         ("DROP TABLE migration", 0),

@@ -17,8 +17,9 @@ use crate::{
         Digest, FileSettings, TICKET_HEADER,
         internal_messages::{
             self, FileLength, FilePieceName, FilePieces, FileRange, PutFilePieceRequest, StartUploadRequest,
-            UploadTicket, UploadTicketRequest,
+            StartedUpload, UploadTicket, UploadTicketRequest,
         },
+        uploader_id,
     },
     grpc_status::busy_error,
     platform::{EncodedBody as _, ObjectName, Platform},
@@ -157,6 +158,7 @@ impl<P: Platform> Backend<P> {
             digest: digest.to_bytes(),
             length,
             payer: payer.map(|payer| payer.to_string()).unwrap_or_default(),
+            uploader: context.caller.login().user().map(uploader_id),
         };
         let answer = self.call(
             ObjectName::Files,
@@ -202,10 +204,11 @@ impl<P: Platform> Backend<P> {
             start_upload.encode_to_vec(),
             context,
         );
-        let FileLength { bytes: length } = decode_message(response.await?)?;
+        let StartedUpload { length, uploader } = decode_message(response.await?)?;
         let mut pieces = FilePieces {
             digest: start_upload.digest,
             names: Vec::new(),
+            uploader,
         };
         match self.put_pieces(&mut pieces, length, read, context).await {
             Ok(()) => {

@@ -23,6 +23,7 @@
 
 mod admission;
 mod charge_by_size;
+mod erasure;
 mod files;
 mod health;
 mod identity_logs;

@@ -4,10 +4,9 @@
 //! Commands that involve every object are coordinated here, close to the objects. [`crate::host`] explains
 //! why the order of the steps matters in a backup and a restore.
 
-use conclave_envelope::{Topic, topic::TopicKind};
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::operator::v1::GetStatusResponse;
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
 
 use super::{Backend, CallContext, decode_message, restore::schema_versions};
@@ -35,7 +34,12 @@ impl<P: Platform> Backend<P> {
     pub async fn run_command(&self, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
         match command {
             OperatorCommand::Status => Ok(self.with_best_effort_routing().await.status_report().await),
-            OperatorCommand::NameToken { .. } | OperatorCommand::Suspended | OperatorCommand::Devices(_) => {
+            OperatorCommand::NameToken { .. }
+            | OperatorCommand::Suspended
+            | OperatorCommand::Devices(_)
+            | OperatorCommand::RememberErased(_)
+            | OperatorCommand::ListErased { .. }
+            | OperatorCommand::CompareRegistry { .. } => {
                 self.send_command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
                     .await
             }
@@ -47,6 +51,9 @@ impl<P: Platform> Backend<P> {
             | OperatorCommand::RetireUser { .. }
             | OperatorCommand::RotateKey { .. } => self.run_access_command(command).await,
             OperatorCommand::EraseUser { .. } => self.with_current_routing().await?.erase_user(command).await,
+            OperatorCommand::DeleteErased(erased) => {
+                self.with_current_routing().await?.delete_erased(erased).await
+            }
             OperatorCommand::LargestTopics { object, .. }
             | OperatorCommand::LargestCallers { object }
             | OperatorCommand::BackupPage { object, .. }
@@ -56,13 +63,11 @@ impl<P: Platform> Backend<P> {
                 self.send_command(*object, command, COMMAND_DEADLINE_MS).await
             }
             OperatorCommand::DeleteTopic { topic, .. } => {
-                let shard = self
-                    .with_current_routing()
-                    .await?
-                    .shard_for_topic_deletion(topic)?;
+                let routing = self.with_current_routing().await?.routing;
+                let shard = ObjectName::Shard(routing.shard_for(topic.as_bytes()));
                 self.send_command(shard, command, COMMAND_DEADLINE_MS).await
             }
-            OperatorCommand::DeleteFile(_) => {
+            OperatorCommand::DeleteFile(_) | OperatorCommand::Uploads(_) => {
                 self.send_command(ObjectName::Files, command, COMMAND_DEADLINE_MS)
                     .await
             }
@@ -146,7 +151,9 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn status_report(&self) -> CommandMessageBody {
-        let objects = self.inspect_objects(&self.object_names()).await;
+        let names = self.object_names();
+        // Expected: the keys are unknown if the Registry fails, and its entry in `objects` then says why.
+        let (objects, keys) = join(self.inspect_objects(&names), self.registry_keys()).await;
         let status = self.call_sequencer("status", &CallContext::operator()).await;
         let status = status.and_then(|status| decode_message::<GetStatusResponse>(&status[..]));
         let known = status.as_ref().ok();
@@ -165,6 +172,7 @@ impl<P: Platform> Backend<P> {
             "serving": is_serving,
             "error": status.as_ref().err().map(|failure| &failure.message),
             "objects": objects,
+            "registry": keys.ok(),
         }))
     }
 
@@ -239,35 +247,15 @@ impl<P: Platform> Backend<P> {
 
     /// Runs a Registry command that changes who may call the deployment. The change takes effect in this
     /// process immediately, and in other processes at their next access list refresh.
-    async fn run_access_command(&self, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
+    pub(super) async fn run_access_command(
+        &self,
+        command: &OperatorCommand,
+    ) -> Result<CommandMessageBody, Status> {
         let response = self
             .send_command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
             .await?;
         self.refresh_access_list().await;
         Ok(response)
-    }
-
-    /// Removes a user's id from every object. The Registry goes first because it may reject the command. The
-    /// other objects do not depend on its result, so retrying completes an interrupted erasure.
-    async fn erase_user(&self, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
-        let response = self.run_access_command(command).await?;
-        let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
-        // Include the files object even if files are disabled, because they may have been enabled in the
-        // past.
-        let objects = Vec::from_iter(shards.chain([ObjectName::Dispatcher, ObjectName::Files]));
-        self.send_command_to_all(&objects, command, COMMAND_DEADLINE_MS)
-            .await?;
-        Ok(response)
-    }
-
-    fn shard_for_topic_deletion(&self, topic: &Topic) -> Result<ObjectName, Status> {
-        if topic.kind() == TopicKind::IdentityUpdate {
-            return Err(Status::failed_precondition(
-                "an inbox's identity log cannot be deleted, because anyone could then republish its old \
-                 updates without the revocations",
-            ));
-        }
-        Ok(ObjectName::Shard(self.routing.shard_for(topic.as_bytes())))
     }
 
     /// Returns all of the deployment's Durable Objects, starting with the one that allocates sequence ids.

@@ -3,6 +3,7 @@
 //!
 //! A command is sent as a name and a [`CommandMessageBody`]. The names are defined in `wire`.
 
+mod erased_data;
 mod message_body_format;
 mod wire;
 
@@ -21,6 +22,7 @@ use crate::{
     files::Digest,
     platform::{ObjectName, Platform},
 };
+pub use erased_data::{ERASED_BATCH_MAX, ErasedData};
 pub(crate) use message_body_format::invalid_field;
 pub use message_body_format::{CommandMessageBody, REQUEST_BYTES_MAX};
 pub(crate) use wire::no_such_object;
@@ -86,6 +88,18 @@ pub enum OperatorCommand {
         /// command if the user now has more.
         listed: u32,
     },
+    /// Lists up to [`ERASED_BATCH_MAX`] of the stored files that a user uploaded.
+    Uploads(UserId),
+    /// Records topics and files in the Registry, so that a restore can delete them again.
+    RememberErased(ErasedData),
+    /// Lists one batch of what [`OperatorCommand::RememberErased`] has recorded.
+    ListErased {
+        /// The cursor from the previous response, or 0 for the first call.
+        after: u32,
+    },
+    /// Deletes the files, and the next batch of the topics' envelopes. During a restore, it runs on the
+    /// restored data before that data is served.
+    DeleteErased(ErasedData),
     /// Issues a token that authorises the registration of one agent name.
     NameToken {
         /// The agent name that the token can register.
@@ -116,15 +130,22 @@ pub enum OperatorCommand {
         /// The id of the backup to end, or `None` to end whichever backup is in progress.
         backup: Option<String>,
     },
+    /// Counts what a page of the Registry's backup contains and the current Registry lacks.
+    CompareRegistry {
+        /// The page's checksum, in hexadecimal.
+        sha256: String,
+        /// An encoded `BackupPage`, or empty if the page was sent in pieces.
+        page: Bytes,
+    },
     /// Starts a restore: checks that the backup is compatible with the deployment, then stops every object.
     StartRestore(RestorePlan),
     /// Sends an object one piece of its next backup page. Once all pieces have been sent,
-    /// [`OperatorCommand::RestorePage`] writes the page.
+    /// [`OperatorCommand::RestorePage`] or [`OperatorCommand::CompareRegistry`] uses the page.
     RestorePiece {
         /// The object that the page belongs to.
         object: ObjectName,
-        /// The id of the restore.
-        restore: String,
+        /// The id of the restore, or `None` if the page is only to be compared.
+        restore: Option<String>,
         /// The byte offset of this piece within the page.
         offset: u32,
         /// The contents of the piece.
@@ -300,7 +321,12 @@ impl OperatorCommand {
                 | Self::LargestCallers { .. }
                 | Self::DeleteTopic { cursor: Some(_), .. }
                 | Self::RetireUser { after: Some(_), .. }
+                | Self::Uploads(_)
+                | Self::RememberErased(_)
+                | Self::ListErased { .. }
+                | Self::DeleteErased(_)
                 | Self::BackupPage { .. }
+                | Self::CompareRegistry { .. }
                 | Self::RestorePiece { .. }
                 | Self::RestorePage { .. }
                 | Self::Reshard { id: Some(_), .. }

@@ -2,12 +2,15 @@
 //! the Worker.
 
 use bytes::Bytes;
-use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use serde_json::{Value, json};
 
-use super::{CommandMessageBody, CommandStep, HighWaterMarks, OperatorCommand, RestorePlan, invalid_field};
-use crate::{files::Digest, platform::ObjectName, routing::SHARD_COUNT_MAX};
+use super::{
+    CommandMessageBody, CommandStep, ErasedData, HighWaterMarks, OperatorCommand, RestorePlan,
+    erased_data::{parse_deletable_topic, parse_digest},
+    invalid_field,
+};
+use crate::{platform::ObjectName, routing::SHARD_COUNT_MAX};
 
 /// The prefix that turns a command's name into the name of the object method that handles it.
 const METHOD_PREFIX: &str = "operator/";
@@ -19,7 +22,8 @@ impl OperatorCommand {
     /// Parses a command from the operator.
     ///
     /// # Errors
-    /// UNIMPLEMENTED for an unknown name, and INVALID_ARGUMENT for a bad field.
+    /// UNIMPLEMENTED for an unknown name, INVALID_ARGUMENT for a bad field, and FAILED_PRECONDITION for a
+    /// topic that must not be deleted.
     pub fn parse(name: &str, body: &CommandMessageBody) -> Result<Self, Status> {
         let fields = &body.fields;
         Ok(match name {
@@ -33,13 +37,10 @@ impl OperatorCommand {
                 object: parse_object_name(body)?,
             },
             "delete-topic" => Self::DeleteTopic {
-                topic: Topic::parse(&body.hex("topic")?).map_err(|error| invalid_field("topic", &error))?,
+                topic: parse_deletable_topic(&body.text("topic")?)?,
                 cursor: fields["cursor"].as_u64(),
             },
-            "delete-file" => Self::DeleteFile(
-                Digest::parse(&body.text("digest")?)
-                    .ok_or_else(|| invalid_field("digest", &"expected 64 lowercase hexadecimal digits"))?,
-            ),
+            "delete-file" => Self::DeleteFile(parse_digest(&body.text("digest")?)?),
             "suspend-name" => Self::SuspendName(body.parse("name")?),
             "resume-name" => Self::ResumeName(body.parse("name")?),
             "suspend-caller" => Self::SuspendCaller(body.parse("caller")?),
@@ -57,6 +58,12 @@ impl OperatorCommand {
                 user: body.parse("user")?,
                 listed: body.number("listed", 0..=u32::MAX)?,
             },
+            "uploads" => Self::Uploads(body.parse("user")?),
+            "remember-erased" => Self::RememberErased(ErasedData::parse(body)?),
+            "list-erased" => Self::ListErased {
+                after: body.number("after", 0..=u32::MAX)?,
+            },
+            "delete-erased" => Self::DeleteErased(ErasedData::parse(body)?),
             "name-token" => Self::NameToken {
                 seconds: body.number("seconds", 1..=u32::MAX)?,
                 name: body.parse("name")?,
@@ -73,10 +80,14 @@ impl OperatorCommand {
             "backup-end" => Self::EndBackup {
                 backup: body.optional_text("backup")?,
             },
+            "compare-registry" => Self::CompareRegistry {
+                sha256: body.text("sha256")?,
+                page: body.data.clone(),
+            },
             "restore-begin" => Self::StartRestore(RestorePlan::parse(body)?),
             "restore-piece" => Self::RestorePiece {
                 object: parse_object_name(body)?,
-                restore: body.text("restore")?,
+                restore: body.optional_text("restore")?,
                 offset: body.number("offset", 0..=u32::MAX)?,
                 piece: body.data.clone(),
             },
@@ -122,7 +133,9 @@ impl OperatorCommand {
     pub fn to_call(&self) -> (String, Vec<u8>) {
         let (name, fields) = self.name_and_fields();
         let data = match self {
-            Self::RestorePiece { piece: data, .. } | Self::RestorePage { page: data, .. } => data.clone(),
+            Self::RestorePiece { piece: data, .. }
+            | Self::RestorePage { page: data, .. }
+            | Self::CompareRegistry { page: data, .. } => data.clone(),
             _ => Bytes::new(),
         };
         (
@@ -168,6 +181,10 @@ impl OperatorCommand {
             Self::EraseUser { user, listed } => {
                 ("erase-user", json!({ "user": user.as_str(), "listed": listed }))
             }
+            Self::Uploads(user) => ("uploads", json!({ "user": user.as_str() })),
+            Self::RememberErased(erased) => ("remember-erased", erased.fields()),
+            Self::ListErased { after } => ("list-erased", json!({ "after": after })),
+            Self::DeleteErased(erased) => ("delete-erased", erased.fields()),
             Self::NameToken { name, seconds } => {
                 ("name-token", json!({ "name": name.as_str(), "seconds": seconds }))
             }
@@ -182,6 +199,7 @@ impl OperatorCommand {
                 json!({ "object": object.to_string(), "backup": backup, "cursor": hex::encode(cursor) }),
             ),
             Self::EndBackup { backup } => ("backup-end", json!({ "backup": backup })),
+            Self::CompareRegistry { sha256, .. } => ("compare-registry", json!({ "sha256": sha256 })),
             Self::StartRestore(plan) => ("restore-begin", plan.fields()),
             Self::RestorePiece {
                 object,
@@ -355,7 +373,8 @@ mod tests {
     const COMMANDS: &str = "status largest-topics largest-callers delete-topic suspend-name resume-name \
         suspend-caller resume-caller suspended name-token rotate-key backup-begin backup-page backup-end \
         restore-begin restore-piece restore-page restore-finish delete-file devices retire-device \
-        retire-user erase-user reshard abort-reshard";
+        retire-user erase-user reshard abort-reshard uploads remember-erased list-erased delete-erased \
+        compare-registry";
 
     /// Builds a body that contains the fields of every command, all set to non-default values.
     fn body_for(name: &str) -> CommandMessageBody {
@@ -364,14 +383,19 @@ mod tests {
             "delete-topic" => json!(5),
             _ => json!("0a0b"),
         };
+        let after = match name {
+            "list-erased" => json!(3),
+            _ => json!("bob"),
+        };
         let fields = json!({
-            "object": "shard-3", "limit": 7, "cursor": cursor, "topic": hex::encode([2; 33]),
+            "object": "shard-3", "limit": 7, "cursor": cursor, "topic": hex::encode([1; 33]),
+            "topics": [hex::encode([1; 33])], "files": [hex::encode([9; 32])],
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4,
             "schemaVersions": { "shard": 2 }, "highWater": { "sequence_id": 9, "shard_count": 8 },
             "registry": { "firstKey": "f", "configuredKey": "c", "wireVersion": "w" }, "keepRegistry": true,
             "others": ["registry"], "listed": 6, "acceptPause": true,
-            "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
+            "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": after, "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");
         CommandMessageBody { fields, data }
@@ -388,6 +412,26 @@ mod tests {
             assert_eq!(
                 OperatorCommand::from_call(&method, &request.into()),
                 Ok(Some(command))
+            );
+        }
+    }
+
+    #[test]
+    fn erased_data_must_be_a_small_batch_of_deletable_topics_and_valid_digests() {
+        let topic = hex::encode([1; 33]);
+        let identity_log = hex::encode([2; 33]);
+        for (fields, expected) in [
+            (json!({ "topics": vec![&topic; 100] }), Ok(())),
+            (json!({ "topics": vec![&topic; 101] }), Err(Code::InvalidArgument)),
+            (json!({ "topics": [identity_log] }), Err(Code::FailedPrecondition)),
+            (json!({ "topics": topic }), Err(Code::InvalidArgument)),
+            (json!({ "files": ["ab"] }), Err(Code::InvalidArgument)),
+        ] {
+            let parsed = OperatorCommand::parse("remember-erased", &fields.clone().into());
+            assert_eq!(
+                parsed.map(drop).map_err(|status| status.code),
+                expected,
+                "{fields}"
             );
         }
     }

@@ -15,10 +15,10 @@ use super::{
     index::{self, AddError, FileIndex},
     internal_messages::{
         self, FileLength, FilePieceName, FilePieces, FileRange, PutFilePieceRequest, StartUploadRequest,
-        UploadTicket, UploadTicketRequest,
+        StartedUpload, UploadTicket, UploadTicketRequest,
     },
     upload_budget::{self, DailyUploadBudget},
-    upload_tickets,
+    upload_tickets, uploader_id,
 };
 use crate::{
     Configuration,
@@ -27,7 +27,7 @@ use crate::{
         store::SegmentStore,
     },
     call_result::{EncodedResponse, decode_request},
-    command::{CommandMessageBody, OperatorCommand},
+    command::{CommandMessageBody, ERASED_BATCH_MAX, OperatorCommand},
     grpc_status::{busy_error, from_sql_error},
     migration::{self, Schema},
     platform::ObjectPlatform,
@@ -51,7 +51,14 @@ pub(crate) const SCHEMA: Schema = Schema {
         index::PIECE_START,
         index::PIECE_INDEX,
     ],
-    migrations: &[catalog::ADD_SEARCH_CURSOR],
+    migrations: &[
+        catalog::ADD_SEARCH_CURSOR,
+        &[
+            upload_tickets::ADD_UPLOADER,
+            index::ADD_UPLOADER,
+            index::UPLOADER_INDEX,
+        ],
+    ],
 };
 
 /// The maximum total size of the pieces being written or read concurrently, in bytes. Each piece occupies
@@ -110,10 +117,23 @@ impl<P: ObjectPlatform> FilesObject<P> {
                 let removed = self.index().remove(&digest.0).inspect(|_| self.schedule_alarm());
                 removed.map(|is_deleted| json!({ "deleted": u8::from(is_deleted) }))
             }
+            OperatorCommand::Uploads(user) => {
+                let files = self.index().uploaded_by(&uploader_id(user), ERASED_BATCH_MAX);
+                files.map(|files| json!({ "files": Vec::from_iter(files.iter().map(ToString::to_string)) }))
+            }
+            OperatorCommand::DeleteErased(erased) => {
+                let index = self.index();
+                let removed = erased
+                    .files
+                    .iter()
+                    .try_for_each(|file| index.remove(&file.0).map(drop));
+                self.schedule_alarm();
+                removed.map(|()| json!({ "isDone": true }))
+            }
             OperatorCommand::EraseUser { user, .. } => {
                 let sql = self.platform.sql();
                 let payer = CallerId::user(user);
-                let erased = upload_tickets::erase(sql, payer.as_str())
+                let erased = upload_tickets::erase(sql, payer.as_str(), &uploader_id(user))
                     .and_then(|()| upload_budget::erase(sql, payer.as_str()));
                 erased.map(|()| json!({}))
             }
@@ -170,8 +190,9 @@ impl<P: ObjectPlatform> FilesObject<P> {
         .map_err(from_sql_error)?;
         match stored {
             Some(_) => Err(Status::already_exists("the file is already stored")),
-            None => Ok(EncodedResponse::from_message(&FileLength {
-                bytes: allowed.length,
+            None => Ok(EncodedResponse::from_message(&StartedUpload {
+                length: allowed.length,
+                uploader: allowed.uploader,
             })),
         }
     }
@@ -195,8 +216,11 @@ impl<P: ObjectPlatform> FilesObject<P> {
         Ok(EncodedResponse::from_message(&FilePieceName { name }))
     }
 
-    fn finish_upload(&self, FilePieces { digest, names }: &FilePieces) -> Result<EncodedResponse, Status> {
-        match self.index().add(digest, names) {
+    fn finish_upload(&self, pieces: &FilePieces) -> Result<EncodedResponse, Status> {
+        match self
+            .index()
+            .add(&pieces.digest, &pieces.names, pieces.uploader.as_deref())
+        {
             Ok(()) => Ok(EncodedResponse::from_message(&())),
             Err(AddError::PieceIsGone) => Err(Status::aborted(
                 "the upload took more than an hour, or the deployment was restored during it",

@@ -9,6 +9,7 @@
 
 use conclave_sql::{Sql, SqlError, Value};
 
+use super::Digest;
 use crate::archive::{
     ABANDONED_MS,
     catalog::{self, Segment, integer_params},
@@ -20,6 +21,12 @@ pub(super) const TABLE: &str =
     "CREATE TABLE file (digest BLOB PRIMARY KEY, length INTEGER NOT NULL, expires_ms INTEGER) WITHOUT ROWID";
 pub(super) const EXPIRY_INDEX: &str =
     "CREATE INDEX file_by_expiry ON file (expires_ms) WHERE expires_ms IS NOT NULL";
+
+/// The migration that adds a file's [uploader](super::uploader_id). It is NULL if the uploader was not a
+/// user, or if the file predates the column.
+pub(super) const ADD_UPLOADER: &str = "ALTER TABLE file ADD COLUMN uploader TEXT";
+pub(super) const UPLOADER_INDEX: &str =
+    "CREATE INDEX file_by_uploader ON file (uploader) WHERE uploader IS NOT NULL";
 
 // Pieces are rows in the archive's `segment` table, extended with three columns. For a piece that belongs to
 // a file, `digest` identifies the file and `start` is the piece's offset in it.
@@ -97,8 +104,14 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     }
 
     /// Commits the open pieces in `names` as a file. If another upload or an earlier call has already stored
-    /// the file, keeps and renews that copy instead.
-    pub(super) fn add(&self, digest: &[u8], names: &[String]) -> Result<(), AddError> {
+    /// the file, keeps and renews that copy instead. That copy also keeps its uploader, because anyone can
+    /// download a file and upload it again, and being erased would then delete another user's file.
+    pub(super) fn add(
+        &self,
+        digest: &[u8],
+        names: &[String],
+        uploader: Option<&str>,
+    ) -> Result<(), AddError> {
         self.sql.transaction(|| {
             if self.file_length(digest)?.is_some() {
                 self.extend_expiry(digest)?;
@@ -112,8 +125,11 @@ impl<'a, S: Sql> FileIndex<'a, S> {
                 let rows = self.sql.query(USE, &values)?;
                 length += rows.first().ok_or(AddError::PieceIsGone)?.unsigned(0)?;
             }
-            let values = [digest.into(), Value::integer(length)?, self.expiry()?];
-            Ok(self.sql.execute("INSERT INTO file VALUES (?, ?, ?)", &values)?)
+            let uploader = uploader.map_or(Value::Null, Value::from);
+            let values = [digest.into(), Value::integer(length)?, self.expiry()?, uploader];
+            Ok(self
+                .sql
+                .execute("INSERT INTO file VALUES (?, ?, ?, ?)", &values)?)
         })
     }
 
@@ -131,6 +147,13 @@ impl<'a, S: Sql> FileIndex<'a, S> {
             .sql
             .query(statement, &[digest.into(), Value::integer(self.now_ms)?])?;
         rows.first().map(|row| row.unsigned(0)).transpose()
+    }
+
+    /// Returns up to `limit` of the files that `uploader` stored, including expired ones.
+    pub(super) fn uploaded_by(&self, uploader: &str, limit: u32) -> Result<Vec<Digest>, SqlError> {
+        let statement = "SELECT digest FROM file WHERE uploader = ? LIMIT ?";
+        let rows = self.sql.query(statement, &[uploader.into(), limit.into()])?;
+        rows.iter().map(|row| row.array(0).map(Digest)).collect()
     }
 
     /// Returns the piece that contains the byte at `offset` in a file, along with that byte's offset within

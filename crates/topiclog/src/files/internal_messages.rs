@@ -8,7 +8,7 @@ use prost::Message;
 /// [`UploadTicketRequest`] and returns an [`UploadTicket`].
 pub(crate) const CREATE: &str = "create";
 /// The method that redeems a ticket to start an upload. Takes a [`StartUploadRequest`] and returns a
-/// [`FileLength`], or fails with ALREADY_EXISTS if the file is already stored.
+/// [`StartedUpload`], or fails with ALREADY_EXISTS if the file is already stored.
 pub(crate) const START: &str = "begin";
 /// The method that stores one piece of an upload, which does not belong to a file yet. Takes a
 /// [`PutFilePieceRequest`] and returns a [`FilePieceName`].
@@ -37,6 +37,9 @@ pub(crate) struct UploadTicketRequest {
     /// The caller whose upload budget is charged, or empty to charge no one.
     #[prost(string, tag = "3")]
     pub(crate) payer: String,
+    /// The principal id of the user who uploads the file, or `None` if the caller is not a user.
+    #[prost(string, optional, tag = "4")]
+    pub(crate) uploader: Option<String>,
 }
 
 #[derive(Message)]
@@ -56,6 +59,15 @@ pub(crate) struct StartUploadRequest {
     /// The request's `content-length`, if it has one.
     #[prost(uint64, optional, tag = "3")]
     pub(crate) length: Option<u64>,
+}
+
+#[derive(Message)]
+pub(crate) struct StartedUpload {
+    #[prost(uint64, tag = "1")]
+    pub(crate) length: u64,
+    /// The uploader from the [`UploadTicketRequest`]. The ticket may expire before the upload finishes.
+    #[prost(string, optional, tag = "2")]
+    pub(crate) uploader: Option<String>,
 }
 
 #[derive(Message)]
@@ -86,6 +98,9 @@ pub(crate) struct FilePieces {
     /// The names of the pieces, in file order.
     #[prost(string, repeated, tag = "2")]
     pub(crate) names: Vec<String>,
+    /// The uploader from the [`StartedUpload`].
+    #[prost(string, optional, tag = "3")]
+    pub(crate) uploader: Option<String>,
 }
 
 #[derive(Message)]

@@ -18,6 +18,7 @@ pub(crate) mod internal_messages;
 mod upload_budget;
 mod upload_tickets;
 
+use conclave_crypto::UserId;
 use conclave_grpc_web::{Code, Status};
 use conclave_proto::xmtp::backend::v1::AttachmentsConfiguration;
 
@@ -85,6 +86,12 @@ impl FileSettings {
     fn capacity_bytes(&self) -> u64 {
         u64::from(self.capacity_mib) * MIB
     }
+}
+
+/// Returns the id under which a user's uploads are recorded. It is the hash that the user's agent cards
+/// already contain, so the files object and its backups never hold the user id itself.
+pub(crate) fn uploader_id(user: &UserId) -> String {
+    user.principal_id().to_string()
 }
 
 /// Returns the HTTP status for a rejected upload or download. 412 tells an uploader that the file is already

@@ -20,6 +20,9 @@ pub(super) const TABLE: &str = "CREATE TABLE ticket (
     expires_ms INTEGER NOT NULL
 ) WITHOUT ROWID";
 
+/// The migration that adds a ticket's [uploader](super::uploader_id), which is NULL if it is not a user.
+pub(super) const ADD_UPLOADER: &str = "ALTER TABLE ticket ADD COLUMN uploader TEXT";
+
 pub(super) const EXPIRY_INDEX: &str = "CREATE INDEX ticket_by_expiry ON ticket (expires_ms)";
 
 /// The lifetime of an upload ticket: the `PUT` must start within this time after `CreateUpload`
@@ -32,6 +35,7 @@ const LIFETIME_MS: u64 = LIFETIME_SECONDS as u64 * 1_000;
 pub(super) struct AuthorizedUpload {
     pub(super) length: u64,
     pub(super) payer: String,
+    pub(super) uploader: Option<String>,
     /// Whether an earlier `PUT` has already used the ticket, in which case another upload is charged again.
     pub(super) is_used: bool,
 }
@@ -48,8 +52,10 @@ pub(super) fn issue(
         Value::integer(upload.length)?,
         upload.payer.as_str().into(),
         Value::integer(now_ms + LIFETIME_MS)?,
+        upload.uploader.as_deref().map_or(Value::Null, Value::from),
     ];
-    let statement = "INSERT INTO ticket (secret, digest, length, payer, expires_ms) VALUES (?, ?, ?, ?, ?)";
+    let statement =
+        "INSERT INTO ticket (secret, digest, length, payer, expires_ms, uploader) VALUES (?, ?, ?, ?, ?, ?)";
     sql.execute(statement, &values)
 }
 
@@ -61,8 +67,8 @@ pub(super) fn find(
     digest: &[u8],
     now_ms: u64,
 ) -> Result<Option<AuthorizedUpload>, SqlError> {
-    let statement =
-        "SELECT length, payer, is_used FROM ticket WHERE secret = ? AND digest = ? AND expires_ms > ?";
+    let statement = "SELECT length, payer, is_used, coalesce(uploader, '') FROM ticket \
+         WHERE secret = ? AND digest = ? AND expires_ms > ?";
     let rows = sql.query(
         statement,
         &[secret.into(), digest.into(), Value::integer(now_ms)?],
@@ -72,6 +78,7 @@ pub(super) fn find(
         length: row.unsigned(0)?,
         payer: row.text(1)?.to_owned(),
         is_used: row.unsigned(2)? != 0,
+        uploader: Some(row.text(3)?.to_owned()).filter(|uploader| !uploader.is_empty()),
     }))
 }
 
@@ -95,7 +102,8 @@ pub(super) fn prune(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
     )
 }
 
-/// Deletes the tickets that `payer` has paid for.
-pub(super) fn erase(sql: &impl Sql, payer: &str) -> Result<(), SqlError> {
-    sql.execute("DELETE FROM ticket WHERE payer = ?", &[payer.into()])
+/// Deletes the tickets that `payer` has paid for, or that were issued to `uploader`.
+pub(super) fn erase(sql: &impl Sql, payer: &str, uploader: &str) -> Result<(), SqlError> {
+    let statement = "DELETE FROM ticket WHERE payer = ? OR uploader = ?";
+    sql.execute(statement, &[payer.into(), uploader.into()])
 }

@@ -54,7 +54,7 @@ pub use abandoned_job_takeover::{ABORT_AFTER_MS, FINISH_AFTER_MS};
 pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
 use backup_page_assembler::BackupPageAssembler;
 pub(crate) use backup_pages::PAGE_ROWS;
-use maintenance_job::MaintenanceJob;
+use maintenance_job::{MaintenanceJob, MaintenancePhase};
 use output_gate::OutputGate;
 pub(crate) use shard_layout::ShardLayout;
 
@@ -264,7 +264,20 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                 offset,
                 piece,
                 ..
-            }) => done(self.buffer_piece(restore, *offset, piece)),
+            }) => done(self.buffer_piece(restore.as_deref(), *offset, piece)),
+            Some(OperatorCommand::CompareRegistry { sha256, page }) => {
+                let whole = OperatorCommand::CompareRegistry {
+                    sha256: sha256.clone(),
+                    page: self.whole_page(sha256, page)?,
+                };
+                let (method, request) = whole.to_call();
+                return self.call_program(&method, request.into(), Some(&whole)).await;
+            }
+            Some(command @ (OperatorCommand::DeleteErased(_) | OperatorCommand::RememberErased(_)))
+                if self.maintenance_job()?.phase == MaintenancePhase::Restored =>
+            {
+                self.run_on_restored_data(command)
+            }
             Some(OperatorCommand::RestorePage {
                 restore,
                 sha256,

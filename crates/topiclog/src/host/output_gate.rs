@@ -17,7 +17,7 @@ use futures_util::future::{Either, FutureExt as _, Shared, select};
 
 use conclave_limits::LeasePool;
 
-use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, PushRequest, SocketId};
+use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, PushRequest, PushResponse, SocketId};
 
 /// The maximum total size of the requests that can queue up during one pause, in bytes.
 const WAITING_BYTES_MAX: usize = 16 << 20;
@@ -211,7 +211,7 @@ impl<P: ObjectPlatform> ObjectPlatform for OutputGate<P> {
         self.platform.set_alarm(at_ms);
     }
 
-    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
+    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<PushResponse> {
         self.wait_while_paused().await;
         self.platform.post_push_request(post, deadline_ms).await
     }

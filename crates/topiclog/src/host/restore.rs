@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use prost::Message as _;
 
 use super::{
-    ObjectProgramHost,
+    ObjectProgram, ObjectProgramHost,
     backup::checksum,
     backup_pages,
     maintenance_job::{MaintenanceJob, MaintenancePhase},
@@ -76,13 +76,25 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     }
 
     /// Buffers one piece of the next backup page, for a page that is uploaded in several requests.
-    pub(super) fn buffer_piece(&self, id: &str, offset: u32, piece: &[u8]) -> Result<(), Status> {
-        self.require_restore_job(id)?;
+    pub(super) fn buffer_piece(&self, id: Option<&str>, offset: u32, piece: &[u8]) -> Result<(), Status> {
+        if let Some(id) = id {
+            self.require_restore_job(id)?;
+        }
         self.page_assembler.borrow_mut().put(offset as usize, piece)
     }
 
-    /// Writes the next page of the backup being restored. If `page` is empty, uses the pieces buffered by
-    /// `buffer_piece`. A duplicate page is ignored.
+    /// Returns `page`, or the pieces from `buffer_piece` if it is empty, after verifying the checksum.
+    pub(super) fn whole_page(&self, sha256: &str, page: &Bytes) -> Result<Bytes, Status> {
+        if page.is_empty() {
+            self.page_assembler.take().finish(sha256)
+        } else if checksum(page) == sha256 {
+            Ok(page.clone())
+        } else {
+            Err(Status::data_loss("the page does not match its checksum"))
+        }
+    }
+
+    /// Writes the next page of the backup being restored. A duplicate page is ignored.
     pub(super) async fn write_restore_page(
         &self,
         id: &str,
@@ -91,13 +103,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     ) -> Result<(), Status> {
         let job = self.require_restore_job(id)?;
         let sql = self.platform.sql();
-        let page = if page.is_empty() {
-            self.page_assembler.take().finish(sha256)?
-        } else if checksum(page) == sha256 {
-            page.clone()
-        } else {
-            return Err(Status::data_loss("the page does not match its checksum"));
-        };
+        let page = self.whole_page(sha256, page)?;
         let page = BackupPage::decode(page).map_err(|error| invalid_field("page", &error))?;
         if page.backup != job.source || page.object != self.name.to_string() {
             return Err(invalid_field(
@@ -142,12 +148,31 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                     deployment_record::replace_router_instance(sql, &job.id)?;
                 }
                 if page.is_last && self.name == ObjectName::sequencer(job.shard_count) {
-                    allocator::skip_lost_ids(sql, job.high_water.sequence_id, self.now_ms())?;
+                    allocator::raise_high_water_mark(sql, job.high_water.sequence_id)?;
                 }
                 Ok(())
             },
         )?;
         Ok(())
+    }
+
+    /// Runs an operator command on data that has been restored but is not being served yet.
+    pub(super) fn run_on_restored_data(
+        &self,
+        command: &OperatorCommand,
+    ) -> Result<CommandMessageBody, Status> {
+        let opened = self.open_program()?;
+        let response = match &opened.program {
+            ObjectProgram::Shard(shard) => shard.run_command(command),
+            ObjectProgram::Files(files) => files.run_command(command),
+            ObjectProgram::Registry(registry) => {
+                let (method, request) = command.to_call();
+                registry(&method, request.into()).and_then(|body| CommandMessageBody::decode(body.into()))
+            }
+            _ => Err(command.unimplemented_error()),
+        };
+        opened.gate.stop();
+        response
     }
 
     /// Checks that all pages of the backup have arrived and that the restored database can be opened for
@@ -223,6 +248,10 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                 },
                 &|| match self.archive {
                     Some(_) => catalog::finish_restore(self.platform.sql()),
+                    // The backup may hold the push targets of devices that have since been retired.
+                    None if self.name == ObjectName::Dispatcher => {
+                        conclave_push::dispatcher::schedule_audit(self.platform.sql(), self.now_ms())
+                    }
                     None => Ok(()),
                 },
             )?;

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
-use conclave_sql::{Row, Sql, SqlError, Value};
+use conclave_sql::{INTEGER_MAX, Row, Sql, SqlError, Value};
 use serde_json::json;
 
 use super::Shard;
@@ -41,7 +41,12 @@ const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelop
 impl<P: ObjectPlatform> Shard<P> {
     /// Runs an operator command on this shard.
     pub(crate) fn run_command(&self, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
-        if let OperatorCommand::DeleteTopic { topic, .. } = command {
+        let deleted_topics = match command {
+            OperatorCommand::DeleteTopic { topic, .. } => std::slice::from_ref(topic),
+            OperatorCommand::DeleteErased(erased) => &erased.topics,
+            _ => &[],
+        };
+        for topic in deleted_topics {
             self.access.get().check("delete-topic")?;
             // A reshard may have switched the routing since the Worker chose this shard, leaving only a stale
             // copy of the topic here.
@@ -60,6 +65,7 @@ fn dispatch_command(sql: &impl Sql, command: &OperatorCommand) -> Result<Command
         OperatorCommand::LargestTopics { limit, cursor, .. } => largest_topics(sql, *cursor, *limit as usize),
         OperatorCommand::LargestCallers { .. } => largest_callers(sql),
         OperatorCommand::DeleteTopic { topic, cursor } => delete_topic(sql, topic, *cursor),
+        OperatorCommand::DeleteErased(erased) => delete_erased_topics(sql, &erased.topics),
         OperatorCommand::EraseUser { user, .. } => {
             super::storage_usage::erase_caller_usage(sql, &CallerId::user(user))
                 .map(|()| CommandMessageBody::default())
@@ -134,4 +140,18 @@ fn delete_topic(sql: &impl Sql, topic: &Topic, cursor: Option<u64>) -> Result<Co
     let values = [Value::Blob(topic), Value::integer(head)?, DELETE_ROWS.into()];
     let deleted = sql.query(DELETE, &values)?.len();
     Ok(json!({ "deleted": deleted, "cursor": (deleted == DELETE_ROWS as usize).then_some(head) }).into())
+}
+
+/// Deletes a batch of the envelopes in `topics`, and reports whether none are left.
+fn delete_erased_topics(sql: &impl Sql, topics: &[Topic]) -> Result<CommandMessageBody, SqlError> {
+    let mut allowance = DELETE_ROWS;
+    for topic in topics {
+        let values = [
+            topic.as_bytes().into(),
+            Value::integer(INTEGER_MAX)?,
+            allowance.into(),
+        ];
+        allowance -= sql.query(DELETE, &values)?.len() as u32;
+    }
+    Ok(json!({ "isDone": allowance > 0 }).into())
 }
