@@ -85,7 +85,7 @@ try {
   const one = requests.groups(1);
   await fill(port, one);
   const what = "a page of 1,000 envelopes";
-  reportCount(what, (await responseBytes(port, pageRequest(one, PAGE))) / 1_024, "KiB", { budget: 1_130 });
+  reportCount(what, (await responseBytes(port, pageRequest(one, PAGE))) / 1_024, "KiB", { budget: 1_136 });
   await count(what, pageRequest(one, PAGE), 1, { events: 1, statements: 2, rowsRead: 2_003 });
   await count(`${IN_FLIGHT} such pages at a time`, pageRequest(one, PAGE), IN_FLIGHT, {
     loads: IN_FLIGHT,

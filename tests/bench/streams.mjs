@@ -181,7 +181,7 @@ async function countDeliveries() {
       const receivedBytes = () => scene.listeners.reduce((sum, { bytes }) => sum + bytes, 0);
       const before = receivedBytes();
       await reportShardCosts(what, deployment, () => scene.round(), { events: 1, statements: 3 });
-      reportCount(what, (receivedBytes() - before) / scene.rounds / count, "bytes a stream", { budget: 1_170 });
+      reportCount(what, (receivedBytes() - before) / scene.rounds / count, "bytes a stream", { budget: 1_177 });
       scene.close();
     }
   } finally {

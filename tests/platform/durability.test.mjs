@@ -2,6 +2,7 @@
 // shards and open streams, see `history.test.mjs`.
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -92,6 +93,36 @@ describe("durability", () => {
       });
     });
   });
+
+  for (const shards of [1, 2]) {
+    // API-287, API-289, API-291
+    test(`a reader's cursor skips nothing after an older state folder is put back (shards: ${shards})`, async () => {
+      const group = envelopes.groupId();
+      const say = (client, text) => publish(client, envelopes.groupMessage(group, text));
+      await withState((state) =>
+        withState(async (copy) => {
+          await withDeployment({ state, shards }, (_, client) => say(client, "kept"));
+          fs.cpSync(state, copy, { recursive: true });
+          let lost;
+          let status;
+          await withDeployment({ state, shards }, async (_, client) => {
+            lost = await say(client, "lost");
+            status = await client.operator.getStatus({}, AS_OPERATOR);
+          });
+          await withDeployment({ state: copy, shards }, async (_, client) => {
+            const later = await client.operator.getStatus({}, AS_OPERATOR);
+            assert.ok(later.closedAllocationBoundary >= status.closedAllocationBoundary);
+            const next = await say(client, "new");
+            const page = await client.query.query({ queries: [{ topic: lost.topic, cursor: lost.cursor }] });
+            assert.deepEqual(
+              page.envelopes.map(({ meta }) => meta),
+              [next],
+            );
+          });
+        }),
+      );
+    });
+  }
 });
 
 // Each failing start takes five seconds to time out, so these tests run concurrently.

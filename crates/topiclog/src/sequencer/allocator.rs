@@ -6,6 +6,11 @@
 //! [`MARK_STEP`], so most allocations write nothing. After a restart, ids continue above the mark. The
 //! contract allows the resulting gap.
 //!
+//! The mark cannot reveal that the storage was lost or replaced by an older copy, so ids also continue above
+//! the clock, at [`IDS_PER_MS`] ids per millisecond since the Unix epoch. This covers every lost id unless
+//! the ids had run ahead of the clock, or the clock was set back. In those cases, ids still increase for as
+//! long as the storage is intact.
+//!
 //! **Timestamps.** Each id is allocated with a timestamp, and timestamps increase with ids. They are kept
 //! only in memory. After a restart they continue from the earliest time that the requesting shard accepts,
 //! which is later than any timestamp it has stored.
@@ -30,8 +35,17 @@ use crate::{grpc_status, hybrid_clock::HybridClock};
 
 pub(crate) const TABLE: &str = "CREATE TABLE sequencer (id INTEGER PRIMARY KEY CHECK (id = 1), epoch INTEGER NOT NULL, mark INTEGER NOT NULL)";
 
-/// The number of spare sequence ids reserved each time the durable high-water mark is raised.
-pub const MARK_STEP: u64 = 1 << 20;
+/// The number of spare sequence ids reserved each time the durable high-water mark is raised. A restart
+/// skips them, so this is small enough for the clock to catch up within 64 ms.
+pub const MARK_STEP: u64 = 1 << 16;
+
+/// The rate at which the clock advances the lowest new id. Ids stay behind the clock unless a deployment uses
+/// more than this on average, which is about a million per second.
+const IDS_PER_MS: u64 = 1 << 10;
+
+/// The highest id that the clock can skip to, which it reaches in the year 2109. A later time is ignored, so
+/// that one wrong reading cannot use up the remaining ids.
+const CLOCK_ID_MAX: u64 = 1 << 52;
 
 /// The highest sequence id: the largest integer that the SQL interface represents exactly (API-286).
 pub const SEQUENCE_ID_MAX: u64 = INTEGER_MAX as u64;
@@ -86,13 +100,19 @@ pub(crate) struct SequenceIdAllocator {
 
 impl SequenceIdAllocator {
     /// Opens the allocator and increments its epoch (restart counter). New ids start above any that may have
-    /// been allocated before the restart.
-    pub(crate) fn open(sql: &impl Sql, shard_count: u32) -> Result<Self, SqlError> {
+    /// been allocated before the restart, even if the storage has since been rolled back.
+    pub(crate) fn open(sql: &impl Sql, shard_count: u32, now_ns: u64) -> Result<Self, SqlError> {
+        Self::open_above(sql, shard_count, clock_id(now_ns))
+    }
+
+    /// Opens the allocator so that new ids start above both `floor` and the stored high-water mark.
+    fn open_above(sql: &impl Sql, shard_count: u32, floor: u64) -> Result<Self, SqlError> {
         let rows = sql.query("SELECT epoch, mark FROM sequencer", &[])?;
         let (epoch, mark) = match rows.first() {
             None => (0, 0),
             Some(row) => (row.unsigned(0)?, row.unsigned(1)?),
         };
+        let mark = mark.max(floor);
         let mut allocator = Self {
             epoch: epoch + 1,
             next: mark + 1,
@@ -287,28 +307,22 @@ impl SequenceIdAllocator {
     }
 }
 
-/// An upper bound on the average number of sequence ids that a deployment uses per millisecond. Multiplied by
-/// the current time, it bounds the ids used by a deployment whose storage was lost. The product stays below
-/// [`SEQUENCE_ID_MAX`] until the year 2248.
-const IDS_PER_MS: u64 = 1 << 10;
+/// Returns an upper bound on the ids that were allocated before `now_ns`, or 0 if that time is implausible.
+fn clock_id(now_ns: u64) -> u64 {
+    let id = now_ns / 1_000_000 * IDS_PER_MS;
+    if id <= CLOCK_ID_MAX { id } else { 0 }
+}
 
-/// Returns the stored high-water mark, or 0 if no id was allocated.
+/// Returns the stored high-water mark, or 0 if the allocator has never been opened.
 pub(crate) fn load_high_water_mark(sql: &impl Sql) -> Result<u64, SqlError> {
     let rows = sql.query("SELECT mark FROM sequencer", &[])?;
     rows.first().map_or(Ok(0), |row| row.unsigned(0))
 }
 
-/// Raises the high-water mark of a restored database above every id that may have been used before the
-/// restore, so that a client's old cursor cannot skip new envelopes.
-pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64, now_ms: u64) -> Result<(), SqlError> {
-    raise_high_water_mark(sql, mark_before_restore.max(now_ms * IDS_PER_MS))
-}
-
 /// Raises the stored high-water mark to at least `mark`, so that the next allocator to open continues above
 /// it.
 pub(crate) fn raise_high_water_mark(sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
-    let mark = mark.max(load_high_water_mark(sql)?);
-    SequenceIdAllocator::open(sql, 0)?.persist_high_water_mark(sql, mark)
+    SequenceIdAllocator::open_above(sql, 0, mark).map(drop)
 }
 
 #[cfg(test)]

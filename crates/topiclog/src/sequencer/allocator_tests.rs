@@ -9,8 +9,25 @@ fn database() -> Database {
     database
 }
 
+/// Opens an allocator with its clock at the Unix epoch, so that ids start at 1.
 fn open(database: &Database) -> SequenceIdAllocator {
-    SequenceIdAllocator::open(database, 2).expect("opens")
+    SequenceIdAllocator::open(database, 2, 0).expect("opens")
+}
+
+/// A time in 2027, in milliseconds since the Unix epoch.
+const NOW_MS: u64 = 1_800_000_000_000;
+
+/// Opens an allocator at `now_ms`, allocates `count` ids, and returns the first.
+fn restart_and_allocate(database: &Database, now_ms: u64, count: u32) -> u64 {
+    let mut allocator = SequenceIdAllocator::open(database, 2, now_ms * 1_000_000).expect("opens");
+    let epoch = allocator.epoch();
+    allocate_first_id(&mut allocator, database, report(0, 1, 1, epoch), count)
+}
+
+fn copy_of(original: &Database) -> Database {
+    let copy = database();
+    raise_high_water_mark(&copy, load_high_water_mark(original).expect("read")).expect("written");
+    copy
 }
 
 fn report(shard: u32, incarnation: u64, call: u64, epoch: u64) -> ShardReport {
@@ -58,7 +75,7 @@ fn report_both_shards(allocator: &mut SequenceIdAllocator) {
 
 // API-286, API-287
 #[test]
-fn sequence_ids_start_at_one_and_are_consecutive() {
+fn sequence_ids_are_positive_and_consecutive() {
     let database = database();
     let mut allocator = open(&database);
     assert_eq!(
@@ -87,6 +104,62 @@ fn a_restarted_allocator_increments_its_epoch_and_never_reuses_ids() {
     assert!(allocate_first_id(&mut allocator, &database, report(0, 1, 2, 1), 1) > before + 4);
 }
 
+// API-287, API-289
+#[test]
+fn ids_continue_above_the_lost_ones_after_the_storage_is_rolled_back_or_emptied() {
+    let live = database();
+    restart_and_allocate(&live, NOW_MS, 1);
+    let older = copy_of(&live);
+    // A million ids in one second is just below the rate of the clock.
+    let last_lost = restart_and_allocate(&live, NOW_MS + 1_000, 1_000_000) + 999_999;
+    assert!(restart_and_allocate(&older, NOW_MS + 2_000, 1) > last_lost);
+    assert!(restart_and_allocate(&database(), NOW_MS + 2_000, 1) > last_lost);
+}
+
+// API-287, API-289
+#[test]
+fn ten_restarts_a_second_do_not_put_the_ids_ahead_of_the_clock() {
+    let live = database();
+    let ids = (0..10).map(|restart| restart_and_allocate(&live, NOW_MS + 100 * restart, 1));
+    let last_lost = ids.max().expect("ids");
+    assert!(restart_and_allocate(&database(), NOW_MS + 1_000, 1) > last_lost);
+}
+
+// API-287, API-289
+#[test]
+fn ids_that_are_ahead_of_the_clock_continue_above_the_stored_mark() {
+    let database = database();
+    let last =
+        restart_and_allocate(&database, NOW_MS, ALLOCATION_COUNT_MAX) + u64::from(ALLOCATION_COUNT_MAX);
+    let after_burst = restart_and_allocate(&database, NOW_MS + 1, 1);
+    assert!(after_burst >= last);
+    assert!(restart_and_allocate(&database, NOW_MS - 3_600_000, 1) > after_burst);
+}
+
+// API-291
+#[test]
+fn a_boundary_taken_from_the_clock_survives_a_restart_with_an_earlier_clock() {
+    let database = database();
+    let boundary_at = |now_ms: u64| {
+        let mut allocator = SequenceIdAllocator::open(&database, 2, now_ms * 1_000_000).expect("opens");
+        report_both_shards(&mut allocator);
+        allocator.closed_allocation_boundary()
+    };
+    assert_eq!(boundary_at(NOW_MS), Some(NOW_MS * IDS_PER_MS));
+    assert_eq!(boundary_at(NOW_MS - 1_000), Some(NOW_MS * IDS_PER_MS));
+}
+
+// API-286
+#[test]
+fn a_clock_that_is_centuries_ahead_uses_up_no_ids() {
+    let database = database();
+    let before = restart_and_allocate(&database, NOW_MS, 1);
+    assert_eq!(
+        restart_and_allocate(&database, 5 * NOW_MS, 1),
+        before + MARK_STEP + 1
+    );
+}
+
 #[test]
 fn allocation_writes_to_storage_only_when_raising_the_high_water_mark() {
     let database = database();
@@ -96,7 +169,7 @@ fn allocation_writes_to_storage_only_when_raising_the_high_water_mark() {
     let raised = database.rows_written();
     assert!(raised > before);
     for call in 2..100 {
-        allocate_first_id(&mut allocator, &database, report(0, 1, call, 1), 1000);
+        allocate_first_id(&mut allocator, &database, report(0, 1, call, 1), 500);
     }
     assert_eq!(database.rows_written(), raised);
     allocate_first_id(&mut allocator, &database, report(0, 1, 100, 1), 1 << 20);

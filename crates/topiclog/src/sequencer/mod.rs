@@ -145,7 +145,7 @@ impl<P: ObjectPlatform> Sequencer<P> {
         let mut slot = self.allocator.borrow_mut();
         if slot.is_none() {
             let shard_count = self.deployment_record.routing()?.shard_count();
-            let opened = SequenceIdAllocator::open(self.platform.sql(), shard_count)
+            let opened = SequenceIdAllocator::open(self.platform.sql(), shard_count, self.platform.now_ns())
                 .map_err(grpc_status::from_sql_error)?;
             *slot = Some(opened);
         }

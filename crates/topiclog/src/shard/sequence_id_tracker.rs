@@ -302,8 +302,8 @@ impl<P: ObjectPlatform> IdTracker<P> {
     fn open_local_allocator(&self) -> Result<(), Status> {
         let mut state = self.state.borrow_mut();
         if state.local.is_none() {
-            let opened =
-                SequenceIdAllocator::open(self.platform.sql(), 1).map_err(grpc_status::from_sql_error)?;
+            let opened = SequenceIdAllocator::open(self.platform.sql(), 1, self.platform.now_ns())
+                .map_err(grpc_status::from_sql_error)?;
             state.epoch = opened.epoch();
             state.local = Some(opened);
         }

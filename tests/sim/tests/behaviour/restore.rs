@@ -44,6 +44,8 @@ fn restore_recovers_envelopes_changes_the_router_instance_and_does_not_reuse_ids
         let lost = last.clone();
         let mut instances = vec![world.status().router_instance_id];
         let empty = World::new(shards);
+        // Only the clock tells an empty deployment which ids were lost.
+        empty.set_clock_ns(world.now_ns() + 1_000_000_000);
         for (target, is_same) in [(&world, true), (&world, true), (&empty, false)] {
             target.restore(&backup).expect("restored");
             assert_eq!(target.read_all(&topic), kept);
