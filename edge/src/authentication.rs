@@ -22,6 +22,7 @@ use worker::{console_error, console_warn};
 use crate::{
     bindings,
     call_metadata::{CallMetadata, SUBPROTOCOL_HEADER},
+    environment::VERSIONS_MAX,
     outbound_http, request_recorder,
     time::{self, now_ms},
 };
@@ -114,8 +115,9 @@ pub(crate) async fn published_keys(
     platform: &impl Platform,
 ) -> Option<Vec<SigningKey>> {
     match &credentials.signing_keys {
-        SigningKeys::Fetched { timing, .. } => {
-            let first = || with_key_set_cache(*timing, |source| source.first_fetched_keys().cloned());
+        SigningKeys::Fetched { url, timing } => {
+            let source = KeySource::get(url, *timing);
+            let first = || source.cache.borrow().first_fetched_keys().cloned();
             // The published keys never change (CONF-012), so once they are known, do not wait for the issuer.
             if first().is_none() {
                 wait_for_keys(credentials, None, platform, WAIT_FOR_KEYS_MS).await;
@@ -132,7 +134,7 @@ pub(crate) fn key_count(credentials: &Credentials) -> usize {
     match &credentials.signing_keys {
         SigningKeys::None => 0,
         SigningKeys::Inline(keys) => keys.keys().len(),
-        SigningKeys::Fetched { timing, .. } => with_key_set_cache(*timing, |source| source.key_count()),
+        SigningKeys::Fetched { url, timing } => KeySource::get(url, *timing).cache.borrow().key_count(),
     }
 }
 
@@ -149,12 +151,37 @@ async fn has_valid_signature(check: SignatureCheck<'_>) -> bool {
 }
 
 thread_local! {
-    /// This process's cache of signing keys, if they are fetched from a URL.
-    static SOURCE: RefCell<Option<KeySetCache>> = const { RefCell::new(None) };
+    /// The key sets that this process has fetched, most recently used first.
+    static SOURCES: RefCell<Vec<Rc<KeySource>>> = const { RefCell::new(Vec::new()) };
 }
 
-fn with_key_set_cache<T>(timing: RefreshTiming, ask: impl FnOnce(&mut KeySetCache) -> T) -> T {
-    SOURCE.with_borrow_mut(|source| ask(source.get_or_insert_with(|| KeySetCache::new(timing))))
+/// The signing keys from one URL. They survive a change to unrelated variables, so that such a change does
+/// not depend on the issuer being reachable.
+struct KeySource {
+    url: JwksUrl,
+    timing: RefreshTiming,
+    cache: RefCell<KeySetCache>,
+}
+
+impl KeySource {
+    fn get(url: &JwksUrl, timing: RefreshTiming) -> Rc<Self> {
+        SOURCES.with_borrow_mut(|sources| {
+            let cached = sources
+                .iter()
+                .position(|source| source.url == *url && source.timing == timing);
+            let source = match cached {
+                Some(index) => sources.remove(index),
+                None => Rc::new(Self {
+                    url: url.clone(),
+                    timing,
+                    cache: RefCell::new(KeySetCache::new(timing)),
+                }),
+            };
+            sources.insert(0, Rc::clone(&source));
+            sources.truncate(VERSIONS_MAX);
+            source
+        })
+    }
 }
 
 /// Returns the signing keys, waiting for a new set if the cached set does not contain `kid`. Returns `None`
@@ -165,26 +192,26 @@ async fn wait_for_keys(
     platform: &impl Platform,
     wait_ms: u32,
 ) -> Option<Rc<KeySet>> {
-    let (url, timing) = match &credentials.signing_keys {
+    let source = match &credentials.signing_keys {
         SigningKeys::None => return None,
         SigningKeys::Inline(keys) => return Some(Rc::clone(keys)),
-        SigningKeys::Fetched { url, timing } => (url, *timing),
+        SigningKeys::Fetched { url, timing } => KeySource::get(url, *timing),
     };
     let give_up_ms = now_ms() + u64::from(wait_ms);
-    let arrival = with_key_set_cache(timing, |source| source.request_arrival_marker());
+    let arrival = source.cache.borrow().request_arrival_marker();
     loop {
         let now = now_ms();
-        let step = with_key_set_cache(timing, |source| match kid {
-            Some(kid) => source.next_step_for_key(kid, arrival, now),
-            None => source.next_step(now),
-        });
+        let step = match kid {
+            Some(kid) => source.cache.borrow_mut().next_step_for_key(kid, arrival, now),
+            None => source.cache.borrow_mut().next_step(now),
+        };
         match step {
             FetchStep::Use(keys) => return Some(keys),
             FetchStep::UseAndFetch(keys, lease) => {
-                spawn_key_fetch(url.clone(), timing, lease, platform);
+                spawn_key_fetch(Rc::clone(&source), lease, platform);
                 return Some(keys);
             }
-            FetchStep::Fetch(lease) => spawn_key_fetch(url.clone(), timing, lease, platform),
+            FetchStep::Fetch(lease) => spawn_key_fetch(Rc::clone(&source), lease, platform),
             FetchStep::Wait if now < give_up_ms => time::delay(KEYS_POLL_MS).await,
             FetchStep::Wait | FetchStep::Unavailable => return None,
         }
@@ -192,19 +219,18 @@ async fn wait_for_keys(
 }
 
 /// Fetches the key set in the background, even if this request's client disconnects.
-fn spawn_key_fetch(url: JwksUrl, timing: RefreshTiming, lease: FetchLease, platform: &impl Platform) {
+fn spawn_key_fetch(source: Rc<KeySource>, lease: FetchLease, platform: &impl Platform) {
     platform.spawn(async move {
-        let fetched = fetch_key_set(&url).await;
+        let fetched = fetch_key_set(&source.url).await;
         if let Err(reason) = &fetched {
-            console_error!("cannot load the key set at {}: {reason}", url.host());
+            console_error!("cannot load the key set at {}: {reason}", source.url.host());
         }
         request_recorder::count_key_set_fetch(fetched.is_ok());
         let mut random = [0; 4];
         bindings::fill_random(&mut random);
         let random = u32::from_le_bytes(random);
-        with_key_set_cache(timing, |source| {
-            source.finish_fetch(lease, fetched.ok(), now_ms(), random)
-        });
+        let mut cache = source.cache.borrow_mut();
+        cache.finish_fetch(lease, fetched.ok(), now_ms(), random);
     });
 }
 

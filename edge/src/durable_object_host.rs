@@ -22,7 +22,8 @@ use worker::{Env, console_error, worker_sys::DurableObjectState};
 use crate::{
     bindings,
     durable_object_platform::{DurableObject, DurableObjectScope},
-    environment, time,
+    environment::{self, Environment},
+    time,
 };
 
 struct RuntimeRandomness;
@@ -50,7 +51,10 @@ impl ObjectHost {
         let scope = Rc::new(DurableObjectScope::new(state.into()));
         Self {
             name,
-            platform: DurableObject { env, scope },
+            platform: DurableObject {
+                env: Environment::for_object(env),
+                scope,
+            },
             host: OnceCell::new(),
             last_logged_failure: RefCell::default(),
         }

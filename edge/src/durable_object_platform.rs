@@ -1,13 +1,15 @@
 //! The parts of the platform that only a Durable Object has: storage, the alarm, and accepted WebSockets.
 
 use std::{
-    cell::{Cell, OnceCell, RefCell},
+    cell::{Cell, RefCell},
     collections::{HashMap, hash_map::Entry},
     rc::Rc,
 };
 
 use conclave_limits::LeasePool;
-use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, PushRequest, SocketId};
+use conclave_topiclog::platform::{
+    CallError, ObjectName, ObjectPlatform, PushRequest, PushResponse, SocketId,
+};
 use js_sys::{Date, Uint8Array};
 use wasm_bindgen::JsCast as _;
 use wasm_bindgen_futures::spawn_local;
@@ -25,7 +27,7 @@ const NORMAL_CLOSE_CODE: u16 = 1000;
 
 thread_local! {
     /// The memory pool shared by all objects in this isolate. Cloudflare may run many shards in one isolate.
-    static MEMORY: OnceCell<LeasePool> = const { OnceCell::new() };
+    static MEMORY: RefCell<Option<LeasePool>> = const { RefCell::new(None) };
 }
 
 /// The platform of one Durable Object.
@@ -116,7 +118,11 @@ impl ObjectPlatform for DurableObject {
     }
 
     fn shared_memory_pool(&self, own: LeasePool) -> LeasePool {
-        MEMORY.with(|memory| memory.get_or_init(|| own).clone())
+        MEMORY.with_borrow_mut(|memory| {
+            // The size of the pool depends on the variables, which can change while the isolate lives.
+            memory.take_if(|pool| pool.capacity() != own.capacity());
+            memory.get_or_insert(own).clone()
+        })
     }
 
     async fn sync(&self) -> Result<(), CallError> {
@@ -144,7 +150,7 @@ impl ObjectPlatform for DurableObject {
         }
     }
 
-    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
+    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<PushResponse> {
         outbound_http::send_push(&self.env, post, deadline_ms).await
     }
 

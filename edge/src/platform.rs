@@ -1,35 +1,31 @@
 //! `topiclog`'s [`Platform`] on Cloudflare's runtime. The Worker and the Durable Objects share this
 //! implementation.
 
-use std::{cell::OnceCell, rc::Rc};
+use std::rc::Rc;
 
 use bytes::Bytes;
 use conclave_topiclog::{
-    Backend, Configuration, IsolateState,
+    Backend, Configuration,
     call_result::{self, CallResult},
     platform::{CallError, EncodedBody, ObjectName, Platform},
 };
 use js_sys::Uint8Array;
 use wasm_bindgen::JsCast as _;
 use wasm_bindgen_futures::JsFuture;
-use worker::{Context, Env};
+use worker::{Context, Env, worker_sys};
 
 use crate::{
     authentication,
     bindings::{self, ObjectStub, error_message},
-    environment, outbound_http, time,
+    environment::{self, Environment},
+    time,
     upstream::UpstreamSocket,
 };
-
-thread_local! {
-    /// The caches that all requests of this isolate share.
-    static ISOLATE: OnceCell<Rc<IsolateState>> = const { OnceCell::new() };
-}
 
 /// A handle to Cloudflare's runtime for code running in the scope `S`: a Worker request or a Durable Object.
 #[derive(Clone, Debug)]
 pub(crate) struct CloudflareRuntime<S> {
-    pub(crate) env: Env,
+    pub(crate) env: Environment,
     pub(crate) scope: S,
 }
 
@@ -49,10 +45,17 @@ impl ExecutionScope for Rc<Context> {
 pub(crate) type WorkerPlatform = CloudflareRuntime<Rc<Context>>;
 
 impl WorkerPlatform {
+    /// Creates the platform for a request that has just arrived with `env`.
+    pub(crate) fn new(env: Env, context: worker_sys::Context) -> Self {
+        Self {
+            env: Environment::for_request(env),
+            scope: Rc::new(Context::new(context)),
+        }
+    }
+
     /// Returns the backend that serves this request.
     pub(crate) fn backend(&self, configuration: &Rc<Configuration>) -> Backend<Self> {
-        let new_isolate = || Rc::new(IsolateState::new(outbound_http::evm_chain_client(configuration)));
-        let isolate = ISOLATE.with(|isolate| Rc::clone(isolate.get_or_init(new_isolate)));
+        let isolate = self.env.isolate_state(configuration);
         Backend::with_isolate_state(self.clone(), Rc::clone(configuration), isolate)
     }
 }
@@ -116,7 +119,7 @@ impl<S: ExecutionScope> Platform for CloudflareRuntime<S> {
 
 /// Calls an object by RPC, which costs about a sixth less than an HTTP request.
 async fn call_object(
-    env: &Env,
+    env: &Environment,
     to: ObjectName,
     method: &str,
     request: Vec<u8>,
@@ -135,7 +138,7 @@ async fn call_object(
 
 /// Creates a new stub for the object `name`. Every call uses a fresh stub, because a stub stays broken after
 /// its object is reset.
-pub(crate) fn stub(env: &Env, name: ObjectName) -> Result<ObjectStub, CallError> {
+pub(crate) fn stub(env: &Environment, name: ObjectName) -> Result<ObjectStub, CallError> {
     let stub = environment::namespace(env, name)?.get_by_name(&name.to_string());
     Ok(stub.map_err(outcome_unknown_error)?.into_rpc())
 }

@@ -64,6 +64,11 @@ pub(crate) struct RequestRecorder {
 }
 
 impl RequestRecorder {
+    /// Returns the settings under which the request is served, or `None` if the configuration is invalid.
+    pub(crate) fn settings(&self) -> Option<&Rc<Settings>> {
+        self.settings.as_ref()
+    }
+
     /// Starts recording a request.
     pub(crate) fn start(route: Route, head: &CallMetadata, settings: Option<Rc<Settings>>) -> Self {
         let started_ms = now_ms();

@@ -1,12 +1,16 @@
 //! Produces the chunks of a streaming response, which `edge/js/http.js` sends in a body or on a WebSocket.
 
-use std::cell::{Cell, RefCell};
+use std::{
+    cell::{Cell, RefCell},
+    rc::Rc,
+};
 
 use bytes::Bytes;
 use conclave_grpc_web::{
     Code, Encoding, Status,
     server::{FrameJoiner, MessageTooLong},
 };
+use conclave_operations::configuration::Settings;
 use conclave_topiclog::StreamSession;
 use futures_util::{
     FutureExt as _,
@@ -15,7 +19,7 @@ use futures_util::{
 use js_sys::{Function, Uint8Array};
 use wasm_bindgen::{JsValue, prelude::wasm_bindgen};
 
-use crate::{platform::WorkerPlatform, request_recorder::RequestRecorder};
+use crate::{environment, platform::WorkerPlatform, request_recorder::RequestRecorder};
 
 /// The source of a streaming response's chunks.
 #[wasm_bindgen]
@@ -75,7 +79,8 @@ impl BodySource {
             }
         }
         let frames = FrameJoiner::new(self.encoding, self.max_response_bytes);
-        let (chunk, handle) = abortable(next_chunk(&mut session, frames, self.joins_frames));
+        let chunk = next_chunk(&mut session, frames, self.joins_frames, recorder.settings());
+        let (chunk, handle) = abortable(chunk);
         self.waiting.set(Some(handle));
         let (mut chunk, ended) = chunk.await.ok()?;
         recorder.record_sent(chunk.len());
@@ -142,14 +147,19 @@ impl BodySource {
 }
 
 /// Waits for a frame, and appends other ready frames if `joins_frames`. Also returns the status if the stream
-/// ended.
+/// ended. Ends the stream instead of sending the frame if the `settings` that admitted it are out of date.
 async fn next_chunk(
     session: &mut StreamSession<WorkerPlatform>,
     mut frames: FrameJoiner,
     joins_frames: bool,
+    settings: Option<&Rc<Settings>>,
 ) -> (Bytes, Option<Code>) {
     let end = |frames: FrameJoiner, status: &Status| (frames.finish(status), Some(status.code));
     let mut next = session.next().await;
+    if settings.is_some_and(environment::are_superseded) {
+        let status = Status::unavailable("the deployment's access settings have changed: reconnect");
+        return end(frames, &status);
+    }
     loop {
         let message = match next {
             Some(Ok(message)) => message,

@@ -1,14 +1,12 @@
 //! The entry point of the Worker. Routes each HTTP request as a CORS preflight, a metrics request, an
 //! operator command, a file upload or download, a static file or an RPC.
 
-use std::rc::Rc;
-
 use conclave_grpc_web::cors;
 use conclave_topiclog::files::Digest;
 use js_sys::Function;
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
-    Context, Env, Fetcher, Request, console_error,
+    Env, Fetcher, Request, console_error,
     web_sys::{self, Response},
     worker_sys,
 };
@@ -41,8 +39,7 @@ pub async fn handle_fetch(
     let request = Request::from(request);
     let path = request.path();
     let login = login.map(AppLogin::new);
-    let scope = Rc::new(Context::new(context));
-    let platform = WorkerPlatform { env, scope };
+    let platform = WorkerPlatform::new(env, context);
     #[cfg(feature = "test-panics")]
     if let Some(response) = crate::fault_injection::inject_in_worker(&platform, &path).await {
         return response;

@@ -9,11 +9,10 @@ use conclave_topiclog::platform::{self, CallError, ObjectName};
 use futures_util::task::AtomicWaker;
 use wasm_bindgen::{JsCast as _, prelude::Closure};
 use wasm_bindgen_futures::JsFuture;
-use worker::Env;
 
 use crate::{
     bindings::{self, PendingConnection},
-    environment::namespace,
+    environment::{Environment, namespace},
     platform::outcome_unknown_error,
 };
 
@@ -38,7 +37,7 @@ pub(crate) struct UpstreamSocket {
 }
 
 impl UpstreamSocket {
-    pub(crate) async fn connect(env: &Env, shard: u32) -> Result<Self, CallError> {
+    pub(crate) async fn connect(env: &Environment, shard: u32) -> Result<Self, CallError> {
         let to = ObjectName::Shard(shard);
         let deadline_ms = CONNECT_DEADLINE_MS;
         let namespace = namespace(env, to)?;

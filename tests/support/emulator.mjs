@@ -15,12 +15,13 @@ export const SCRIPT = "conclave";
 
 /**
  * Starts an emulator. `variables` may be strings or other JSON values. If `state` is given, storage is persisted in
- * that folder.
- * @param {{ variables: object, state?: string, bindings?: object, testBuild?: boolean, inspectorPort?: number }}
- *   options
+ * that folder. `main` is a module to run instead of the Worker, which it can import as `./entry.js`.
+ * @param {{
+ *   variables: object, state?: string, bindings?: object, testBuild?: boolean, inspectorPort?: number, main?: URL
+ * }} options
  * @returns {Emulator}
  */
-export function startEmulator({ variables, state, bindings, testBuild = false, inspectorPort }) {
+export function startEmulator({ variables, state, bindings, testBuild = false, inspectorPort, main }) {
   /** @param {string} name */
   const built = (name) =>
     fs.readFileSync(new URL(`../../target/worker${testBuild ? "-test" : ""}/${name}`, import.meta.url));
@@ -32,8 +33,9 @@ export function startEmulator({ variables, state, bindings, testBuild = false, i
     compatibilityDate: "2026-11-17",
     compatibilityFlags: ["no_web_socket_compression"],
     manifest: {
-      mainModule: "entry.js",
+      mainModule: main ? "main.js" : "entry.js",
       modules: {
+        ...(main && { "main.js": { type: "esm", contents: fs.readFileSync(main, "utf8") } }),
         "entry.js": { type: "esm", contents: built("entry.js").toString() },
         "index_bg.wasm": { type: "wasm", contents: new Uint8Array(built("index_bg.wasm")) },
       },

@@ -16,15 +16,13 @@ const HOST = "conclave.invalid";
 /** The HTTP status that makes the backend delete a webhook. */
 const GONE = 410;
 
-/** @type {WeakMap<object, object>} */
-const extended = new WeakMap();
-
 /**
- * Returns the Worker's bindings, extended to allow webhooks to its own agents and deliver them directly.
+ * Returns the Worker's bindings, extended to allow webhooks to its own agents and deliver them directly. The
+ * result is not cached, because it would keep the values that `env` had at the time.
  * @param {{ CONCLAVE_PUSH_WEBHOOK_DOMAINS?: unknown }} env
  */
 export function withLocalAgentWebhooks(env) {
-  const found = extended.get(env) ?? {
+  return {
     ...env,
     CONCLAVE_PUSH_WEBHOOK_DOMAINS: appendLocalAgentHost(env.CONCLAVE_PUSH_WEBHOOK_DOMAINS ?? ""),
     // `postPush` in edge/js/outgoing_connections.js sends through this binding.
@@ -33,8 +31,6 @@ export function withLocalAgentWebhooks(env) {
         new URL(url).hostname === HOST ? deliverWebhook(env, url, init) : fetch(url, init),
     },
   };
-  extended.set(env, found);
-  return found;
 }
 
 /**

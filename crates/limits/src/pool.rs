@@ -103,6 +103,12 @@ impl LeasePool {
         }
     }
 
+    /// Returns the number of units that the pool was created with.
+    #[must_use]
+    pub fn capacity(&self) -> u64 {
+        self.0.borrow().capacity
+    }
+
     /// Returns the number of units currently leased.
     #[must_use]
     pub fn used_units(&self) -> u64 {

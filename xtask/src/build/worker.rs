@@ -11,7 +11,7 @@ use super::{
 use crate::{children, folders::create_empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The hand-written scripts in `edge/js`. The first is the entry point.
-const SCRIPTS: [&str; 10] = [
+const SCRIPTS: [&str; 11] = [
     "entry.js",
     "wasm_instance.js",
     "durable_object.js",
@@ -22,6 +22,7 @@ const SCRIPTS: [&str; 10] = [
     "object_placement.js",
     "signatures.js",
     "body_transfer.js",
+    "variables.js",
 ];
 
 /// The built ES module. It exports the fetch handler and the object classes.

@@ -145,6 +145,15 @@ impl Settings {
         Ok(settings)
     }
 
+    /// Returns whether `other` has the same credentials and the same rules about who may call.
+    #[must_use]
+    pub fn admits_same_callers(&self, other: &Self) -> bool {
+        self.credentials == other.credentials
+            && self.access_policy == other.access_policy
+            && self.operations.tokens == other.operations.tokens
+            && self.registry.policy == other.registry.policy
+    }
+
     /// Returns the largest GetConfiguration response that these settings can produce. If the token signing
     /// keys are fetched from a URL, the largest possible key set is assumed.
     fn largest_published_response(&self) -> GetConfigurationResponse {

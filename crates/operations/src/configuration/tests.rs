@@ -36,6 +36,25 @@ fn settings_use_the_defaults_when_only_the_identifier_is_set() {
 }
 
 #[test]
+fn only_a_change_to_credentials_or_access_rules_admits_other_callers() {
+    let defaults = read(&[]).expect("usable");
+    let admits_same_callers =
+        |variables: &[(&str, &str)]| read(variables).expect("usable").admits_same_callers(&defaults);
+    let secret = "a-secret-of-32-bytes-and-some-more";
+    assert!(admits_same_callers(&[("CONCLAVE_LIMITS_FACTOR", "2")]));
+    assert!(!admits_same_callers(&[
+        ("CONCLAVE_AUTH_ENABLED", "true"),
+        ("CONCLAVE_AUTH_API_KEY_app", secret)
+    ]));
+    assert!(!admits_same_callers(&[(
+        "CONCLAVE_ALLOWED_ORIGINS",
+        "https://app.example"
+    )]));
+    assert!(!admits_same_callers(&[("CONCLAVE_OPERATOR_TOKEN", secret)]));
+    assert!(!admits_same_callers(&[("CONCLAVE_REGISTRY_POLICY", "token")]));
+}
+
+#[test]
 fn a_missing_identifier_is_rejected() {
     let none: [(&str, VariableValue); 0] = [];
     let error = Settings::from_variables(none, NOW_NS).expect_err("no name");
