@@ -169,8 +169,8 @@ export async function fetchJson(url, body, maxBytes, deadlineMs) {
 }
 
 /**
- * Posts a push notification to a caller-supplied URL, without following redirects. Resolves with the HTTP status of the
- * response, or with `undefined` on timeout.
+ * Posts a push notification to a caller-supplied URL, without following redirects. Resolves with the response's status
+ * and `Retry-After` header, or with `undefined` on timeout.
  *
  * Under our workerd configuration, `fetch` can reach private addresses and `ConclavePublicNetwork` cannot. Cloudflare
  * has no such binding, and its `fetch` reaches only public addresses.
@@ -180,6 +180,7 @@ export async function fetchJson(url, body, maxBytes, deadlineMs) {
  * @param {Uint8Array} body
  * @param {boolean} isLocal Whether the operator has listed the URL's origin as local.
  * @param {number} deadlineMs
+ * @returns {Promise<[number, string | null] | undefined>}
  */
 export async function postPush(env, url, headers, body, isLocal, deadlineMs) {
   const controller = new AbortController();
@@ -188,7 +189,8 @@ export async function postPush(env, url, headers, body, isLocal, deadlineMs) {
   try {
     const network = isLocal ? undefined : env.ConclavePublicNetwork;
     const pendingResponse = network ? network.fetch(url, request) : fetch(url, request);
-    return (await withTimeout(deadlineMs, pendingResponse))?.status;
+    const response = await withTimeout(deadlineMs, pendingResponse);
+    return response && [response.status, response.headers.get("retry-after")];
   } finally {
     // Abort the request, because the response body is never read.
     controller.abort();

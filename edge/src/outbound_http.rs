@@ -6,7 +6,7 @@ use conclave_topiclog::evm::{EvmChainVerifier, Transport, TransportError};
 use conclave_topiclog::{
     Configuration,
     blockchain_verifier::{ChainVerifier, NoChainVerifier},
-    platform::PushRequest,
+    platform::{PushRequest, PushResponse},
 };
 use conclave_url::HttpUrl;
 use js_sys::{Array, Uint8Array};
@@ -35,8 +35,8 @@ pub(crate) async fn fetch_json(
     })
 }
 
-/// Sends a push notification. Returns the HTTP status of the response, or `None` on failure or timeout.
-pub(crate) async fn send_push(env: &Env, post: PushRequest, deadline_ms: u32) -> Option<u16> {
+/// Sends a push notification. Returns the response, or `None` on failure or timeout.
+pub(crate) async fn send_push(env: &Env, post: PushRequest, deadline_ms: u32) -> Option<PushResponse> {
     let pairs = post
         .headers
         .into_iter()
@@ -44,8 +44,12 @@ pub(crate) async fn send_push(env: &Env, post: PushRequest, deadline_ms: u32) ->
     let headers = Array::from_iter(pairs);
     let body = Uint8Array::from(&post.body[..]);
     // An error is dropped, because its message may contain the URL (PUSH-254).
-    let status = bindings::post_push(env, &post.url, &headers, &body, post.is_local, deadline_ms).await;
-    Some(status.ok()?.as_f64()? as u16)
+    let response = bindings::post_push(env, &post.url, &headers, &body, post.is_local, deadline_ms).await;
+    let response: Array = response.ok()?.dyn_into().ok()?;
+    Some(PushResponse {
+        status: response.get(0).as_f64()? as u16,
+        retry_after: response.get(1).as_string(),
+    })
 }
 
 /// Returns the client for the deployment's configured EVM chains.

@@ -6,12 +6,13 @@ import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { addressWith } from "../../target/client-package/dist/app.js";
+import { addressWith, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { handlePush } from "../../target/client-package/dist/service_worker.js";
 import { Deployment } from "../support/deployment.mjs";
+import { OPERATOR, postCommand } from "../support/operator.mjs";
 import { PushReceiver } from "../support/push.mjs";
-import { until } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 let receiver, deployment, friend, witness, witnessHook;
@@ -22,7 +23,7 @@ const settled = (endpoint) => endpoint.settled({ quietMs: 0 });
 
 before(async () => {
   receiver = await PushReceiver.start();
-  deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, ...receiver.variables } });
+  deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, ...OPERATOR, ...receiver.variables } });
   [friend, witness, witnessHook] = [await open("friend"), await open("witness"), receiver.webhook()];
   await witness.accept(friend.address);
   await witness.enablePush({ url: witnessHook.url });
@@ -130,6 +131,31 @@ test("an offline user gets a push for a post from a known user's new device, but
     "bob: direct",
     "bob: group",
   ]);
+});
+
+test("a phone that is retired from another device gets no push, and its subscription is deleted", async () => {
+  await using folder = await mkdtempDisposable(path.join(tmpdir(), "conclave-push-"));
+  const device = async (store) =>
+    Endpoint.open({ url: deployment.url, store: path.join(folder.path, store), credential: await loginToken("rita") });
+  const deletedCount = async () => {
+    const { objects } = await postCommand(deployment.url, "status");
+    return objects.find(({ name }) => name === "dispatcher").counts["recipients unregistered"] ?? 0;
+  };
+  const { made, target } = browser();
+  await using caller = await open("ritas-caller");
+  await using laptop = await device("laptop");
+  await using phone = await device("phone");
+  await phone.accept(caller.address);
+  await caller.send(phone.address, "before push is enabled");
+  await phone.enablePush(target);
+  await settled(phone);
+  await phone.close();
+  await retireDevice(laptop, phone.address);
+  const before = await deletedCount();
+  await caller.send(phone.address, "anyone there?", { until: "stored" });
+  const isDecided = async () => made[0].received.length > 0 || (await deletedCount()) > before;
+  await until("a push or a deletion", isDecided, DEFAULT_DEADLINE_MS, 200);
+  assert.equal(made[0].received.length, 0);
 });
 
 test("with `invitations`, an offline user gets a push for a stranger's invitation", async () => {

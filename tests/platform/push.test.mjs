@@ -74,6 +74,7 @@ describe("push notifications", () => {
 
     const { headers } = browser.received[0];
     assert.deepEqual([headers["content-encoding"], headers.ttl, headers.urgency], ["aes128gcm", "2419200", "high"]);
+    assert.equal(headers.topic, undefined);
     const [, token, key] = /^vapid t=(.+), k=(.+)$/.exec(headers.authorization);
     const point = Buffer.from((await client.webPush.getKey({})).publicKey);
     assert.equal(key, point.toString("base64url"));
@@ -83,6 +84,15 @@ describe("push notifications", () => {
       subject: "https://app.example",
       requiredClaims: ["exp"],
     });
+  });
+
+  // RFC 9110, section 10.2.3. tests/sim covers each service's statuses, and how long the retry waits.
+  test("a webhook that returns 429 with a `Retry-After` date is retried", async () => {
+    const answerHeaders = { "retry-after": new Date().toUTCString() };
+    const webhook = Object.assign(receiver.webhook(), { answer: () => 429, answerHeaders });
+    await say((await subscribe(webhook)).group);
+    await requests(webhook, 2);
+    assert.deepEqual(webhook.payloads[1], webhook.payloads[0]);
   });
 
   // PUSH-234

@@ -39,6 +39,9 @@ pub struct RecipientRegistration {
     /// The caller whose limits the request counts against.
     #[prost(message, required, tag = "4")]
     pub payer: ChargedCaller,
+    /// The id of the agent that the caller has proved to be, or empty if it sent no proof.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub agent: Bytes,
 }
 
 /// The validated additions and removals of an UpdateSubscriptions request.
@@ -62,6 +65,9 @@ pub struct SubscriptionUpdate {
     /// The caller whose limits the request counts against.
     #[prost(message, required, tag = "3")]
     pub payer: ChargedCaller,
+    /// The id of the agent that the caller has proved to be, or empty if it sent no proof.
+    #[prost(bytes = "bytes", tag = "4")]
+    pub agent: Bytes,
 }
 
 /// Topics that a shard should start or stop watching for envelopes that are eligible for a push.

@@ -8,6 +8,7 @@
 //! - [`internal_messages`]: the messages between the Worker and the Durable Objects;
 //! - [`event`]: which envelopes wake which subscribers;
 //! - [`target`]: where a recipient's pushes are sent, with `webhook` and `web_push` as the two channels;
+//! - `response`: whether and when an attempt is retried;
 //! - [`settings`], [`allowed_hosts`]: the operator's settings, and the URLs that they allow.
 
 pub mod allowed_hosts;
@@ -15,11 +16,13 @@ pub mod dispatcher;
 pub mod event;
 pub mod internal_messages;
 pub mod request;
+mod response;
 pub mod settings;
 pub mod target;
 mod web_push;
 mod webhook;
 
 pub use dispatcher::Dispatcher;
+pub use response::{PushResponse, RETRY_AFTER_MS_MAX};
 pub use settings::PushSettings;
 pub use target::PushRequest;

@@ -1,5 +1,4 @@
-//! Where a recipient's pushes are sent, the request that each attempt makes, and how the response is
-//! interpreted (PUSH-259).
+//! Where a recipient's pushes are sent, and the request that each attempt makes (PUSH-259).
 
 use prost::Message;
 
@@ -73,22 +72,6 @@ pub(crate) enum PushChannel {
     WebPush,
 }
 
-/// The outcome of a single delivery attempt, classified from its HTTP status.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum AttemptOutcome {
-    Delivered,
-    /// A temporary failure that is worth retrying.
-    Transient,
-    /// The webhook returned 404 or 410. The delivery is retried, and the recipient is deleted if every
-    /// attempt ends this way.
-    Missing,
-    Rejected,
-    /// The push service rejected our VAPID key, which is not the recipient's fault.
-    Mismatch,
-    /// The browser's subscription no longer exists, so the recipient is deleted.
-    Terminal,
-}
-
 impl PushChannel {
     pub(crate) const fn from_is_web(is_web: bool) -> Self {
         if is_web { Self::WebPush } else { Self::Webhook }
@@ -108,27 +91,6 @@ impl PushChannel {
         match self {
             Self::Webhook => 0,
             Self::WebPush => 10_000,
-        }
-    }
-
-    /// Returns the delay before retrying a delivery that failed with `status`, in milliseconds. If a push
-    /// service throttles us, the delay is one minute, as XMTP uses for FCM. `Retry-After` is ignored.
-    pub(crate) const fn retry_delay_ms(self, status: Option<u16>) -> u64 {
-        match (self, status) {
-            (Self::WebPush, Some(429)) => 60_000,
-            _ => 1_000,
-        }
-    }
-
-    /// Classifies the HTTP status of an attempt. `None` means a timeout or a failed connection.
-    pub(crate) const fn classify_status(self, status: Option<u16>) -> AttemptOutcome {
-        match (self, status) {
-            (_, Some(200..=299)) => AttemptOutcome::Delivered,
-            (_, None | Some(500..=599)) | (Self::WebPush, Some(429)) => AttemptOutcome::Transient,
-            (Self::Webhook, Some(404 | 410)) => AttemptOutcome::Missing,
-            (Self::WebPush, Some(404 | 410)) => AttemptOutcome::Terminal,
-            (Self::WebPush, Some(401 | 403)) => AttemptOutcome::Mismatch,
-            _ => AttemptOutcome::Rejected,
         }
     }
 }

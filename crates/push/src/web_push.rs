@@ -109,6 +109,9 @@ impl WebPush {
 
     /// Builds the encrypted request for one delivery attempt. Returns `None` if the browser's stored key is
     /// corrupt.
+    ///
+    /// The request must not have a `Topic` header, which makes a push collapsible: after a burst of 20, FCM
+    /// delivers only one collapsible message every three minutes (Firebase, "FCM Throttling and Quotas").
     pub(crate) fn build_request(
         &self,
         route: &PushDestination,
@@ -122,9 +125,8 @@ impl WebPush {
                 ("content-encoding", "aes128gcm".to_owned()),
                 ("content-type", "application/octet-stream".to_owned()),
                 ("ttl", TTL_SECONDS.to_string()),
+                // At any lower urgency, a service may wait in order to save the device's battery.
                 ("urgency", "high".to_owned()),
-                // With a constant topic, a new push replaces any that the service has not delivered yet.
-                ("topic", "conclave".to_owned()),
             ],
             body: self.encrypt(&new_key(randomness), random_array(randomness))?,
             is_local: route.is_local,

@@ -12,7 +12,7 @@ use std::{
 
 use bytes::Bytes;
 use conclave_limits::LeasePool;
-pub use conclave_push::PushRequest;
+pub use conclave_push::{PushRequest, PushResponse};
 use conclave_sql::Sql;
 
 use crate::call_result::{self, CallResult};
@@ -268,9 +268,9 @@ pub trait ObjectPlatform: Platform {
     /// earlier alarm is set. The alarm may run late or more than once, but runs at least once.
     fn set_alarm(&self, at_ms: u64);
 
-    /// Sends a POST request to an external server, and returns the response's HTTP status. Returns `None` if
-    /// no response arrives within `deadline_ms`, or if the address is not public (PUSH-256).
-    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<u16>;
+    /// Sends a POST request to an external server, and returns its response. Returns `None` if no response
+    /// arrives within `deadline_ms`, or if the address is not public (PUSH-256).
+    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<PushResponse>;
 
     /// Sends a message on one of this object's streams. Does nothing if the stream has ended.
     fn send(&self, socket: SocketId, message: Vec<u8>);

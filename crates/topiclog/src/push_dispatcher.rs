@@ -1,5 +1,5 @@
 //! The Dispatcher object, which sends push notifications. It connects [`conclave_push::Dispatcher`] to
-//! storage, the alarm, the shards and the network. Start at `send_due_pushes`.
+//! storage, the alarm, the shards, the Registry and the network. Start at `send_due_pushes`.
 //!
 //! Delivery attempts run in the background, and each one that finishes starts the next. Webhook attempts are
 //! started only by the alarm (see [`AlarmPhase`]). The alarm also wakes the object for deliveries that are
@@ -17,7 +17,8 @@ use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
 use conclave_proto::xmtp::backend::v1::RecipientState;
 use conclave_push::{
-    dispatcher::{self, AlarmPhase, DispatcherError},
+    PushRequest,
+    dispatcher::{self, AgentQuery, AlarmPhase, Attempt, AuditStep, DispatcherError, Outgoing},
     internal_messages::{SubscriptionUpdate, TopicHeads, WatchRequest},
     target::ATTEMPT_DEADLINE_MS,
 };
@@ -39,6 +40,8 @@ use crate::{
 
 /// The timeout for a call to a shard, in milliseconds.
 const CALL_DEADLINE_MS: u32 = 10_000;
+/// The timeout for asking the Registry about agents, in milliseconds.
+const REGISTRY_DEADLINE_MS: u32 = 3_000;
 /// The delay before the alarm retries after a database error, in milliseconds.
 const RETRY_MS: u64 = 5_000;
 
@@ -108,11 +111,15 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             .map_err(from_sql_error)
     }
 
-    /// Handles the alarm: runs maintenance and starts the deliveries that are due. Awaits nothing, because
-    /// that would delay the next alarm, and with it the next webhook.
+    /// Handles the alarm: runs maintenance and the audit, and starts the deliveries that are due. Awaits
+    /// nothing, because that would delay the next alarm, and with it the next webhook.
     pub(crate) fn on_alarm(self: &Rc<Self>) -> Result<(), Status> {
         let unwatched = self.rules.run_maintenance(self.platform.sql(), self.now_ms());
+        let audit_step = self.rules.start_audit_step(self.platform.sql(), self.now_ms());
         self.send_due_pushes(AlarmPhase::StartOfAlarm);
+        if let Some(step) = audit_step.map_err(from_sql_error)? {
+            self.platform.spawn(Rc::clone(self).run_audit_step(step));
+        }
         let object = Rc::clone(self);
         let unwatched = unwatched.map_err(from_sql_error)?;
         self.platform
@@ -255,26 +262,70 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         }
     }
 
-    /// Spawns every delivery attempt that can start now. Returns when the alarm must fire next, if at all.
+    /// Spawns every delivery attempt that can start now, and any query that the others need. Returns when the
+    /// alarm must fire next, if at all.
     fn start_attempts(self: &Rc<Self>, now_ms: u64, moment: AlarmPhase) -> Result<Option<u64>, SqlError> {
         let sql = self.platform.sql();
-        let start_attempt = || {
+        let start_next = || {
             self.rules
-                .start_attempt(sql, now_ms, moment, &mut *self.randomness.borrow_mut())
+                .start_next(sql, now_ms, moment, &mut *self.randomness.borrow_mut())
         };
-        while let Some((attempt, post)) = start_attempt()? {
+        while let Some(outgoing) = start_next()? {
             let object = Rc::clone(self);
-            self.platform.spawn(async move {
-                let status = object.platform.post_push_request(post, ATTEMPT_DEADLINE_MS).await;
-                let sql = object.platform.sql();
-                let now_ms = object.now_ms();
-                match object.rules.finish_attempt(sql, attempt, status, now_ms) {
-                    Ok(()) => object.send_due_pushes(AlarmPhase::Other),
-                    Err(_) => object.platform.set_alarm(now_ms + RETRY_MS),
-                }
-            });
+            match outgoing {
+                Outgoing::Push(attempt, post) => self.platform.spawn(object.run_attempt(attempt, post)),
+                Outgoing::Query(query) => self.platform.spawn(object.run_query(query)),
+            }
         }
         self.rules.next_alarm_ms(sql, now_ms)
+    }
+
+    async fn run_attempt(self: Rc<Self>, attempt: Attempt, post: PushRequest) {
+        let response = self.platform.post_push_request(post, ATTEMPT_DEADLINE_MS).await;
+        let sql = self.platform.sql();
+        self.continue_after(
+            &self
+                .rules
+                .finish_attempt(sql, attempt, response.as_ref(), self.now_ms()),
+        );
+    }
+
+    async fn run_query(self: Rc<Self>, query: AgentQuery) {
+        let response = self.ask_registry(&query).await;
+        self.rules
+            .finish_query(&query, response.as_deref(), self.now_ms());
+        self.send_due_pushes(AlarmPhase::Other);
+    }
+
+    async fn run_audit_step(self: Rc<Self>, step: AuditStep) {
+        let response = self.ask_registry(step.query()).await;
+        let sql = self.platform.sql();
+        self.continue_after(
+            &self
+                .rules
+                .finish_audit_step(sql, &step, response.as_deref(), self.now_ms()),
+        );
+    }
+
+    /// Starts the work that is due after a write, or leaves it to the alarm if the write failed.
+    fn continue_after(self: &Rc<Self>, written: &Result<(), SqlError>) {
+        match written {
+            Ok(()) => self.send_due_pushes(AlarmPhase::Other),
+            Err(_) => self.platform.set_alarm(self.now_ms() + RETRY_MS),
+        }
+    }
+
+    /// Returns the Registry's response to `query`, or `None` if the call fails.
+    async fn ask_registry(&self, query: &AgentQuery) -> Option<Bytes> {
+        let call = self.platform.call(
+            ObjectName::Registry,
+            "agent-states",
+            query.encode(),
+            REGISTRY_DEADLINE_MS,
+        );
+        // Expected: the Registry may be unreachable, or stopped for a restore. It logs its own failures, and
+        // the query is repeated later.
+        call_result::decode(call.await.ok()?).result.ok()
     }
 
     fn now_ms(&self) -> u64 {

@@ -24,8 +24,7 @@ import { SignOutGuard } from "./sign_out.js";
  *   `device-retired`.
  * - The device remains a member of its groups. A group certifies posts only while more than two thirds of its members
  *   remain, so a group of three ends. If a group continues, a modified client on the retired device can still read it.
- * - Retiring another device does not delete its push subscription at the deployment. That device unsubscribes when it
- *   receives its next push, but a modified client can still learn when its conversations receive a post.
+ * - Pushes to the device stop within ten seconds.
  * - `serve` may drop messages from the device that it has not handled yet, so wait for the replies first.
  */
 export async function retireDevice(

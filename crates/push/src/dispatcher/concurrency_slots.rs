@@ -8,6 +8,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use conclave_crypto::AgentId;
 use conclave_sql::Value;
 
 use crate::target::PushChannel;
@@ -61,6 +62,8 @@ pub(super) struct PushCandidate {
     pub(super) lane: RecipientLane,
     pub(super) account: String,
     pub(super) host: String,
+    /// The agent that the pushes wake, if it has proved its identity.
+    pub(super) agent: Option<AgentId>,
 }
 
 #[derive(Debug, Default)]

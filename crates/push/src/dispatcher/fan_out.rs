@@ -37,7 +37,7 @@ const SUBSCRIBERS: &str = "SELECT id, is_web, start, include_commits, epoch_base
 
 const RESCHEDULE: &str = "UPDATE recipient \
      SET due_ms = max(rest_ms, (SELECT min(due_ms) FROM delivery WHERE recipient = ?1)) \
-     WHERE id = ?1 RETURNING is_web, account, host, due_ms";
+     WHERE id = ?1 RETURNING is_web, account, host, agent, due_ms";
 
 impl Dispatcher {
     /// Stores the deliveries for the envelopes that a shard hands over. Envelopes that were handed over
@@ -137,7 +137,7 @@ impl Dispatcher {
     pub(super) fn reschedule(&self, sql: &impl Sql, id: &Bytes) -> Result<(), SqlError> {
         let rows = sql.query(RESCHEDULE, &[Value::Blob(id.clone())])?;
         let Some(row) = rows.first() else { return Ok(()) };
-        if let Some(due_ms) = row.optional_unsigned(3)? {
+        if let Some(due_ms) = row.optional_unsigned(4)? {
             let candidate = recipients::candidate_from_row(id, row)?;
             self.queue(candidate.lane).on_rescheduled(candidate, due_ms);
         }

@@ -6,6 +6,8 @@
 //! - `fan_out`: turns a shard's envelopes into deliveries. Start here;
 //! - `allowlist`: which users' invitations may wake a browser;
 //! - `sending`: starts and finishes delivery attempts;
+//! - `agent_states`: stops pushes to retired and suspended agents;
+//! - `audit`: deletes the recipients of retired devices after an erasure or a restore;
 //! - `queue`: decides which recipient is served next;
 //! - `concurrency_slots`: limits the number of concurrent attempts;
 //! - `maintenance`: deletes expired recipients, and finds the topics that shards no longer need to watch;
@@ -16,7 +18,9 @@
 //! Each method runs in one transaction. The caller must not send any request or response until that
 //! transaction is durable.
 
+mod agent_states;
 mod allowlist;
+mod audit;
 mod concurrency_slots;
 mod fan_out;
 mod maintenance;
@@ -38,12 +42,14 @@ use conclave_limits::LimitScale;
 use conclave_sql::SqlError;
 
 use crate::PushSettings;
+pub use agent_states::{AgentQuery, QUERY_AGENTS_MAX, STATE_LIFETIME_MS};
+pub use audit::{AuditStep, schedule_audit};
 pub use fan_out::WAITING_MAX;
 pub use metric_counters::read_counts;
 pub use queue::READ_AHEAD_MAX;
 pub use recipients::ACCOUNT_RECIPIENTS_MAX;
 pub use schema::{SALT_TABLE, SCHEMA};
-pub use sending::{AlarmPhase, Attempt};
+pub use sending::{AlarmPhase, Attempt, Outgoing};
 pub use subscriptions::{ACCOUNT_SUBSCRIBERS_MAX, RunningUpdate};
 
 /// The I/O-free logic that manages push recipients and schedules their deliveries. Times are in milliseconds
@@ -57,6 +63,7 @@ pub struct Dispatcher {
     vapid_tokens: RefCell<BTreeMap<String, String>>,
     queues: [RefCell<queue::CandidateQueue>; concurrency_slots::RecipientLane::ALL.len()],
     slots: RefCell<concurrency_slots::AttemptSlots>,
+    agent_states: RefCell<agent_states::AgentStateCache>,
     updates: subscriptions::RunningUpdates,
 }
 
@@ -72,6 +79,7 @@ impl Dispatcher {
             vapid_tokens: RefCell::default(),
             queues: Default::default(),
             slots: RefCell::default(),
+            agent_states: RefCell::default(),
             updates: subscriptions::RunningUpdates::default(),
         }
     }

@@ -12,7 +12,10 @@ use std::{
 use bytes::Bytes;
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::concurrency_slots::{PushCandidate, RecipientLane};
+use super::{
+    concurrency_slots::{PushCandidate, RecipientLane},
+    recipients::agent_from_row,
+};
 
 /// The maximum number of recipients due for a push that each queue reads ahead into memory. The rest wait in
 /// the database, in the order in which they became due.
@@ -21,7 +24,7 @@ pub const READ_AHEAD_MAX: usize = 10_000;
 /// rows read per addition.
 const ADDED_MAX: usize = READ_AHEAD_MAX / 10;
 
-const DUE_AFTER_CURSOR: &str = "SELECT due_ms, id, account, host FROM recipient \
+const DUE_AFTER_CURSOR: &str = "SELECT due_ms, id, account, host, agent FROM recipient \
      WHERE lane = ?1 AND (due_ms, id) > (?2, ?3) AND due_ms <= ?4 ORDER BY due_ms, id LIMIT ?5";
 
 #[derive(Debug, Default)]
@@ -66,6 +69,7 @@ impl CandidateQueue {
                 lane,
                 account: row.text(2)?.to_owned(),
                 host: row.text(3)?.to_owned(),
+                agent: agent_from_row(&row, 4)?,
             };
             self.cursor = (row.unsigned(0)?, candidate.recipient.clone());
             self.push(candidate);
@@ -99,12 +103,9 @@ impl CandidateQueue {
         *self = Self::default();
     }
 
-    /// Returns the first candidate that `admits` accepts, starting with the account that has waited longest.
-    pub(super) fn find_first(&self, admits: impl Fn(&PushCandidate) -> bool) -> Option<PushCandidate> {
-        let mut candidates = self.rotation.values().flatten();
-        candidates
-            .find(|candidate| admits(candidate))
-            .map(|candidate| PushCandidate::clone(candidate))
+    /// Iterates over the candidates, starting with those of the account that has waited longest.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &PushCandidate> {
+        self.rotation.values().flatten().map(Rc::as_ref)
     }
 
     /// Removes a candidate and moves its account to the back of the rotation.
@@ -160,6 +161,7 @@ mod tests {
                 lane: RecipientLane::Webhooks,
                 account: "mover".to_owned(),
                 host: host.to_string(),
+                agent: None,
             };
             queue.on_rescheduled(moved, 0);
             most = most.max(queue.candidates.len());

@@ -1,14 +1,14 @@
 //! Registers, renews and deletes recipients. Start at `Dispatcher::register`.
 
 use bytes::Bytes;
-use conclave_crypto::Randomness;
+use conclave_crypto::{AgentId, Randomness};
 use conclave_grpc_web::Status;
 use conclave_proto::xmtp::backend::v1::{self as wire, RecipientState};
 use conclave_sql::{Row, Sql, SqlError, Value};
 use p256::elliptic_curve::subtle::ConstantTimeEq as _;
 
 use super::{
-    Dispatcher, DispatcherError,
+    Dispatcher, DispatcherError, audit,
     concurrency_slots::{PushCandidate, RecipientLane},
     maintenance,
     metric_counters::PushCounter,
@@ -33,7 +33,7 @@ pub(super) struct Recipient {
     pub(super) due_ms: Option<u64>,
 }
 
-/// Builds a `PushCandidate` from a row whose first columns are `is_web, account, host`.
+/// Builds a `PushCandidate` from a row whose first columns are `is_web, account, host, agent`.
 pub(super) fn candidate_from_row(id: &Bytes, row: &Row) -> Result<PushCandidate, SqlError> {
     let host = row.text(2)?;
     Ok(PushCandidate {
@@ -41,21 +41,31 @@ pub(super) fn candidate_from_row(id: &Bytes, row: &Row) -> Result<PushCandidate,
         lane: RecipientLane::for_recipient(PushChannel::from_is_web(row.unsigned(0)? != 0), host),
         account: row.text(1)?.to_owned(),
         host: host.to_owned(),
+        agent: agent_from_row(row, 3)?,
     })
+}
+
+/// Reads `recipient.agent` from the given column of a row.
+pub(super) fn agent_from_row(row: &Row, column: usize) -> Result<Option<AgentId>, SqlError> {
+    match row.blob(column)?.is_empty() {
+        true => Ok(None),
+        false => row.array(column).map(AgentId::from_bytes).map(Some),
+    }
 }
 
 impl Recipient {
     pub(super) fn load(sql: &impl Sql, id: &Bytes) -> Result<Option<Self>, SqlError> {
-        let statement = "SELECT is_web, account, host, target, topic_count, secret_hash, due_ms FROM recipient WHERE id = ?";
+        let statement = "SELECT is_web, account, host, agent, target, topic_count, secret_hash, due_ms \
+             FROM recipient WHERE id = ?";
         let rows = sql.query(statement, &[Value::Blob(id.clone())])?;
         let Some(row) = rows.first() else { return Ok(None) };
         Ok(Some(Self {
             candidate: candidate_from_row(id, row)?,
-            secret_hash: row.blob(5)?,
+            secret_hash: row.blob(6)?,
             channel: PushChannel::from_is_web(row.unsigned(0)? != 0),
-            target: row.blob(3)?,
-            topic_count: row.unsigned(4)?,
-            due_ms: row.optional_unsigned(6)?,
+            target: row.blob(4)?,
+            topic_count: row.unsigned(5)?,
+            due_ms: row.optional_unsigned(7)?,
         }))
     }
 
@@ -155,8 +165,8 @@ impl Dispatcher {
                 None => self.reserve_recipient_quota(sql, &call.payer, randomness)?,
             };
             sql.execute(
-                "INSERT INTO recipient (id, account, secret_hash, is_web, host, target, lane, expires_ms) \
-                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, 0) \
+                "INSERT INTO recipient (id, account, secret_hash, is_web, host, target, lane, agent, \
+                 expires_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, 0) \
                  ON CONFLICT (id) DO UPDATE SET is_web = ?4, host = ?5, target = ?6, lane = ?7",
                 &[
                     id.clone(),
@@ -166,8 +176,12 @@ impl Dispatcher {
                     host.as_str().into(),
                     target[..].into(),
                     RecipientLane::for_recipient(channel, &host).into(),
+                    Value::Blob(call.agent.clone()),
                 ],
             )?;
+            if let Some(known) = &known {
+                self.record_agent(sql, known, &call.agent)?;
+            }
             if let Some(known) = known.as_ref().filter(|known| known.target != target) {
                 // The two channels store deliveries in different formats, so pending ones are dropped if the
                 // channel changes.
@@ -178,6 +192,11 @@ impl Dispatcher {
                     false => "DELETE FROM delivery WHERE recipient = ?",
                 };
                 sql.execute(statement, &[known.sql_key()])?;
+                // A pause that the old target asked for does not apply to the new one.
+                sql.execute(
+                    "UPDATE recipient SET rest_ms = min(rest_ms, ?) WHERE id = ?",
+                    &[Value::integer(now_ms + channel.cooldown_ms())?, known.sql_key()],
+                )?;
                 self.reschedule(sql, known.id())?;
             }
             PushCounter::Recipients("registered").add(sql, 1)?;
@@ -199,8 +218,8 @@ impl Dispatcher {
         sql.transaction(|| Ok(Recipient::require(sql, owner)?.delete(sql, "unregistered", now_ms)?))
     }
 
-    /// Deletes all recipients that `account` has registered. Backups omit the account salt, so recipients
-    /// restored from a backup cannot be found and remain until they expire.
+    /// Deletes all recipients that `account` has registered. Backups omit the account salt, so this also
+    /// schedules an audit, which finds restored recipients by their retired devices.
     ///
     /// # Errors
     /// The database failed.
@@ -218,8 +237,31 @@ impl Dispatcher {
                     recipient.delete(sql, "unregistered", now_ms)?;
                 }
             }
-            Ok(())
+            audit::schedule_audit(sql, now_ms)
         })
+    }
+
+    /// Stores `agent` as the recipient's agent. An empty id changes nothing, so a recipient cannot evade a
+    /// retirement by renewing without a proof.
+    pub(super) fn record_agent(
+        &self,
+        sql: &impl Sql,
+        recipient: &Recipient,
+        agent: &[u8],
+    ) -> Result<(), SqlError> {
+        let is_stored = recipient
+            .candidate
+            .agent
+            .is_some_and(|stored| stored.as_bytes() == agent);
+        if agent.is_empty() || is_stored {
+            return Ok(());
+        }
+        sql.execute(
+            "UPDATE recipient SET agent = ? WHERE id = ?",
+            &[agent.into(), recipient.sql_key()],
+        )?;
+        // The recipient's entry in the queue includes its agent, so it must be queued again.
+        self.reschedule(sql, recipient.id())
     }
 
     /// Extends the recipient's expiry, stores its topic count, and returns its new state.

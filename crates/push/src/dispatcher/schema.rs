@@ -74,8 +74,26 @@ pub const SALT_TABLE: &str = "account_salt";
 pub const SCHEMA: Schema = Schema {
     baseline: 3,
     tables: TABLES,
-    migrations: &[],
+    migrations: &[ADD_AGENTS],
 };
+
+/// Adds `recipient.agent`, the id of the agent that last proved its identity when it registered or renewed
+/// the recipient, or empty if none has. Also adds the progress of the audit: `audit_ms` is when its next step
+/// is due, and `audit_after` is the id of the last recipient checked.
+const ADD_AGENTS: &[&str] = &[
+    "ALTER TABLE recipient ADD COLUMN agent BLOB NOT NULL DEFAULT x''",
+    // Only an agent itself can subscribe to its invitation topic, which is this prefix followed by its id.
+    "UPDATE recipient SET agent = substr(topic, 18) FROM subscription \
+     WHERE subscription.recipient = recipient.id AND length(topic) = 33 \
+       AND topic > x'01abd787296656ddd1b1bdf3eb3b501a10' AND topic < x'01abd787296656ddd1b1bdf3eb3b501a11'",
+    "DROP INDEX recipient_by_due",
+    "CREATE INDEX recipient_by_due ON recipient (lane, due_ms, id, account, host, agent) \
+     WHERE due_ms IS NOT NULL",
+    "ALTER TABLE state ADD COLUMN audit_ms INTEGER",
+    "ALTER TABLE state ADD COLUMN audit_after BLOB NOT NULL DEFAULT x''",
+    // Existing recipients may belong to users who have already been erased.
+    "UPDATE state SET audit_ms = 0 WHERE EXISTS (SELECT 1 FROM recipient)",
+];
 
 const TABLES: &[&str] = &[
     STATE,

@@ -1,5 +1,5 @@
 //! Chooses the next delivery attempt, and records its outcome (PUSH-259). Start at
-//! `Dispatcher::start_attempt`.
+//! `Dispatcher::start_next`.
 //!
 //! Pushes are sent at least once. A delivery stays in the database until the outcome of its final attempt is
 //! recorded, so at worst a crash repeats an attempt.
@@ -10,6 +10,7 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{
     Dispatcher,
+    agent_states::{AgentQuery, AgentState, Clearance},
     concurrency_slots::{PushCandidate, RecipientLane},
     fan_out::{self, OPEN},
     metric_counters::PushCounter,
@@ -17,20 +18,23 @@ use super::{
 };
 use crate::{
     event::is_welcome,
-    target::{ATTEMPT_DEADLINE_MS, AttemptOutcome, PushChannel, PushRequest, PushTarget},
+    response::{AttemptOutcome, PushResponse},
+    target::{ATTEMPT_DEADLINE_MS, PushChannel, PushRequest, PushTarget},
     webhook::Notification,
 };
 
 /// The minimum interval between two pushes to the same browser for Welcome messages (invitations to a group),
 /// in milliseconds. They are throttled because anyone can publish a Welcome.
 const WELCOME_COOLDOWN_MS: u64 = 10 * 60 * 1_000;
-/// The delay, in milliseconds, of the watchdog alarm that retries in-flight attempts if a crash interrupts
-/// them.
+/// The delay, in milliseconds, of the watchdog alarm that retries in-flight attempts and queries if a crash
+/// interrupts them.
 const WATCHDOG_MS: u64 = ATTEMPT_DEADLINE_MS as u64 + 5_000;
+/// The minimum delay before a failed delivery is retried, in milliseconds (PUSH-259).
+const RETRY_MS: u64 = 1_000;
 
-/// The query that selects when maintenance is next due, and when the next push is due in each lane (class of
-/// recipients).
-const NEXT_TIMES: &str = "SELECT chores_ms FROM state \
+/// The query that selects when maintenance and the audit are next due, and when the next push is due in each
+/// lane (class of recipients).
+const NEXT_TIMES: &str = "SELECT chores_ms FROM state UNION ALL SELECT audit_ms FROM state \
      UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?2 AND due_ms > ?1 \
      UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?3 AND due_ms > ?1 \
      UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?4 AND due_ms > ?1";
@@ -51,6 +55,18 @@ pub enum AlarmPhase {
     StartOfAlarm,
     /// Any time other than the start of an alarm. Only pushes to browsers may be sent.
     Other,
+}
+
+/// A request that the Dispatcher has started, and that the caller must send.
+#[expect(
+    clippy::large_enum_variant,
+    reason = "each value is consumed as soon as it is returned"
+)]
+pub enum Outgoing {
+    /// A push. Pass its response to [`Dispatcher::finish_attempt`].
+    Push(Attempt, PushRequest),
+    /// A query to the Registry. Pass its response to [`Dispatcher::finish_query`].
+    Query(AgentQuery),
 }
 
 /// A delivery attempt in flight. Pass it to [`Dispatcher::finish_attempt`] when it finishes.
@@ -128,13 +144,13 @@ impl Delivery {
             AttemptOutcome::Rejected => DeliveryOutcome::Rejected,
             AttemptOutcome::Mismatch => DeliveryOutcome::Mismatch,
             AttemptOutcome::Terminal => DeliveryOutcome::Dead,
-            AttemptOutcome::Transient | AttemptOutcome::Missing
+            AttemptOutcome::Transient { .. } | AttemptOutcome::Missing
                 if self.attempts < u64::from(max_attempts) =>
             {
                 return None;
             }
             AttemptOutcome::Missing if self.misses == self.attempts => DeliveryOutcome::Dead,
-            AttemptOutcome::Transient | AttemptOutcome::Missing => DeliveryOutcome::Failed,
+            AttemptOutcome::Transient { .. } | AttemptOutcome::Missing => DeliveryOutcome::Failed,
         })
     }
 }
@@ -146,6 +162,7 @@ enum DeliveryOutcome {
     Rejected,
     Mismatch,
     Dead,
+    Suppressed,
 }
 
 impl DeliveryOutcome {
@@ -156,44 +173,50 @@ impl DeliveryOutcome {
             Self::Rejected => "rejected",
             Self::Mismatch => "mismatch",
             Self::Dead => "dead",
+            Self::Suppressed => "suppressed",
         };
         PushCounter::Deliveries(channel, outcome).add(sql, count)
     }
 }
 
 impl Dispatcher {
-    /// Starts the next attempt that is due and has a free slot, and returns it with the HTTP request to send.
-    /// Call this repeatedly until it returns `None`.
+    /// Starts the next attempt that is due and has a free slot, or the query to the Registry that must
+    /// precede it. Call this repeatedly until it returns `None`.
     ///
     /// # Errors
     /// The database failed.
-    pub fn start_attempt(
+    pub fn start_next(
         &self,
         sql: &impl Sql,
         now_ms: u64,
         phase: AlarmPhase,
         randomness: &mut dyn Randomness,
-    ) -> Result<Option<(Attempt, PushRequest)>, SqlError> {
+    ) -> Result<Option<Outgoing>, SqlError> {
         for lane in RecipientLane::ALL {
             loop {
                 self.queue(lane).refill(sql, lane, now_ms)?;
-                let may_start = lane == RecipientLane::Browsers || phase == AlarmPhase::StartOfAlarm;
-                let Some(candidate) = may_start.then(|| self.next_candidate(lane, now_ms)).flatten() else {
+                let Some((candidate, clearance)) = self.next_candidate(lane, now_ms) else {
                     break;
                 };
+                let Clearance::Decided(state) = clearance else {
+                    return Ok(Some(Outgoing::Query(self.start_query(&candidate, now_ms))));
+                };
+                if lane != RecipientLane::Browsers && phase != AlarmPhase::StartOfAlarm {
+                    break;
+                }
                 self.queue(lane).remove(&candidate);
-                let started = sql.transaction(|| self.start_attempt_for(sql, &candidate, now_ms, randomness));
-                if let Some(started) = started.inspect_err(|_| self.clear_caches())? {
+                let started =
+                    sql.transaction(|| self.start_attempt_for(sql, &candidate, state, now_ms, randomness));
+                if let Some((attempt, post)) = started.inspect_err(|_| self.clear_caches())? {
                     self.slots.borrow_mut().acquire(candidate, now_ms);
-                    return Ok(Some(started));
+                    return Ok(Some(Outgoing::Push(attempt, post)));
                 }
             }
         }
         Ok(None)
     }
 
-    /// Records the outcome of an attempt. `status` is the HTTP status, or `None` for a timeout or a failed
-    /// connection.
+    /// Records the outcome of an attempt. `response` is `None` for a timeout or a failed connection.
     ///
     /// # Errors
     /// The database failed. The attempt will be retried.
@@ -201,19 +224,21 @@ impl Dispatcher {
         &self,
         sql: &impl Sql,
         attempt: Attempt,
-        status: Option<u16>,
+        response: Option<&PushResponse>,
         now_ms: u64,
     ) -> Result<(), SqlError> {
         let Attempt {
             recipient: then,
             mut delivery,
         } = attempt;
-        let attempt_outcome = then.channel.classify_status(status);
-        self.slots.borrow_mut().release(
-            &then.candidate,
-            attempt_outcome != AttemptOutcome::Transient,
-            now_ms,
-        );
+        let attempt_outcome = then.channel.classify(response, now_ms);
+        let (has_responded, pause_ms) = match attempt_outcome {
+            AttemptOutcome::Transient { pause_ms } => (false, pause_ms),
+            _ => (true, 0),
+        };
+        self.slots
+            .borrow_mut()
+            .release(&then.candidate, has_responded, now_ms);
         self.queue(then.candidate.lane).move_to_back(then.account());
         sql.transaction(|| {
             let Some(recipient) = Recipient::load(sql, then.id())? else {
@@ -226,7 +251,7 @@ impl Dispatcher {
                 return self.reschedule(sql, recipient.id());
             }
             match delivery.record_attempt(attempt_outcome, self.settings.max_attempts) {
-                None => delivery.retry(sql, &recipient, now_ms + then.channel.retry_delay_ms(status))?,
+                None => delivery.retry(sql, &recipient, now_ms + RETRY_MS)?,
                 Some(delivery_outcome) => {
                     delivery_outcome.add_to_counter(sql, then.channel, 1)?;
                     if delivery_outcome == DeliveryOutcome::Dead {
@@ -235,12 +260,12 @@ impl Dispatcher {
                     delivery.delete(sql, &recipient)?;
                 }
             }
-            self.start_cooldown(sql, &recipient, now_ms)
+            self.start_cooldown(sql, &recipient, pause_ms, now_ms)
         })
         .inspect_err(|_| self.clear_caches())
     }
 
-    /// Returns when the alarm must fire next. Call this after [`Dispatcher::start_attempt`] has returned
+    /// Returns when the alarm must fire next. Call this after [`Dispatcher::start_next`] has returned
     /// `None` for `now_ms`.
     ///
     /// # Errors
@@ -252,7 +277,12 @@ impl Dispatcher {
         {
             return Ok(Some(now_ms));
         }
-        let mut times = vec![(!self.slots.borrow().is_idle()).then_some(now_ms + WATCHDOG_MS)];
+        let agent_states = self.agent_states.borrow();
+        let is_busy = agent_states.is_querying() || !self.slots.borrow().is_idle();
+        let mut times = vec![
+            is_busy.then_some(now_ms + WATCHDOG_MS),
+            agent_states.retry_at_ms(now_ms),
+        ];
         let [first, second, third] = RecipientLane::ALL.map(Value::from);
         for row in sql.query(NEXT_TIMES, &[Value::integer(now_ms)?, first, second, third])? {
             times.push(row.optional_unsigned(0)?);
@@ -260,14 +290,20 @@ impl Dispatcher {
         Ok(times.into_iter().flatten().min())
     }
 
-    /// Returns the next queued recipient in `lane` for which the concurrency limits allow a push attempt.
-    fn next_candidate(&self, lane: RecipientLane, now_ms: u64) -> Option<PushCandidate> {
+    /// Returns the next queued recipient in `lane` for which the concurrency limits allow a push attempt, and
+    /// which is not waiting for the Registry.
+    fn next_candidate(&self, lane: RecipientLane, now_ms: u64) -> Option<(PushCandidate, Clearance)> {
         let slots = self.slots.borrow();
-        let first = || {
-            self.queue(lane)
-                .find_first(|candidate| slots.can_start(candidate, now_ms))
-        };
-        slots.has_free_slot(lane).then(first).flatten()
+        if !slots.has_free_slot(lane) {
+            return None;
+        }
+        let agent_states = self.agent_states.borrow();
+        self.queue(lane)
+            .iter()
+            .filter(|candidate| slots.can_start(candidate, now_ms))
+            .map(|candidate| (candidate, agent_states.clearance(candidate, now_ms)))
+            .find(|(_, clearance)| *clearance != Clearance::Waiting)
+            .map(|(candidate, clearance)| (candidate.clone(), clearance))
     }
 
     /// Clears the in-memory queues and cached VAPID tokens after a failed transaction. Both may be out of
@@ -280,11 +316,13 @@ impl Dispatcher {
         }
     }
 
-    /// Starts an attempt for `candidate`. Returns `None` if the candidate is stale or nothing can be sent.
+    /// Starts an attempt for `candidate`, whose agent is in `state`. Returns `None` if the candidate is stale
+    /// or nothing can be sent.
     fn start_attempt_for(
         &self,
         sql: &impl Sql,
         candidate: &PushCandidate,
+        state: AgentState,
         now_ms: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Option<(Attempt, PushRequest)>, SqlError> {
@@ -294,26 +332,45 @@ impl Dispatcher {
         let Some(recipient) = Recipient::load(sql, &candidate.recipient)?.filter(is_due) else {
             return Ok(None);
         };
+        match state {
+            AgentState::Active => {}
+            AgentState::Suspended => {
+                return self
+                    .drop_deliveries(sql, &recipient, DeliveryOutcome::Suppressed)
+                    .map(|()| None);
+            }
+            AgentState::Retired => return recipient.delete(sql, "unregistered", now_ms).map(|()| None),
+        }
         let Some(delivery) = Delivery::load_next(sql, &recipient, now_ms)? else {
             return self.reschedule(sql, recipient.id()).map(|()| None);
         };
         let Some(post) = self.build_request(sql, &recipient, &delivery, now_ms, randomness)? else {
-            let dropped = sql.query(
-                "DELETE FROM delivery WHERE recipient = ? RETURNING 1",
-                &[recipient.sql_key()],
-            )?;
-            DeliveryOutcome::Rejected.add_to_counter(sql, recipient.channel, dropped.len())?;
-            return self.reschedule(sql, recipient.id()).map(|()| None);
+            return self
+                .drop_deliveries(sql, &recipient, DeliveryOutcome::Rejected)
+                .map(|()| None);
         };
         if recipient.channel == PushChannel::WebPush {
             // Persist the cooldowns before sending the push, so that a crash cannot shorten them.
-            self.start_cooldown(sql, &recipient, now_ms)?;
+            self.start_cooldown(sql, &recipient, 0, now_ms)?;
             if is_welcome(&delivery.topic) {
                 let values = [Value::integer(now_ms + WELCOME_COOLDOWN_MS)?, recipient.sql_key()];
                 sql.execute("UPDATE recipient SET welcome_ms = ? WHERE id = ?", &values)?;
             }
         }
         Ok(Some((Attempt { recipient, delivery }, post)))
+    }
+
+    /// Deletes all of the recipient's pending deliveries, and counts them under `outcome`.
+    fn drop_deliveries(
+        &self,
+        sql: &impl Sql,
+        recipient: &Recipient,
+        outcome: DeliveryOutcome,
+    ) -> Result<(), SqlError> {
+        let statement = "DELETE FROM delivery WHERE recipient = ? RETURNING 1";
+        let dropped = sql.query(statement, &[recipient.sql_key()])?;
+        outcome.add_to_counter(sql, recipient.channel, dropped.len())?;
+        self.reschedule(sql, recipient.id())
     }
 
     /// Builds the HTTP request for a delivery. Returns `None` if the settings no longer allow the target
@@ -352,11 +409,17 @@ impl Dispatcher {
         })
     }
 
-    /// Starts the recipient's cooldown between pushes. Even a cooldown of 0 moves it behind its account's
-    /// other recipients.
-    fn start_cooldown(&self, sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<(), SqlError> {
+    /// Starts the recipient's cooldown between pushes, which lasts at least the `pause_ms` that its server
+    /// asked for. Even a cooldown of 0 moves it behind its account's other recipients.
+    fn start_cooldown(
+        &self,
+        sql: &impl Sql,
+        recipient: &Recipient,
+        pause_ms: u64,
+        now_ms: u64,
+    ) -> Result<(), SqlError> {
         let values = [
-            Value::integer(now_ms + recipient.channel.cooldown_ms())?,
+            Value::integer(now_ms + recipient.channel.cooldown_ms().max(pause_ms))?,
             recipient.sql_key(),
         ];
         sql.execute("UPDATE recipient SET rest_ms = ? WHERE id = ?", &values)?;

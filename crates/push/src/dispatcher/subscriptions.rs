@@ -127,6 +127,7 @@ impl Dispatcher {
         sql.transaction(|| {
             let plan = self.plan_update(sql, update)?;
             let recipient = &plan.recipient;
+            self.record_agent(sql, recipient, &update.agent)?;
             for add in &update.changes.adds {
                 let no_head =
                     || DispatcherError::Rejected(Status::internal("a shard returned no head for a topic"));

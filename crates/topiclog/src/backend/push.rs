@@ -70,6 +70,7 @@ impl<P: Platform> Backend<P> {
                     target: Some(target),
                     owner,
                     payer: self.push_payer(&context.caller),
+                    agent: proven_agent(&context.caller),
                 };
                 self.call_dispatcher("register", &call, context).await
             }
@@ -102,6 +103,7 @@ impl<P: Platform> Backend<P> {
                     changes,
                     owner,
                     payer,
+                    agent: proven_agent(&context.caller),
                 };
                 self.call_dispatcher("update", &call, context).await
             }
@@ -144,4 +146,11 @@ impl<P: Platform> Backend<P> {
             .await
             .map(Vec::from)
     }
+}
+
+/// Returns the id of the agent that `caller` has proved to be, or no bytes if it sent no proof.
+fn proven_agent(caller: &Caller) -> Bytes {
+    caller
+        .agent()
+        .map_or_else(Bytes::new, |agent| Bytes::copy_from_slice(agent.as_bytes()))
 }

@@ -7,7 +7,7 @@
 //! - `reshard`: an operator who adds shards while the clients are running; `reshard_faults`: the timing of
 //!   faults during a reshard; `reshard_checks`: checks that each row is on the right shard;
 //! - [`receivers`]: the simulated webhooks and push services; `pushes`: the workload and checks for push
-//!   notifications;
+//!   notifications; `registry`: which agents are retired or suspended;
 //! - [`faults`], [`bugs`], `planted_bugs`, `chaos`: injected faults and planted bugs;
 //! - [`scripted_deployment`], `fault_script`: the same simulated platform, driven by a test; [`recorded`]:
 //!   checks histories recorded from a real deployment;
@@ -41,6 +41,7 @@ mod pushes;
 mod reader;
 pub mod receivers;
 pub mod recorded;
+mod registry;
 mod reshard;
 mod reshard_checks;
 mod reshard_faults;

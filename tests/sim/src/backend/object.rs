@@ -12,7 +12,7 @@ use std::{
 
 use conclave_topiclog::{
     host::ObjectProgramHost,
-    platform::{ObjectName, SocketId},
+    platform::{ObjectName, ObjectPlatform as _, SocketId},
 };
 use futures_channel::oneshot;
 
@@ -201,9 +201,18 @@ impl Object {
             gated: RefCell::default(),
         });
         let machine = ObjectRuntime::new(Rc::clone(world), Rc::clone(self), Rc::clone(&run));
-        // The simulated Registry echoes every request.
-        let host = ObjectProgramHost::new(machine, self.name, world.configuration(), |_| {
-            Ok(Rc::new(|_, request| Ok(request.into())))
+        // The simulated Registry reports agents' states. It echoes every other request, unless the test has
+        // set a response.
+        let host = ObjectProgramHost::new(machine, self.name, world.configuration(), |machine| {
+            let responses = Rc::clone(&machine.world.script.registry_responses);
+            let machine = machine.clone();
+            Ok(Rc::new(move |method, request| {
+                if method == "agent-states" {
+                    return Ok(super::registry::agent_states(machine.sql(), &request));
+                }
+                let response = responses.borrow().get(method).cloned();
+                Ok(response.unwrap_or_else(|| request.into()))
+            }))
         });
         // The error can be ignored, because each later call tries to open the host again and reports any
         // failure.

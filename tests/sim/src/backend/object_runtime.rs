@@ -2,7 +2,9 @@
 
 use std::{future::Future, rc::Rc};
 
-use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform, Platform, PushRequest, SocketId};
+use conclave_topiclog::platform::{
+    CallError, ObjectName, ObjectPlatform, Platform, PushRequest, PushResponse, SocketId,
+};
 
 use super::{
     bucket::Folder,
@@ -17,7 +19,7 @@ use super::{
 
 #[derive(Clone)]
 pub(super) struct ObjectRuntime {
-    world: Rc<World>,
+    pub(super) world: Rc<World>,
     object: Rc<Object>,
     run: Rc<ObjectRun>,
 }
@@ -113,7 +115,7 @@ impl ObjectPlatform for ObjectRuntime {
         self.run.view.set_alarm(at_ms);
     }
 
-    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<u16> {
+    async fn post_push_request(&self, post: PushRequest, deadline_ms: u32) -> Option<PushResponse> {
         self.run.wait_for_output_gate(&self.world).await.ok()?;
         receivers::post(&self.world, post, deadline_ms).await
     }

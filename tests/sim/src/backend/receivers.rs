@@ -3,7 +3,7 @@
 
 use std::{cell::RefCell, collections::BTreeMap, pin::pin, rc::Rc};
 
-use conclave_topiclog::platform::PushRequest;
+use conclave_topiclog::platform::{PushRequest, PushResponse};
 use futures_util::future::{Either, select};
 
 use super::{
@@ -32,8 +32,8 @@ impl ReceivedRequest {
 /// The simulated external servers. By default, every URL responds immediately with status 200.
 #[derive(Default)]
 pub struct PushReceivers {
-    /// The response status and delay in milliseconds for each URL prefix.
-    responses: RefCell<BTreeMap<String, (u16, u64)>>,
+    /// The response and its delay in milliseconds for each URL prefix.
+    responses: RefCell<BTreeMap<String, (PushResponse, u64)>>,
     arrivals: RefCell<Vec<ReceivedRequest>>,
 }
 
@@ -42,7 +42,14 @@ impl PushReceivers {
     pub fn set_response(&self, prefix: &str, status: u16, after_ms: u64) {
         self.responses
             .borrow_mut()
-            .insert(prefix.to_owned(), (status, after_ms));
+            .insert(prefix.to_owned(), (response(status, None), after_ms));
+    }
+
+    /// Makes URLs that start with `prefix` respond immediately with `status` and a `Retry-After` header.
+    pub fn set_throttled(&self, prefix: &str, status: u16, retry_after: Option<&str>) {
+        self.responses
+            .borrow_mut()
+            .insert(prefix.to_owned(), (response(status, retry_after), 0));
     }
 
     /// Returns the requests received so far at URLs that start with `prefix`.
@@ -57,22 +64,28 @@ impl PushReceivers {
     }
 }
 
-pub(super) async fn post(world: &Rc<World>, post: PushRequest, deadline_ms: u32) -> Option<u16> {
+fn response(status: u16, retry_after: Option<&str>) -> PushResponse {
+    let retry_after = retry_after.map(str::to_owned);
+    PushResponse { status, retry_after }
+}
+
+pub(super) async fn post(world: &Rc<World>, post: PushRequest, deadline_ms: u32) -> Option<PushResponse> {
     let PushReceivers { responses, arrivals } = &world.receivers;
     let told = responses
         .borrow()
         .iter()
         .rfind(|(prefix, _)| post.url.starts_with(*prefix))
-        .map(|(_, told)| *told);
-    let (status, after_ms) = told.unwrap_or((200, 0));
+        .map(|(_, told)| told.clone());
+    let (answer, after_ms) = told.unwrap_or((response(200, None), 0));
     let arrival = ReceivedRequest {
         post,
         at_ms: world.executor.now_ns() / MILLI_NS,
     };
     world.add_note(format!(
-        "{} gets {:?}, and answers {status}",
+        "{} gets {:?}, and answers {}",
         arrival.post.url,
-        arrival.sequence_id()
+        arrival.sequence_id(),
+        answer.status
     ));
     arrivals.borrow_mut().push(arrival);
     let response = pin!(async {
@@ -80,7 +93,7 @@ pub(super) async fn post(world: &Rc<World>, post: PushRequest, deadline_ms: u32)
         world.sleep_ms(after_ms).await;
     });
     match select(response, pin!(world.sleep_ms(deadline_ms.into()))).await {
-        Either::Left(_) if !world.should_inject(Fault::Lose) => Some(status),
+        Either::Left(_) if !world.should_inject(Fault::Lose) => Some(answer),
         _ => None,
     }
 }
