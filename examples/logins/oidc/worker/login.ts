@@ -3,8 +3,14 @@
 import { env } from "cloudflare:workers";
 import { createRemoteJWKSet, jwtVerify } from "jose";
 
-const keys = createRemoteJWKSet(new URL(env.CONCLAVE_AUTH_JWKS_URL));
-const expected = { issuer: env.CONCLAVE_AUTH_ISSUERS, audience: env.CONCLAVE_AUTH_AUDIENCES };
+let cached: { url: string; keys: ReturnType<typeof createRemoteJWKSet> } | undefined;
+
+/** Returns the keys at the current URL. Cloudflare can change a variable without restarting the Worker. */
+function getKeys() {
+  const url: string = env.CONCLAVE_AUTH_JWKS_URL;
+  if (cached?.url !== url) cached = { url, keys: createRemoteJWKSet(new URL(url)) };
+  return cached.keys;
+}
 
 /** Logs a failure to fetch the issuer's keys. Invalid tokens are not logged, because anyone can send one. */
 function logUnlessBadToken(error: { code?: string }): undefined {
@@ -14,7 +20,8 @@ function logUnlessBadToken(error: { code?: string }): undefined {
 /** Identifies the user who sent a request. */
 export async function authenticate({ headers }: Request): Promise<{ user: string } | null> {
   const token = headers.get("authorization")?.replace(/^Bearer /, "") ?? "";
-  const verified = await jwtVerify(token, keys, expected).catch(logUnlessBadToken);
+  const expected = { issuer: env.CONCLAVE_AUTH_ISSUERS, audience: env.CONCLAVE_AUTH_AUDIENCES };
+  const verified = await jwtVerify(token, getKeys(), expected).catch(logUnlessBadToken);
   return verified?.payload.sub ? { user: verified.payload.sub } : null;
 }
 
