@@ -9,6 +9,7 @@ use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path}
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
 use conclave_limits::{Caller, CallerId, LoginStatus, rate_limited, retry_delay_ms};
 use conclave_operations::configuration::{AccessRequest, OPERATOR, Privilege, Settings};
+use conclave_topiclog::{Backend, StreamSession};
 use worker::{RateLimiter, console_warn};
 
 use crate::{
@@ -34,7 +35,7 @@ thread_local! {
 
 impl RpcCall {
     /// Checks the request's origin, login or credential, agent and rate limit, in that order, and sets
-    /// `self.caller`.
+    /// `self.app_login` and `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
         check_access(&self.head, settings)?;
         if public_path::is_public(&self.path) {
@@ -44,6 +45,10 @@ impl RpcCall {
         // be ignored.
         let proof = agent_proof(&self.head)
             .filter(|_| self.is_known_rpc() && !public_path::is_open_to_inactive_agents(&self.path));
+        if let Some(app) = self.head.app_login() {
+            let authorization = authentication::authorization_header(&self.head);
+            self.app_login = app.authenticate(authorization).await?;
+        }
         self.caller = self.identify_caller(settings, proof.is_some()).await?;
         if !self.is_known_rpc() {
             return Ok(());
@@ -62,6 +67,19 @@ impl RpcCall {
         check_location_limit(&self.platform, &self.caller, settings).await
     }
 
+    /// Makes this call's stream end when the host app stops accepting the login that opened it.
+    pub(crate) fn recheck_login(
+        &self,
+        backend: &Backend<WorkerPlatform>,
+        session: &StreamSession<WorkerPlatform>,
+    ) {
+        if let Some(app) = self.head.app_login().cloned() {
+            let authorization = authentication::authorization_header(&self.head);
+            let authenticate = async move || app.authenticate(authorization.clone()).await;
+            backend.recheck_login(session, self.app_login.clone(), authenticate);
+        }
+    }
+
     /// If `status` is a rate-limit rejection, counts it and returns the value for the `retry-after` header.
     /// The gateway throttles callers that receive many such rejections.
     pub(crate) fn record_rate_limit(&self, status: &Status) -> Option<String> {
@@ -76,13 +94,7 @@ impl RpcCall {
     /// Identifies the caller from the host app's login, or failing that from the credential. The credential
     /// is ignored if the app recognises the caller, so a user is never the operator.
     async fn identify_caller(&self, settings: &Settings, has_proof: bool) -> Result<Caller, Status> {
-        let of_app = match self.head.app_login() {
-            Some(app) => {
-                app.authenticate(authentication::authorization_header(&self.head))
-                    .await?
-            }
-            None => LoginStatus::NotOffered,
-        };
+        let of_app = self.app_login.clone();
         if let LoginStatus::User(_) | LoginStatus::Program(_) = of_app {
             return Ok(caller_from_ip_address(&self.head).with_login(of_app));
         }

@@ -111,6 +111,7 @@ impl RpcCall {
         let context = self.context(timeout);
         let (session, requests) =
             with_deadline(&context, backend.open_bidi_stream(&self.path, &context)).await??;
+        self.recheck_login(&backend, &session);
         let max_bytes = bytes_limit(configuration.limits.max_request_bytes);
         let received = self.recorder.request_bytes.clone();
         let sink = RequestSink::new(

@@ -8,7 +8,7 @@ use conclave_grpc_web::{
     cors::{self, EXPECTED_ROUTER_INSTANCE_HEADER},
     server::{self, CallParameters, Rejection},
 };
-use conclave_limits::Caller;
+use conclave_limits::{Caller, LoginStatus};
 use conclave_operations::configuration::Settings;
 use conclave_operations::telemetry::Route;
 use conclave_proto::{
@@ -40,6 +40,9 @@ pub(crate) struct RpcCall {
     /// The caller, which is identified only by its IP address until [`RpcCall::admit`] has checked the
     /// credential.
     pub(crate) caller: Caller,
+    /// What the host app's `authenticate` returned when the call was admitted. The login in `caller` may come
+    /// from a token instead.
+    pub(crate) app_login: LoginStatus,
     /// The shard connections of the stream on whose WebSocket this call arrived, if any.
     pub(crate) links: Option<ShardLinks<WorkerPlatform>>,
     kind: Option<RpcKind>,
@@ -52,6 +55,7 @@ impl RpcCall {
             recorder: RequestRecorder::start(route, &head, environment::settings(&platform.env).ok()),
             kind: Backend::<WorkerPlatform>::rpc_kind(&path),
             caller: caller::guest_caller(&head),
+            app_login: LoginStatus::NotOffered,
             links: None,
             head,
             path,
@@ -190,8 +194,8 @@ impl RpcCall {
         settings: &Settings,
         body: RequestBody,
     ) -> Response {
+        let backend = self.platform.backend(&settings.backend);
         let opened = async {
-            let backend = self.platform.backend(&settings.backend);
             let context = self.context(timeout);
             let (message, _memory) = self.read_message(body, encoding, &backend, &context).await?;
             let length = message.len();
@@ -205,6 +209,7 @@ impl RpcCall {
             Ok(session) => session,
             Err(status) => return self.respond_error(encoding, None, &status).into_http(),
         };
+        self.recheck_login(&backend, &session);
         let headers = self.headers(&server::response_headers(encoding), session.router_instance());
         let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
         let source = BodySource::new(session, encoding, max_bytes, self.recorder);

@@ -174,6 +174,10 @@ impl SocketCalls {
     /// run concurrently across all its sockets.
     fn acquire_memory(&self) -> Option<Lease> {
         let settings = environment::settings(&self.platform.env).ok()?;
+        // The socket's credentials are out of date, so send the client to HTTP, which has the current ones.
+        if environment::are_superseded(&settings) {
+            return None;
+        }
         let backend = self.platform.backend(&settings.backend);
         backend.acquire_socket_call_memory(
             CALL_BYTES_MAX as u64,

@@ -116,6 +116,11 @@ export class AgentObjects {
     return path.join(this.#folder.path, "state");
   }
 
+  /** The URL of the current workerd process, for streams whose headers the proxy would hold until their first bytes. */
+  get directUrl() {
+    return `http://127.0.0.1:${this.#port}`;
+  }
+
   get pid() {
     return this.#runtime?.pid;
   }

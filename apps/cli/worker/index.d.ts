@@ -16,9 +16,11 @@ export interface RouteOptions {
    * Identifies the caller using your own session handling. The request includes the URL and headers, but no body. A
    * client's `credential` arrives in the `authorization` header.
    *
-   * It runs for every call, including each call on a WebSocket, so keep it fast. If it throws, the call fails with
-   * `UNAVAILABLE`. When this option is set, cross-origin requests are rejected unless `CONCLAVE_ALLOWED_ORIGINS` lists
-   * their origin.
+   * It runs for every call, so keep it fast. If it throws, the call fails with `UNAVAILABLE`. When this option is set,
+   * cross-origin requests are rejected unless `CONCLAVE_ALLOWED_ORIGINS` lists their origin.
+   *
+   * It also runs once a minute for each open stream, with the stream's original headers. The stream ends if the result
+   * changes, but not if it throws, so look the session up each time and return `null` once it has ended.
    *
    * It does not run for file transfers, because an upload carries a ticket from an earlier call and downloads are
    * encrypted. It never grants access to the operator's commands.
@@ -48,8 +50,8 @@ export function routeConclave(
 ): Promise<Response | null>;
 
 /**
- * Suspends a user and all their devices until {@link resumeUser} is called. Idempotent. The backend starts rejecting
- * the user's calls within about ten seconds.
+ * Suspends a user and all their devices until {@link resumeUser} is called. Idempotent. The backend rejects
+ * the user's calls and ends their open streams within about a minute.
  *
  * @param user `user:` followed by the id from your login. The user need not have a device yet.
  * @throws TypeError if `user` is not in that form. Error if the id is longer than 256 bytes, if the Registry does not

@@ -5,7 +5,7 @@
 //! 2. [`SignatureCheck::new`] selects the key, and the calling code verifies the signature.
 //! 3. [`Authenticator::finish`] takes the result and checks the token's claims.
 //!
-//! A stream is authenticated only when it opens. It stays open even if its token expires (AUTH-004).
+//! A stream's credential is checked only when it opens, so the stream outlives its token (AUTH-004).
 
 use crate::{
     Credentials, Rejection,

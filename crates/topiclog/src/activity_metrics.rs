@@ -125,6 +125,7 @@ impl StreamMetricsGuard {
             Code::ResourceExhausted => "capacity",
             Code::DeadlineExceeded if says(session::NO_PONG) => "keepalive",
             Code::DeadlineExceeded | Code::Cancelled => "client",
+            Code::Unavailable if says(session::RECONNECT) => "client",
             Code::Unavailable => "tailer",
             Code::Internal | Code::DataLoss => "database",
             _ => "invalid",

@@ -11,6 +11,7 @@ use conclave_limits::{
     Caller, LimitCounters, RateLimitCategory, device_retired, proof_rejected, rate_limited,
 };
 use conclave_proto::{Rpc as _, conclave::registry::v1::registry_service::ReportOpened};
+use futures_util::FutureExt as _;
 
 use super::{
     Backend, decode_message,
@@ -26,6 +27,9 @@ use crate::{
 /// How often a process that is receiving requests refreshes the Registry's access list (its keys and the
 /// suspended callers).
 const ACCESS_INTERVAL_MS: u64 = 10_000;
+/// The age at which the access list is too old to admit a request, which then waits for a new one. An open
+/// stream refreshes the list sooner, so only a process that has been idle waits.
+const ACCESS_EXPIRY_MS: u64 = 70_000;
 /// The minimum interval between access list refreshes when a call would otherwise fail on a stale list: the
 /// Registry may have a new key, or a restore may have finished.
 const URGENT_INTERVAL_MS: u64 = 1_000;
@@ -86,11 +90,26 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn refresh_access_list_if_stale(&self) {
-        let has_tried = self.caller_state().borrow().access.has_tried;
-        if !has_tried {
+        let now_ns = self.platform.now_ns();
+        let is_usable = self
+            .caller_state()
+            .borrow()
+            .access
+            .has_tried_within(ACCESS_EXPIRY_MS, now_ns);
+        if !is_usable {
             self.refresh_access_list().await;
         } else if let Some(read) = self.start_access_list_fetch(ACCESS_INTERVAL_MS) {
             self.platform.spawn(read);
+        }
+    }
+
+    /// Fetches the access list, unless a fetch started within the last `interval_ms`. The fetch continues if
+    /// this future is dropped, because the process's other streams rely on it.
+    pub(super) async fn refresh_access_list_if_older(&self, interval_ms: u64) {
+        if let Some(read) = self.start_access_list_fetch(interval_ms) {
+            let read = read.shared();
+            self.platform.spawn(read.clone());
+            read.await;
         }
     }
 
@@ -177,7 +196,7 @@ impl<P: Platform> Backend<P> {
     /// Returns whether `device` is retired. Queries the Registry, because users can retire more devices than
     /// a process could cache. Fails open by returning `false` if the Registry does not respond, so that a
     /// Registry outage does not stop all conversations.
-    async fn is_retired(&self, device: AgentId) -> bool {
+    pub(super) async fn is_retired(&self, device: AgentId) -> bool {
         let request = device.as_bytes().to_vec();
         let call_result = self
             .platform
@@ -213,7 +232,8 @@ impl<P: Platform> Backend<P> {
                 callers.borrow_mut().access.record_data_lost(number);
             }
             let list = result.and_then(decode_message).ok();
-            callers.borrow_mut().access.finish_fetch(number, list);
+            let now_ns = platform.now_ns();
+            callers.borrow_mut().access.finish_fetch(number, list, now_ns);
         })
     }
 }

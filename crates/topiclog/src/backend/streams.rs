@@ -1,5 +1,7 @@
 //! Opens the streaming RPCs: Subscribe, SubscribeStatic and the health Watch.
 
+mod caller_checks;
+
 use std::rc::Rc;
 
 use bytes::Bytes;
@@ -41,6 +43,7 @@ impl<P: Platform> Backend<P> {
         )
         .await?;
         *self.router_instance.borrow_mut() = session.router_instance().map(str::to_owned);
+        self.recheck_access(&session, &context.caller);
         Ok(session)
     }
 
@@ -53,7 +56,7 @@ impl<P: Platform> Backend<P> {
         let charges = StreamRateLimitCharges::open(self.caller_meter(&context.caller), &[])?;
         self.call_sequencer("instance", context).await?;
         let router_instance = self.router_instance.borrow().clone();
-        open_bidirectional(
+        let (session, requests) = open_bidirectional(
             &self.platform,
             &self.configuration,
             &ShardRouting::initial(self.shard_count()),
@@ -61,7 +64,9 @@ impl<P: Platform> Backend<P> {
             router_instance,
             charges,
             context.deadline_ms,
-        )
+        )?;
+        self.recheck_access(&session, &context.caller);
+        Ok((session, requests))
     }
 
     /// Handles the health Watch RPC, which streams the current status and then every change. For an unknown

@@ -11,8 +11,8 @@ use conclave_proto::conclave::internal::v1::AccessList;
 pub(crate) struct AccessListCache {
     /// The Registry's public signing keys. Empty until the Registry has responded.
     pub(crate) signers: Vec<PublicKey>,
-    /// Whether any fetch of the access list has completed, successfully or not.
-    pub(crate) has_tried: bool,
+    /// When a fetch of the access list last completed, successfully or not.
+    tried_at_ns: Option<u64>,
     suspended: BTreeSet<String>,
     retired: BTreeSet<[u8; 16]>,
     read_at_ns: u64,
@@ -30,6 +30,13 @@ impl AccessListCache {
             && caller
                 .aliases()
                 .any(|name| self.suspended.contains(name.as_str()))
+    }
+
+    /// Returns whether a fetch completed within the last `interval_ms`. A failed fetch counts, so that
+    /// requests do not all wait for a Registry that is down.
+    pub(crate) fn has_tried_within(&self, interval_ms: u64, now_ns: u64) -> bool {
+        self.tried_at_ns
+            .is_some_and(|tried_at_ns| now_ns.abs_diff(tried_at_ns) < interval_ms * 1_000_000)
     }
 
     /// Returns whether `agent` was retired within the last few minutes. `Backend::admit` queries the Registry
@@ -63,8 +70,8 @@ impl AccessListCache {
 
     /// Stores the result of fetch `number`, unless a newer list is already cached. `list` is `None` if the
     /// fetch failed.
-    pub(crate) fn finish_fetch(&mut self, number: u64, list: Option<AccessList>) {
-        self.has_tried = true;
+    pub(crate) fn finish_fetch(&mut self, number: u64, list: Option<AccessList>, now_ns: u64) {
+        self.tried_at_ns = Some(now_ns);
         if let Some(list) = list.filter(|_| number > self.last_stored) {
             let keys = list.signer_keys.iter();
             self.signers = keys
@@ -96,6 +103,7 @@ mod tests {
                 suspended: vec![site.to_string()],
                 ..AccessList::default()
             }),
+            0,
         );
         assert!(cache.is_suspended(&"ip:2001:db8:1:ffff::1".parse().unwrap()));
         assert!(!cache.is_suspended(&"ip:2001:db8:2::1".parse().unwrap()));
@@ -111,12 +119,22 @@ mod tests {
                 suspended: vec![caller.to_string()],
                 ..AccessList::default()
             }),
+            0,
         );
-        cache.finish_fetch(1, Some(AccessList::default()));
-        cache.finish_fetch(3, None);
+        cache.finish_fetch(1, Some(AccessList::default()), 0);
+        cache.finish_fetch(3, None, 0);
         assert!(cache.is_suspended(&caller));
-        cache.finish_fetch(4, Some(AccessList::default()));
+        cache.finish_fetch(4, Some(AccessList::default()), 0);
         assert!(!cache.is_suspended(&caller));
+    }
+
+    #[test]
+    fn a_failed_fetch_counts_as_an_attempt_until_the_interval_has_passed() {
+        let mut cache = AccessListCache::default();
+        assert!(!cache.has_tried_within(10, 0));
+        cache.finish_fetch(1, None, 100_000_000);
+        let tried = [109, 110, 50].map(|now_ms| cache.has_tried_within(10, now_ms * 1_000_000));
+        assert_eq!(tried, [true, false, false]);
     }
 
     #[test]

@@ -50,6 +50,8 @@ const MESSAGES_PER_POLL: usize = 64;
 const START_DEADLINE_MS: u32 = 10_000;
 
 pub(super) type Timer = Pin<Box<dyn Future<Output = ()>>>;
+/// A future that resolves with the status that ends its stream.
+type EndCondition = Pin<Box<dyn Future<Output = Status>>>;
 type ConnectFuture<U> = Pin<Box<dyn Future<Output = (usize, Result<U, CallError>)>>>;
 
 /// The connection to one shard. Messages are buffered until it is open.
@@ -65,6 +67,7 @@ struct SharedState<P: Platform> {
     links: Vec<LinkState<P::Upstream>>,
     /// The connections that have yet to be attempted, as `(link_index, shard)` pairs.
     unconnected: VecDeque<(usize, u32)>,
+    end_conditions: Vec<EndCondition>,
     /// The error to return after the queued frames.
     failure: Option<Status>,
     is_ended: bool,
@@ -137,6 +140,7 @@ fn start<P: Platform>(
         session,
         links: Vec::new(),
         unconnected: VecDeque::new(),
+        end_conditions: Vec::new(),
         failure: None,
         is_ended: false,
         client: None,
@@ -190,6 +194,12 @@ impl<P: Platform> Driver<P> {
         }
         shared.client = Some(context.waker().clone());
         Poll::Pending
+    }
+
+    pub(super) fn end_when(&self, condition: EndCondition) {
+        let mut shared = self.shared.borrow_mut();
+        shared.end_conditions.push(condition);
+        shared.wake_task();
     }
 
     pub(super) fn split_off_first_piece(&self, chunk: Bytes) -> Bytes {
@@ -268,6 +278,16 @@ impl<P: Platform> SharedState<P> {
             && let LinkState::Open(upstream) = link
         {
             unsent.into_iter().for_each(|message| upstream.send(message));
+        }
+        Ok(())
+    }
+
+    /// Fails with the status of the first end condition that has resolved.
+    fn poll_end_conditions(&mut self, context: &mut Context<'_>) -> Result<(), Status> {
+        for condition in &mut self.end_conditions {
+            if let Poll::Ready(status) = condition.as_mut().poll(context) {
+                return Err(status);
+            }
         }
         Ok(())
     }
@@ -366,6 +386,7 @@ impl Timers {
         while self.stall_check.as_mut().poll(context).is_ready() {
             self.stall_check = start_timer(&shared.platform, STALL_CHECK_MS);
             shared.session.check_stalls()?;
+            shared.session.connect_if_unlinked();
         }
         self.charges
             .poll(&mut shared.session, &shared.platform, context)?;
@@ -442,7 +463,9 @@ async fn run<P: Platform>(shared: Rc<SharedStateCell<P>>, mut timers: Timers) {
             drop(left);
             return if is_done { Poll::Ready(()) } else { Poll::Pending };
         }
-        let outcome = open_shard_connections(&mut state, &mut connecting, context)
+        let outcome = state
+            .poll_end_conditions(context)
+            .and_then(|()| open_shard_connections(&mut state, &mut connecting, context))
             .and_then(|()| state.receive_shard_messages(context))
             .and_then(|may_have_more| timers.poll(&mut state, context).map(|()| may_have_more));
         timers.flush_with_pauses(&mut state, context);

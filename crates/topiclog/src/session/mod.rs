@@ -52,6 +52,7 @@ pub(crate) use rate_limit_charges::StreamRateLimitCharges;
 pub(crate) const NOT_READING: &str = "the client is not reading the stream fast enough";
 pub(crate) const NO_PONG: &str = "the client did not respond to a Ping";
 pub(crate) const TOO_MANY_FRAMES: &str = "frames were sent than the stream's rate limit allows";
+pub(crate) const RECONNECT: &str = "reconnect to continue";
 
 /// A stream of encoded response frames that does not come from the shards, such as the health service's
 /// Watch.
@@ -90,6 +91,14 @@ impl<P: Platform> StreamSession<P> {
     pub(crate) fn with_metrics(mut self, count: StreamMetricsGuard) -> Self {
         self.count = Some(count);
         self
+    }
+
+    /// Ends the stream with the status that `condition` resolves to, even if the client is not reading. Has
+    /// no effect on a stream whose frames do not come from the shards.
+    pub(crate) fn end_when(&self, condition: impl Future<Output = Status> + 'static) {
+        if let FrameSource::Shards(driver) = &self.source {
+            driver.end_when(Box::pin(condition));
+        }
     }
 
     /// Returns the value for the `conclave-router-instance` response header, if it is known.

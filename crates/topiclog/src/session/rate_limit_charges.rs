@@ -49,7 +49,6 @@ impl StreamRateLimitCharges {
     /// Pays the stream's rent (the per-minute charge for staying open) for the next period. An error ends the
     /// stream.
     fn pay_next_period(&mut self, topic_count: usize) -> Result<(), Status> {
-        self.meter.check_not_suspended()?;
         self.paid = 0;
         self.pay_per_minute_fee(topic_count)
     }
@@ -177,10 +176,7 @@ impl RateLimitTimers {
 mod tests {
     use std::{cell::RefCell, rc::Rc};
 
-    use conclave_crypto::AgentId;
-    use conclave_grpc_web::Code;
     use conclave_limits::{Caller, CallerId};
-    use conclave_proto::conclave::internal::v1::AccessList;
 
     use super::*;
     use crate::{Configuration, callers::CallerState};
@@ -212,45 +208,5 @@ mod tests {
             |address| meter(address).delay_ms(RateLimitCategory::Transfer(TransferKind::Skipped), 1);
         assert!((SKIPPED_OVERDRAFT_MS_MAX..5_000).contains(&wait_ms("2001:db8:1:1::1")));
         assert_eq!(wait_ms("2001:db8:1:2::1"), 0);
-    }
-
-    #[test]
-    fn the_next_periodic_charge_fails_once_the_device_is_retired() {
-        let mut caller = Caller::anonymous(CallerId::address([192, 0, 2, 1].into()));
-        caller.set_proven_agent(AgentId::from_bytes([1; 16]));
-        let callers = Rc::new(RefCell::new(CallerState::new(&Configuration::default())));
-        let mut charges =
-            StreamRateLimitCharges::open(CallerMeter::new(&callers, &caller, || 0), &[]).expect("opens");
-        for (retired, expected) in [(2, Ok(())), (1, Err(conclave_limits::device_retired()))] {
-            let list = AccessList {
-                retired: vec![vec![retired; 16].into()],
-                ..AccessList::default()
-            };
-            let number = callers.borrow_mut().access.start_fetch(0, 0).expect("begins");
-            callers.borrow_mut().access.finish_fetch(number, Some(list));
-            assert_eq!(charges.pay_next_period(0), expected);
-        }
-    }
-
-    #[test]
-    fn the_next_periodic_charge_fails_once_the_account_agent_or_address_is_suspended() {
-        let address = CallerId::address([192, 0, 2, 1].into());
-        let mut caller = Caller::with_account(CallerId::api_key("app"), Some(address));
-        caller.set_proven_agent(AgentId::from_bytes([1; 16]));
-        for suspended in caller.charged_ids().chain(caller.address().cloned()) {
-            let callers = Rc::new(RefCell::new(CallerState::new(&Configuration::default())));
-            let mut charges =
-                StreamRateLimitCharges::open(CallerMeter::new(&callers, &caller, || 0), &[]).expect("opens");
-            assert_eq!(charges.pay_next_period(0), Ok(()));
-            let list = AccessList {
-                suspended: vec![suspended.to_string()],
-                ..AccessList::default()
-            };
-            callers.borrow_mut().access.finish_fetch(1, Some(list));
-            assert_eq!(
-                charges.pay_next_period(0).map_err(|status| status.code),
-                Err(Code::PermissionDenied)
-            );
-        }
     }
 }

@@ -69,6 +69,11 @@ impl TopicRegistrar {
         self.link_by_shard.get(&shard).copied()
     }
 
+    /// Returns whether the session has a link (connection) to any shard.
+    pub(super) fn has_links(&self) -> bool {
+        !self.links.is_empty()
+    }
+
     /// Like [`Self::find_link`], but creates the link to `shard` if there is none.
     pub(super) fn ensure_link(&mut self, shard: u32) -> usize {
         *self.link_by_shard.entry(shard).or_insert_with(|| {

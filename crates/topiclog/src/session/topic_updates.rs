@@ -140,4 +140,13 @@ impl Session {
             self.outbox.push(link_index, Outgoing::Register(request));
         }
     }
+
+    /// Connects to shard 0 if the stream has never had a topic. A deploy ends streams by closing their shard
+    /// connections, so a stream without one would keep accepting a credential that the deploy has deleted.
+    pub(super) fn connect_if_unlinked(&mut self) {
+        if !self.registrar.has_links() {
+            let link_index = self.registrar.ensure_link(0);
+            self.reregister_topics(link_index);
+        }
+    }
 }

@@ -4,6 +4,7 @@
 use std::{
     cell::{Cell, RefCell},
     collections::{BTreeMap, BTreeSet},
+    rc::Rc,
 };
 
 use conclave_proto::conclave::internal::v1::FromShard;
@@ -58,6 +59,8 @@ pub(super) struct FaultScript {
     pub(super) held_syncs: RefCell<BTreeMap<ObjectName, Waiters>>,
     pub(super) failing_syncs: RefCell<BTreeSet<ObjectName>>,
     pub(super) silent_alarms: RefCell<BTreeSet<ObjectName>>,
+    /// The Registry's responses, by method. It echoes the request of any other method.
+    pub(super) registry_responses: Rc<RefCell<BTreeMap<&'static str, Vec<u8>>>>,
     /// The minimum length of a Worker's delays. Shorter delays are extended to this value.
     pub(super) delay_ms_min: Cell<u32>,
 }

@@ -174,6 +174,12 @@ impl Deployment {
         self.on_call(move |_, method| if method == wanted { fate } else { CallFate::Respond });
     }
 
+    /// Makes the Registry return `response` for every call of `method`.
+    pub fn set_registry_response(&self, method: &'static str, response: Vec<u8>) {
+        let responses = &self.world.script.registry_responses;
+        responses.borrow_mut().insert(method, response);
+    }
+
     /// Cancels [`Self::on_message`], [`Self::on_call`] and [`Self::fail_next_sync`].
     pub fn clear_faults(&self) {
         self.world.script.message_fault.take();
