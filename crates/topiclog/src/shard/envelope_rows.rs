@@ -8,13 +8,13 @@ use crate::RetentionEpoch;
 
 /// Looks up a topic, and an envelope on that topic by hash. The `read` module explains the `+` before each
 /// parameter.
-pub(super) const FIND: &str = "SELECT topic.id, envelope.seq, envelope.server_ns, envelope.expiry_ns \
+pub(super) const FIND: &str = "SELECT topic.id, envelope.seq, envelope.server_ns, envelope.expiry_ns, is_erased \
      FROM topic LEFT JOIN envelope ON envelope.topic_id = topic.id AND envelope.hash = +?2 \
      WHERE topic.topic = +?1";
 
 /// Like `FIND`, for a list of `[topic, hash]` pairs. Unknown topics return no row.
-pub(super) const FIND_EACH: &str = "SELECT asked.key, topic.id, envelope.seq, envelope.server_ns, envelope.expiry_ns \
-     FROM json_each(?1) AS asked \
+pub(super) const FIND_EACH: &str = "SELECT asked.key, topic.id, envelope.seq, envelope.server_ns, envelope.expiry_ns, \
+     is_erased FROM json_each(?1) AS asked \
      CROSS JOIN topic ON topic.topic = unhex(json_extract(asked.value, '$[0]')) \
      LEFT JOIN envelope ON envelope.topic_id = topic.id \
        AND envelope.hash = unhex(json_extract(asked.value, '$[1]'))";
@@ -46,6 +46,8 @@ pub(super) enum LookupResult {
         /// The topic's row id, if the topic exists.
         topic_id: Option<i64>,
     },
+    /// The topic has been erased, and accepts no envelopes.
+    ErasedTopic,
 }
 
 pub(super) fn find(sql: &impl Sql, topic: &[u8], hash: &[u8]) -> Result<LookupResult, SqlError> {
@@ -74,10 +76,11 @@ pub(super) fn find_each(sql: &impl Sql, keys: &[(&[u8], &[u8])]) -> Result<Vec<L
     Ok(found)
 }
 
-/// Decodes a lookup result from the columns starting at `first`: topic id, sequence id, server time and
-/// expiry.
+/// Decodes a lookup result from the columns starting at `first`: topic id, sequence id, server time,
+/// expiry, and whether the topic is erased.
 fn to_lookup_result(row: &Row, first: usize) -> Result<LookupResult, SqlError> {
     Ok(match row.optional_unsigned(first + 1)? {
+        _ if row.unsigned(first + 4)? != 0 => LookupResult::ErasedTopic,
         None => LookupResult::New {
             topic_id: Some(row.integer(first)?),
         },

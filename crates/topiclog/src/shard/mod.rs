@@ -8,7 +8,8 @@
 //! - `locks`, `publish_preconditions`: locks and precondition checks;
 //! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that
 //!   `retention_epoch_scanner` keeps;
-//! - `operator_commands`: measures and deletes topics for the operator;
+//! - `operator_commands`: measures and deletes topics for the operator; `erased_topics`: deletes and closes
+//!   those of an erased user;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
 //! - `storage_usage`: callers' storage budgets;
 //! - `sequence_id_tracker`: requests sequence ids and timestamps; `timestamps`: tracks the latest timestamp;
@@ -32,6 +33,7 @@ mod commit_decision;
 pub mod commit_queue;
 mod concatenated_rows;
 mod envelope_rows;
+mod erased_topics;
 mod identity_associations;
 mod locks;
 mod lookup;

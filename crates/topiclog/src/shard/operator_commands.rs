@@ -6,10 +6,10 @@ use std::cmp::Reverse;
 use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
-use conclave_sql::{INTEGER_MAX, Row, Sql, SqlError, Value};
+use conclave_sql::{Row, Sql, SqlError, Value};
 use serde_json::json;
 
-use super::Shard;
+use super::{Shard, erased_topics};
 use crate::{
     command::{CommandMessageBody, OperatorCommand},
     grpc_status::from_sql_error,
@@ -22,7 +22,7 @@ const CALLERS_MAX: u32 = 1_000;
 /// Maximum envelopes scanned per call when finding the largest topics.
 const SCAN_ROWS: u32 = 2_000;
 /// Maximum envelopes deleted per call when deleting a topic.
-const DELETE_ROWS: u32 = 100;
+pub(super) const DELETE_ROWS: u32 = 100;
 
 /// Selects the count and total size per topic of the next envelopes after a `(topic_id, seq)` position.
 /// SQLite's `length` does not load the body.
@@ -35,7 +35,7 @@ const SCAN: &str = "SELECT topic_id, max(seq), count(*), sum(size), (SELECT topi
 
 /// Deletes up to `?3` of a topic's oldest envelopes, through sequence id `?2`. The topic's own row is kept,
 /// because a batch that is waiting for its ids may refer to it.
-const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelope \
+pub(super) const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelope \
      WHERE topic_id = (SELECT id FROM topic WHERE topic = ?1) AND seq <= ?2 ORDER BY seq LIMIT ?3) RETURNING seq";
 
 impl<P: ObjectPlatform> Shard<P> {
@@ -65,7 +65,8 @@ fn dispatch_command(sql: &impl Sql, command: &OperatorCommand) -> Result<Command
         OperatorCommand::LargestTopics { limit, cursor, .. } => largest_topics(sql, *cursor, *limit as usize),
         OperatorCommand::LargestCallers { .. } => largest_callers(sql),
         OperatorCommand::DeleteTopic { topic, cursor } => delete_topic(sql, topic, *cursor),
-        OperatorCommand::DeleteErased(erased) => delete_erased_topics(sql, &erased.topics),
+        OperatorCommand::DeleteErased(erased) => erased_topics::erase_next_batch(sql, &erased.topics)
+            .map(|is_done| json!({ "isDone": is_done }).into()),
         OperatorCommand::EraseUser { user, .. } => {
             super::storage_usage::erase_caller_usage(sql, &CallerId::user(user))
                 .map(|()| CommandMessageBody::default())
@@ -140,18 +141,4 @@ fn delete_topic(sql: &impl Sql, topic: &Topic, cursor: Option<u64>) -> Result<Co
     let values = [Value::Blob(topic), Value::integer(head)?, DELETE_ROWS.into()];
     let deleted = sql.query(DELETE, &values)?.len();
     Ok(json!({ "deleted": deleted, "cursor": (deleted == DELETE_ROWS as usize).then_some(head) }).into())
-}
-
-/// Deletes a batch of the envelopes in `topics`, and reports whether none are left.
-fn delete_erased_topics(sql: &impl Sql, topics: &[Topic]) -> Result<CommandMessageBody, SqlError> {
-    let mut allowance = DELETE_ROWS;
-    for topic in topics {
-        let values = [
-            topic.as_bytes().into(),
-            Value::integer(INTEGER_MAX)?,
-            allowance.into(),
-        ];
-        allowance -= sql.query(DELETE, &values)?.len() as u32;
-    }
-    Ok(json!({ "isDone": allowance > 0 }).into())
 }

@@ -6,7 +6,7 @@
 //! big-endian blobs, because they exceed the SQL interface's integer range.
 
 use super::{
-    borrowed_segments, commit_decision, identity_associations, prepared_publish_tables,
+    borrowed_segments, commit_decision, erased_topics, identity_associations, prepared_publish_tables,
     publish_preconditions, push, retention, sequence_id_tracker, storage_usage, timestamps,
 };
 use crate::{archive::catalog, deployment_record, migration::Schema, sequencer::allocator};
@@ -59,5 +59,9 @@ pub(crate) const SCHEMA: Schema = Schema {
         push::EVENT_TABLE,
         borrowed_segments::TABLE,
     ],
-    migrations: &[retention::ADD_CHECKPOINT, catalog::ADD_SEARCH_CURSOR],
+    migrations: &[
+        retention::ADD_CHECKPOINT,
+        catalog::ADD_SEARCH_CURSOR,
+        erased_topics::ADD_MARK,
+    ],
 };

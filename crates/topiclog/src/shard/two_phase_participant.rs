@@ -148,6 +148,10 @@ impl<P: ObjectPlatform> Shard<P> {
                     fresh.push(envelope.clone());
                     None
                 }
+                envelope_rows::LookupResult::ErasedTopic => {
+                    let rejection = super::erased_topics::closed_error();
+                    return Ok(rejected_response(publish_preconditions::NO_INDEX, rejection));
+                }
             };
             found.push(Found { stored });
         }

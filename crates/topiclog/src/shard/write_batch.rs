@@ -13,7 +13,7 @@ use super::{
     commit_decision::{self, DecidedPublish, DecisionError, PendingDecision},
     commit_queue::{PendingPublish, WorkItem, distinct_topics},
     envelope_rows::{self, LookupResult},
-    identity_associations,
+    erased_topics, identity_associations,
     locks::{self, Transaction},
     publish_preconditions,
     sequence_id_tracker::AllocatedIdRange,
@@ -115,10 +115,16 @@ impl<P: ObjectPlatform> Shard<P> {
             return Ok(Err(rejection));
         }
         let content = &waiting.content;
-        let is_new = |envelope: &&NewEnvelope| {
-            let key = (envelope.topic.clone(), envelope.hash.clone());
-            !matches!(state.found.get(&key), Some(LookupResult::Stored(_)))
-        };
+        let look_up =
+            |envelope: &NewEnvelope| state.found.get(&(envelope.topic.clone(), envelope.hash.clone()));
+        if content
+            .envelopes
+            .iter()
+            .any(|envelope| look_up(envelope) == Some(&LookupResult::ErasedTopic))
+        {
+            return Ok(Err(erased_topics::closed_error()));
+        }
+        let is_new = |envelope: &&NewEnvelope| !matches!(look_up(envelope), Some(LookupResult::Stored(_)));
         let fresh = distinct_topics(content.envelopes.iter().filter(is_new));
         let is_locked = |topic| {
             self.commit
@@ -134,8 +140,7 @@ impl<P: ObjectPlatform> Shard<P> {
             return Ok(Err(rejection.status));
         }
         let charged = content.envelopes.iter().filter_map(|envelope| {
-            let key = (envelope.topic.clone(), envelope.hash.clone());
-            let LookupResult::New { topic_id } = state.found.get(&key)? else {
+            let LookupResult::New { topic_id } = look_up(envelope)? else {
                 return None;
             };
             Some((

@@ -377,7 +377,7 @@ mod thorough {
         world.publish_text(&group(0), "first");
         // Start from large ids, so that they take up as many bytes as they would in a full shard.
         for statement in [
-            "INSERT INTO topic VALUES (10000, x'')",
+            "INSERT INTO topic (id, topic) VALUES (10000, x'')",
             "INSERT INTO segment (id, name, bytes) VALUES (300000, '', 0)",
         ] {
             world.run_sql(SHARD, statement);

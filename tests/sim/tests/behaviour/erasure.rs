@@ -1,5 +1,6 @@
 //! Tests that erasing a user also removes their data outside the Registry.
 
+use conclave_grpc_web::Code;
 use conclave_limits::{Caller, CallerId, LoginStatus};
 use conclave_proto::xmtp::backend::v1::{PublishRequest, publish_service::Publish};
 use conclave_topiclog::{CallContext, platform::ObjectName};
@@ -150,6 +151,35 @@ fn delete_erased_empties_the_listed_topics_on_every_shard_in_bounded_steps() {
     );
     assert!(topics.iter().all(|topic| world.read_all(topic).is_empty()));
     assert_eq!(stored_ids(&world.read_all(&group_topic(&other))), [kept]);
+}
+
+#[test]
+fn an_erased_conversation_rejects_new_envelopes_but_an_erased_invitation_topic_accepts_them() {
+    let world = World::new(2);
+    let [erased, other] = [0, 1].map(|shard| group_on_shard(&world, shard, 0));
+    world.publish_text(&erased, "before");
+    world
+        .publish(vec![welcome([7; 32], "before")])
+        .expect("published");
+    let topics = [
+        hex::encode(group_topic(&erased)),
+        format!("01{}", hex::encode([7; 32])),
+    ];
+    delete_erased(&world, &json!({ "topics": topics }));
+    // The second publish spans both shards.
+    for groups in [&[&erased][..], &[&erased, &other]] {
+        let envelopes = groups.iter().map(|group| message(group, "late"));
+        assert_eq!(
+            world.publish(envelopes.collect()).expect_err("closed").code,
+            Code::PermissionDenied
+        );
+    }
+    assert!(
+        [erased, other]
+            .iter()
+            .all(|group| world.read_all(&group_topic(group)).is_empty())
+    );
+    world.publish(vec![welcome([7; 32], "late")]).expect("published");
 }
 
 #[test]

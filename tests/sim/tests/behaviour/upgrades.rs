@@ -134,6 +134,7 @@ fn restore_completes_when_a_shard_is_upgraded_between_the_check_and_start_steps(
         "ALTER TABLE retention DROP COLUMN scans",
         "ALTER TABLE archive DROP COLUMN search_volume",
         "ALTER TABLE archive DROP COLUMN search_after",
+        "ALTER TABLE topic DROP COLUMN is_erased",
         "DELETE FROM migration WHERE version > 7",
     ] {
         world.run_sql(shard, statement);
