@@ -26,7 +26,10 @@ interface PlaceableNamespace<Stub> {
 export function withPlacement<Stub>(
   namespace: { getByName(name: string): Stub },
   env: object,
-): { getByName(name: string): Stub } {
+): {
+  /** Returns a stub for the object called `name`, which is created in the configured place on first use. */
+  getByName(name: string): Stub;
+} {
   const everywhere = namespace as unknown as PlaceableNamespace<Stub>;
   const { CONCLAVE_JURISDICTION: jurisdiction, CONCLAVE_LOCATION_HINT: hint } = env as Record<string, unknown>;
   return {
