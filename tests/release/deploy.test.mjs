@@ -178,11 +178,12 @@ describe("conclave deploy", () => {
     assert.equal(livePin(), cloudflare.registryKey, "a plain `wrangler deploy` keeps the pin");
   });
 
-  test("pins another environment to its own key, at the address in --url", async () => {
+  test("pins another environment to its own key, in its own account and at the address in --url", async () => {
     record(OTHER_KEY);
     cloudflare.prefix = "/backend";
     const vars = { CONCLAVE_IDENTIFIER: "x" };
-    configure(vars, { env: { staging: { vars, durable_objects: CONFIG.durable_objects } } });
+    const staging = { account_id: "b".repeat(32), vars, durable_objects: CONFIG.durable_objects };
+    configure(vars, { account_id: cloudflare.accounts[0].id, env: { staging } });
     const url = "https://chat-staging.example.workers.dev/backend";
     const output = await user.run(0, "deploy", "--yes", "--env=staging", `--url=${url}`);
     assert.match(output, /empty deployment with a new key, although the Worker "chat"/);
@@ -191,6 +192,7 @@ describe("conclave deploy", () => {
       ["chat", OTHER_KEY],
       ["chat-staging", cloudflare.registryKey],
     ]);
+    assert.deepEqual([...cloudflare.usedAccounts], [staging.account_id]);
   });
 
   test("pins a running backend's real key, and exits with 3 until it has the operator token", async () => {

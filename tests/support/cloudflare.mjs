@@ -31,6 +31,8 @@ const WORKERS_DEV = "/workers.dev";
 
 export class Cloudflare {
   accounts = [{ id: "a".repeat(32), name: "Personal" }];
+  /** The ids of the accounts that requests have addressed. @type {Set<string>} */
+  usedAccounts = new Set();
   /**
    * The deployed Worker, if there is one.
    * @type {{ bindings: Binding[], migrationTag?: string } | undefined}
@@ -80,6 +82,8 @@ export class Cloudflare {
       response.end(await answer.text());
       return;
     }
+    const account = /^\/accounts\/(\w+)/.exec(String(request.url));
+    if (account) this.usedAccounts.add(account[1]);
     const path = String(request.url)
       .split("?")[0]
       .replace(/^\/accounts\/\w+\/workers/, "")

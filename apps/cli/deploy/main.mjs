@@ -71,7 +71,8 @@ export const main = defineCommand(
     const known = settings.account_id ?? process.env.CLOUDFLARE_ACCOUNT_ID;
     settings.account_id = await chooseAccount(new Wrangler(script, []), known, Boolean(process.stdin.isTTY) && !yes);
     const wrangler = new Wrangler(script, flags, settings.account_id);
-    const deployed = await deployedWorker(wrangler, settings.name);
+    const account = Wrangler.forAccount(script, settings);
+    const deployed = await deployedWorker(account, settings.name);
     const bindings = deployed?.bindings ?? [];
     const backend = hasBackend(bindings) ? deployed : undefined;
     const pin = planPin(settings, bindings, recordedKey(settings));
@@ -90,7 +91,7 @@ export const main = defineCommand(
       );
     const token =
       missing.CONCLAVE_OPERATOR_TOKEN || process.env.CONCLAVE_OPERATOR_TOKEN || kept.secrets.CONCLAVE_OPERATOR_TOKEN;
-    const isPinned = await completePin(wrangler, settings, pin, { urls: url ? [url] : origins, token });
+    const isPinned = await completePin(account, settings, pin, { urls: url ? [url] : origins, token });
     if (origins.length > 0) {
       console.log(`\n  Open it   ${origins[0]}/\n  Check it  npx conclave check ${origins[0]}/conclave`);
       console.log(

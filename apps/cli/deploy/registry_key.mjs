@@ -3,6 +3,7 @@
 import { DeploymentClient } from "../operate/deployment_client.mjs";
 import { Failure, TemporaryFailure, UsageFailure, errorMessage, withRetries } from "../shared/failure.mjs";
 import { REJECTS_TOKEN } from "../shared/secrets.mjs";
+import { quoteUntrusted } from "../shared/terminal.mjs";
 import { isKey } from "./key_file.mjs";
 
 /**
@@ -32,7 +33,7 @@ export async function fetchRegistryKey(urls, identifier, token) {
 async function requestKey(url, identifier, token) {
   const status = await new DeploymentClient(url, token).call("status");
   if (status.identifier !== identifier)
-    throw new UsageFailure(`${url} serves the deployment "${status.identifier}", not "${identifier}"`);
+    throw new UsageFailure(`${url} serves the deployment ${quoteUntrusted(status.identifier)}, not "${identifier}"`);
   const key = status.registry?.firstKey;
   if (key && isKey(key)) return key;
   throw new Failure(`the Registry at ${url} did not report its key; run \`npx conclave operate status\` to see why`);

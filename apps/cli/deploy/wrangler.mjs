@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { EXIT } from "../shared/command_line.mjs";
 import { Failure } from "../shared/failure.mjs";
-import { createTempFolder } from "../shared/files.mjs";
+import { createTempFolder, writeJson } from "../shared/files.mjs";
 
 export class Wrangler {
   #script;
@@ -25,6 +25,17 @@ export class Wrangler {
     this.#script = script;
     this.#flags = flags;
     this.#account = account && { CLOUDFLARE_ACCOUNT_ID: account };
+  }
+
+  /**
+   * Creates a runner for commands that name their Worker. It does not read the project's configuration, whose top-level
+   * account would take precedence over that of the chosen environment.
+   * @param {string} script @param {{ account_id?: string, compliance_region?: string }} settings
+   */
+  static forAccount(script, { account_id, compliance_region }) {
+    const config = path.join(createTempFolder(), "wrangler.json");
+    writeJson(config, { account_id, compliance_region });
+    return new Wrangler(script, [`--config=${config}`]);
   }
 
   /**
