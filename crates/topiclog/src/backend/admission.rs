@@ -97,7 +97,7 @@ impl<P: Platform> Backend<P> {
             .access
             .has_tried_within(ACCESS_EXPIRY_MS, now_ns);
         if !is_usable {
-            self.refresh_access_list().await;
+            self.refresh_access_list_if_older(0).await;
         } else if let Some(read) = self.start_access_list_fetch(ACCESS_INTERVAL_MS) {
             self.platform.spawn(read);
         }

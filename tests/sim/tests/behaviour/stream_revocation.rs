@@ -272,6 +272,20 @@ fn a_stream_survives_a_failing_authenticate_and_is_checked_again() {
     assert_eq!(ending(&world, &mut stream), Some(Code::Unavailable));
 }
 
+#[test]
+fn a_stream_with_a_login_ends_after_four_hours_even_if_every_check_fails() {
+    let (world, backend) = quiet_world();
+    let (mut stream, app) = open_with_login(&world, &backend, &user("dana"));
+    *app.result.borrow_mut() = Err(Status::unavailable("too many queries"));
+    world.advance_ms(239 * MINUTE_MS);
+    assert_eq!(ending(&world, &mut stream), None);
+    world.advance_ms(MINUTE_MS);
+    assert_eq!(
+        (ending(&world, &mut stream), app.calls.get()),
+        (Some(Code::Unavailable), 240)
+    );
+}
+
 // AUTH-004
 #[test]
 fn the_app_is_not_asked_again_about_a_caller_that_it_did_not_identify() {

@@ -27,8 +27,11 @@ const DEVICE_CHECK_MS: u32 = 600_000;
 /// How often a stream asks the app whether its login is still valid, in milliseconds.
 const LOGIN_CHECK_MS: u32 = 60_000;
 /// How long a stream stays open, in milliseconds. Cloudflare allows one Worker invocation 10,000 subrequests,
-/// after which every check would fail. A day of checks takes up to 2,064, plus those of 1,440 logins.
+/// after which every check would fail. A day of checks takes up to 2,064.
 const LIFETIME_MS: u32 = 86_400_000;
+/// How many times a stream asks the app about its login before it ends, which takes four hours. A check that
+/// fails ends nothing, and D1, where logins are often stored, fails after 1,000 queries in one invocation.
+const LOGIN_CHECKS_MAX: u32 = 240;
 
 impl<P: Platform> Backend<P> {
     /// Makes `session` end when `caller` is suspended or its device is retired.
@@ -77,12 +80,13 @@ impl<P: Platform> Backend<P> {
         }
         let platform = self.platform.clone();
         session.end_when(async move {
-            loop {
+            for _ in 0..LOGIN_CHECKS_MAX {
                 platform.delay(LOGIN_CHECK_MS).await;
                 if authenticate().await.is_ok_and(|current| current != login) {
                     return Status::unavailable(format!("the stream's login has changed: {RECONNECT}"));
                 }
             }
+            Status::unavailable(format!("the stream's login is four hours old: {RECONNECT}"))
         });
     }
 }
