@@ -101,10 +101,14 @@ pub(super) struct AgentStateCache {
 impl AgentStateCache {
     /// Returns what has to happen before `candidate` can be served.
     ///
-    /// While the Registry is failing, browsers wait for it. Webhooks do not, because they wake the agents
-    /// whose signatures conversations need, and a Registry outage must not stop all conversations.
+    /// The Worker's own agents are never checked, because they are not devices, and most posts wait for their
+    /// webhooks. While the Registry is failing, browsers wait for it. Webhooks do not, because they wake the
+    /// agents whose signatures conversations need, and a Registry outage must not stop all conversations.
     pub(super) fn clearance(&self, candidate: &PushCandidate, now_ms: u64) -> Clearance {
-        let Some(agent) = candidate.agent else {
+        let Some(agent) = candidate
+            .agent
+            .filter(|_| candidate.lane != RecipientLane::OwnAgents)
+        else {
             return Clearance::Decided(AgentState::Active);
         };
         if let Some(state) = self.fresh_state(agent, now_ms) {

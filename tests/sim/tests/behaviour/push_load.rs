@@ -14,11 +14,11 @@ use super::{
 const DISPATCHER: ObjectName = ObjectName::Dispatcher;
 const GOOGLE: &str = "https://fcm.googleapis.com/";
 const MOZILLA: &str = "https://updates.push.services.mozilla.com/";
-const OWN_AGENT: &str = "https://conclave.invalid/agent";
+pub(super) const OWN_AGENT: &str = "https://conclave.invalid/agent";
 const GROUP: GroupId = [2; 16];
 const WELCOMES: [u8; 33] = [1; 33];
 
-fn world() -> World {
+pub(super) fn world() -> World {
     let mut configuration = with_webhooks(1);
     configuration.push.webhook_domains = "*.example.org, conclave.invalid".parse().expect("domains");
     World::with_configuration(configuration)

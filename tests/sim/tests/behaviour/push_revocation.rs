@@ -11,6 +11,7 @@ use super::{
     client::*,
     operator::Backup,
     push_delivery::{PLAIN_TOPIC, notice},
+    push_load::{self, OWN_AGENT},
     recipients::*,
     world::{CallFate, World},
 };
@@ -211,6 +212,16 @@ fn the_registry_is_asked_once_for_many_pushes_and_never_while_none_is_due() {
         (world.receivers().arrivals("").len(), query_count(&world)),
         (40, 1)
     );
+}
+
+#[test]
+fn a_webhook_to_the_workers_own_agent_does_not_wait_for_the_registry() {
+    let world = push_load::world();
+    let own = proven(&world, 1)
+        .with_url(OWN_AGENT)
+        .with_subscription(&PLAIN_TOPIC);
+    post(&world, "one");
+    assert_eq!((own.arrivals().len(), query_count(&world)), (1, 0));
 }
 
 #[test]
