@@ -22,8 +22,9 @@ use worker::{console_error, console_warn};
 use crate::{
     bindings,
     call_metadata::{CallMetadata, SUBPROTOCOL_HEADER},
-    environment::VERSIONS_MAX,
-    outbound_http, request_recorder,
+    outbound_http,
+    recently_used::RecentlyUsed,
+    request_recorder,
     time::{self, now_ms},
 };
 
@@ -151,8 +152,8 @@ async fn has_valid_signature(check: SignatureCheck<'_>) -> bool {
 }
 
 thread_local! {
-    /// The key sets that this process has fetched, most recently used first.
-    static SOURCES: RefCell<Vec<Rc<KeySource>>> = const { RefCell::new(Vec::new()) };
+    /// The key sets that this process has fetched.
+    static SOURCES: RecentlyUsed<KeySource> = const { RecentlyUsed::new() };
 }
 
 /// The signing keys from one URL. They survive a change to unrelated variables, so that such a change does
@@ -165,22 +166,13 @@ struct KeySource {
 
 impl KeySource {
     fn get(url: &JwksUrl, timing: RefreshTiming) -> Rc<Self> {
-        SOURCES.with_borrow_mut(|sources| {
-            let cached = sources
-                .iter()
-                .position(|source| source.url == *url && source.timing == timing);
-            let source = match cached {
-                Some(index) => sources.remove(index),
-                None => Rc::new(Self {
-                    url: url.clone(),
-                    timing,
-                    cache: RefCell::new(KeySetCache::new(timing)),
-                }),
-            };
-            sources.insert(0, Rc::clone(&source));
-            sources.truncate(VERSIONS_MAX);
-            source
-        })
+        let matches = |source: &Self| source.url == *url && source.timing == timing;
+        let create = || Self {
+            url: url.clone(),
+            timing,
+            cache: RefCell::new(KeySetCache::new(timing)),
+        };
+        SOURCES.with(|sources| sources.get_or_create(matches, create))
     }
 }
 

@@ -25,14 +25,10 @@ use js_sys::{Array, Reflect};
 use wasm_bindgen::{JsCast, prelude::wasm_bindgen};
 use worker::{Env, ObjectNamespace, console_error, console_warn};
 
-use crate::{bindings, outbound_http, time};
-
-/// The number of sets of variables that an isolate caches. A gradual deployment alternates between two.
-pub(crate) const VERSIONS_MAX: usize = 2;
+use crate::{bindings, outbound_http, recently_used::RecentlyUsed, time};
 
 thread_local! {
-    /// The cached versions, most recently used first.
-    static VERSIONS: RefCell<Vec<Rc<Version>>> = const { RefCell::new(Vec::new()) };
+    static VERSIONS: RecentlyUsed<Version> = const { RecentlyUsed::new() };
     /// The version of the latest request to the Worker. Durable Objects do not set it, because Cloudflare
     /// updates them separately.
     static LATEST: RefCell<Option<Rc<Version>>> = const { RefCell::new(None) };
@@ -62,25 +58,16 @@ impl Version {
     /// Returns the version for the values in `env`. Parses them unless they are cached.
     fn of(env: &Env) -> Rc<Self> {
         let variables = read_variables(env);
-        VERSIONS.with_borrow_mut(|versions| {
-            let cached = versions
-                .iter()
-                .position(|version| are_same_variables(&version.variables, &variables));
-            let version = match cached {
-                Some(index) => versions.remove(index),
-                None => {
-                    WARNED_OF_EXPOSURE.set(false);
-                    Rc::new(Self {
-                        settings: read_settings(&variables),
-                        variables,
-                        state: OnceCell::new(),
-                    })
-                }
-            };
-            versions.insert(0, Rc::clone(&version));
-            versions.truncate(VERSIONS_MAX);
-            version
-        })
+        let matches = |version: &Self| are_same_variables(&version.variables, &variables);
+        let create = || {
+            WARNED_OF_EXPOSURE.set(false);
+            Self {
+                settings: read_settings(&variables),
+                variables: variables.clone(),
+                state: OnceCell::new(),
+            }
+        };
+        VERSIONS.with(|versions| versions.get_or_create(matches, create))
     }
 }
 

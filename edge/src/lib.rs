@@ -43,6 +43,7 @@ mod operator_commands;
 mod outbound_http;
 mod panics;
 mod platform;
+mod recently_used;
 mod request_body;
 mod request_recorder;
 mod request_sink;
