@@ -18,9 +18,6 @@ import { requireUnhashedUserId } from "./registry_commands.mjs";
  */
 const DEVICES_AT_ONCE = 32;
 
-/** The maximum number of files that the agent accepts in one purge call. */
-const FILES_AT_ONCE = 256;
-
 const LEFT = `Not erased:
 - group conversations, and the encrypted posts of conversations with anyone but your current agent
 - the user's encrypted invitations, your agent's uploads and files with no recorded uploader, until they expire
@@ -55,7 +52,7 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
     const conversations = hasAgent ? await eraseInAgent(agent, user, addresses) : 0;
     if (hasAgent) await eraseQueuedTopics(deployment, agent);
     const files = await eraseUploads(deployment, id, async (digests) => {
-      if (hasAgent) await evictFiles(agent, digests);
+      if (hasAgent) await agent.purge({ files: digests });
     });
     if (hasAgent) await requireUnsuspended(deployment, addresses);
     const erased = await deployment.call("erase-user", { user: id, listed: addresses.length });
@@ -126,15 +123,6 @@ async function eraseQueuedTopics(deployment, agent) {
     await eraseTopics(deployment, topics);
     ({ topics } = await agent.purge({ topics }));
   }
-}
-
-/**
- * Deletes the agent's cached copies of files.
- * @param {AgentRouteClient} agent @param {string[]} digests
- */
-async function evictFiles(agent, digests) {
-  for (let at = 0; at < digests.length; at += FILES_AT_ONCE)
-    await agent.purge({ files: digests.slice(at, at + FILES_AT_ONCE) });
 }
 
 /**

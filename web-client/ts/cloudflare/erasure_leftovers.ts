@@ -19,6 +19,12 @@ import { PURGE_ITEMS_MAX, type PurgeRequest } from "./rules/erasure.js";
 /** The key prefix of the queued topics. Each topic has one row, whose key ends with the topic in hex. */
 const PREFIX = "conclave.erased-topic.";
 
+/**
+ * How many of a conversation's latest posts are searched for files. Reading a post verifies it, so an unbounded search
+ * could exceed the CPU limit on every attempt. A file that only an older post cites loses its key with that post.
+ */
+const SEARCHED_POSTS_MAX = 1_000;
+
 /** Returns the first page of the topics that the operator has yet to delete, in hex. */
 export function queuedTopics({ kv }: ObjectStorage): string[] {
   return Array.from(kv.list({ prefix: PREFIX, limit: PURGE_ITEMS_MAX }), ([key]) => key.slice(PREFIX.length));
@@ -41,7 +47,7 @@ export class ErasureLeftovers {
     const digests = new Set<string>();
     let posts = 0;
     try {
-      for await (const { content } of this.#endpoint.history(device)) {
+      for await (const { content } of this.#endpoint.history(device, { last: SEARCHED_POSTS_MAX })) {
         for (const { digest } of readFiles(content)) digests.add(digest);
         posts += 1;
       }
