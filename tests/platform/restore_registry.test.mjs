@@ -3,13 +3,15 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
+import { summarizeManifest } from "../../apps/cli/operate/backup.mjs";
+import { BackupArchive } from "../../apps/cli/operate/backup_archive.mjs";
 import { DeploymentClient } from "../../apps/cli/operate/deployment_client.mjs";
-import { eraseTopics, listErased } from "../../apps/cli/operate/erased_data.mjs";
+import { eraseTopics } from "../../apps/cli/operate/erased_data.mjs";
 import { registerAgent } from "../support/agents.mjs";
 import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
-import { OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
+import { BACKUP_KEY, OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
 
 const folder = temporaryFolder();
 const older = path.join(folder.path, "older");
@@ -51,12 +53,20 @@ test("restore keeps an intact Registry, and deletes the topics that were erased 
   assert.deepEqual(await envelopeCounts(deployment), [0, 1]);
 });
 
-test("restore --replace-registry lists the revocations to repeat, and carries the erased topics over", async () => {
-  const { stdout } = await runOperator(deployment.url, ["restore", older, "--yes", "--replace-registry"]);
-  assert.match(stdout, /Registry was replaced.* since 2\d{3}-[^]*retire-device[^]*suspend-name[^]*erase-user/);
+test("repeating an interrupted restore replaces the Registry, keeps topics erased and lists what to repeat", async () => {
+  Object.assign(process.env, BACKUP_KEY);
+  const archive = new BackupArchive(older);
+  const manifest = await archive.readManifest();
+  const link = linkTo(deployment);
+  const { restore } = await link.call("restore-begin", summarizeManifest(manifest));
+  const [sha256] = manifest.pages.registry;
+  const page = await archive.readPage("registry", 0, sha256);
+  await link.callWithData("restore-page", { restore, object: "registry", sha256 }, page);
+
+  const { stdout } = await runOperator(deployment.url, ["restore", older, "--yes"]);
+  assert.match(stdout, /Registry was replaced.\n.* since 2\d{3}-[^]*retire-device[^]*suspend-name[^]*erase-user/);
   assert.deepEqual(await suspendedNames(deployment), []);
   assert.deepEqual(await envelopeCounts(deployment), [0, 1]);
-  assert.equal((await listErased(linkTo(deployment))).flatMap(({ topics }) => topics).length, 101);
 });
 
 test("restore changes nothing and names both options if the Registry lacks part of the backup", async () => {

@@ -31,27 +31,21 @@ export async function eraseUploads(deployment, user, beforeDelete) {
   }
 }
 
-/**
- * Returns everything that the Registry remembers as erased, in batches that each fit in one call.
- * @param {DeploymentClient} deployment @returns {Promise<ErasedData[]>}
- */
-export async function listErased(deployment) {
-  const batches = [];
+/** Deletes everything that the Registry remembers as erased. */
+export async function deleteErasedAgain(/** @type {DeploymentClient} */ deployment) {
   for (let after = /** @type {number | null} */ (0); after !== null; ) {
     const { next, ...batch } = await deployment.call("list-erased", { after });
-    batches.push(batch);
+    await deleteBatch(deployment, batch);
     after = next;
   }
-  return batches;
-}
-
-/** Deletes one batch of topics and files, without recording it. */
-export async function deleteErased(/** @type {DeploymentClient} */ deployment, /** @type {ErasedData} */ batch) {
-  while (!(await deployment.call("delete-erased", batch)).isDone);
 }
 
 /** Records a batch before deleting it, so that nothing is deleted that a restore would bring back. */
 async function erase(/** @type {DeploymentClient} */ deployment, /** @type {ErasedData} */ batch) {
   await deployment.call("remember-erased", batch);
-  await deleteErased(deployment, batch);
+  await deleteBatch(deployment, batch);
+}
+
+async function deleteBatch(/** @type {DeploymentClient} */ deployment, /** @type {ErasedData} */ batch) {
+  while (!(await deployment.call("delete-erased", batch)).isDone);
 }

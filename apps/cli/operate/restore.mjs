@@ -2,15 +2,15 @@
 
 /** @import { Manifest } from "./backup_archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
-/** @import { DeploymentClient, ErasedData, Status } from "./deployment_client.mjs" */
+/** @import { DeploymentClient, Status } from "./deployment_client.mjs" */
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
 import { BackupArchive } from "./backup_archive.mjs";
 import { describeBackup, NOT_IN_BACKUP, readPages, buildCommandResult, summarizeManifest } from "./backup.mjs";
 import { CommandRejection } from "./deployment_client.mjs";
-import { deleteErased, listErased } from "./erased_data.mjs";
+import { deleteErasedAgain } from "./erased_data.mjs";
 import { RestorePageSender } from "./restore_page_sender.mjs";
-import { describeRegistryOutcome, registryStatus, shouldKeepRegistry } from "./restore_registry.mjs";
+import { REGISTRY_KEPT, revocationsToRepeat, shouldKeepRegistry } from "./restore_registry.mjs";
 
 /** Runs the `restore` command. */
 export async function restore(/** @type {Context} */ context) {
@@ -24,16 +24,19 @@ export async function restore(/** @type {Context} */ context) {
   const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
   const replaced = keepRegistry ? stored : `${stored}, names, retirements and suspensions`;
   const warning = `This replaces ${replaced} at ${deployment.url} with ${describeBackup(manifest)}.`;
-  await confirm([warning, ...shardCountWarning(before, manifest)].join(" "), before.identifier);
-  // A Registry that is about to be replaced still knows what was erased, unless it cannot be opened.
-  const erased = keepRegistry || registryStatus(before).error === null ? await listErased(deployment) : [];
-  const routerInstance = await replaceData(deployment, { archive, manifest, sender, keepRegistry, erased });
+  // Say this beforehand too, because a run that repeats an interrupted one may find the Registry intact.
+  const registryNotes = keepRegistry ? [] : revocationsToRepeat(manifest);
+  await confirm(
+    [[warning, ...shardCountWarning(before, manifest)].join(" "), ...registryNotes].join("\n"),
+    before.identifier,
+  );
+  const routerInstance = await replaceData(deployment, { archive, manifest, sender, keepRegistry });
   const lines = [
     `Restored ${describeBackup(manifest)}.`,
     `The Router instance is now ${routerInstance}. Any files uploaded since the backup are gone.`,
     ...shardCountWarning(before, manifest),
     NOT_IN_BACKUP,
-    ...describeRegistryOutcome(keepRegistry, manifest),
+    ...(keepRegistry ? [REGISTRY_KEPT] : ["The Registry was replaced.", ...registryNotes]),
   ];
   return buildCommandResult(
     { ...summarizeManifest(manifest), routerInstance, isRegistryKept: keepRegistry },
@@ -66,11 +69,9 @@ async function verifyAndProbe(deployment, archive, manifest) {
  * Stops the deployment, uploads the backup, deletes what has been erased since, and starts the deployment again.
  * Returns the new Router instance.
  * @param {DeploymentClient} deployment
- * @param {{
- *   archive: BackupArchive, manifest: Manifest, sender: RestorePageSender, keepRegistry: boolean, erased: ErasedData[],
- * }} plan
+ * @param {{ archive: BackupArchive, manifest: Manifest, sender: RestorePageSender, keepRegistry: boolean }} plan
  */
-async function replaceData(deployment, { archive, manifest, sender, keepRegistry, erased }) {
+async function replaceData(deployment, { archive, manifest, sender, keepRegistry }) {
   const { restore } = await deployment
     .call("restore-begin", { ...summarizeManifest(manifest), keepRegistry })
     .catch((error) => {
@@ -82,10 +83,7 @@ async function replaceData(deployment, { archive, manifest, sender, keepRegistry
     await readPages(archive, { ...manifest, objects }, "Restored", (object, sha256, page) =>
       sender.restorePage({ restore, object, sha256 }, page),
     );
-    for (const batch of erased) {
-      if (!keepRegistry) await deployment.call("remember-erased", batch);
-      await deleteErased(deployment, batch);
-    }
+    await deleteErasedAgain(deployment);
     const finish = { restore, keepRegistry, hasFiles: manifest.hasFiles };
     return (await deployment.call("restore-finish", finish)).routerInstance;
   } catch (error) {

@@ -9,15 +9,22 @@ import { quoteUntrusted } from "../shared/terminal.mjs";
 import { readPages } from "./backup.mjs";
 import { REGISTRY_LOST_MESSAGE } from "./deployment_client.mjs";
 
+export const REGISTRY_KEPT =
+  "The Registry was kept, with its retirements, suspensions and erasures. If an earlier restore replaced it, repeat those that it lost.";
+
+const REPLACE_OPTION =
+  "--replace-registry  to use the backup's Registry, and lose the registrations and revocations that only the current one has";
+const KEEP_OPTION = "--keep-registry     to use the current Registry, and lose those that only the backup has";
+
 /**
  * Returns whether to keep the Registry when the operator has not said. Throws if only the operator can decide.
  * @param {Status} status @param {BackupArchive} archive @param {Manifest} manifest @param {RestorePageSender} sender
  */
 export async function shouldKeepRegistry(status, archive, manifest, sender) {
-  const { state, error } = registryStatus(status);
+  const { state, error } = status.objects.find(({ name }) => name === "registry") ?? {};
   // An interrupted restore has already begun to replace it.
   if (state === "restoring" || error?.includes(REGISTRY_LOST_MESSAGE)) return false;
-  if (error !== null) throw undecided(`the Registry cannot be compared with the backup: ${quoteUntrusted(error)}`);
+  if (error) throw undecided(`the Registry cannot be compared with the backup: ${quoteUntrusted(error)}`);
   let missing = 0;
   let isEmpty = false;
   await readPages(archive, { ...manifest, objects: ["registry"] }, "Compared", async (_object, sha256, page) => {
@@ -30,35 +37,21 @@ export async function shouldKeepRegistry(status, archive, manifest, sender) {
   throw undecided(
     status.registry?.firstKey === manifest.registry?.firstKey
       ? `the Registry is in use, but lacks ${missing} of the backup's registrations, retirements, erasures and keys`
-      : "the Registry is in use, but has a different key from the backup's",
+      : "the Registry is in use, but has a different key from the backup's, so --keep-registry cannot work",
   );
 }
 
-/** Returns the Registry's entry in a status report. */
-export function registryStatus(/** @type {Status} */ { objects }) {
-  const registry = objects.find(({ name }) => name === "registry");
-  if (registry === undefined) throw new Failure("the deployment's status does not include its Registry");
-  return registry;
-}
-
-/** Returns the lines that tell the operator what happened to the Registry. */
-export function describeRegistryOutcome(/** @type {boolean} */ isKept, /** @type {Manifest} */ { takenMs }) {
-  if (isKept) return ["The Registry was kept, so all retirements, suspensions and erasures still apply."];
+/** Returns the lines that tell the operator what to do after the Registry has been replaced. */
+export function revocationsToRepeat(/** @type {Manifest} */ { takenMs }) {
   return [
-    `The Registry was replaced. Keep those users out at your login until you have repeated every revocation since ${new Date(takenMs).toISOString()}:`,
-    "  retire-device   for each retired device, including those that users retired themselves",
-    "  suspend-caller, suspend-name   for each suspension",
-    "  erase-user      for each erased user",
-    "  rotate-key      if you rotated the key",
+    `Repeat every revocation since ${new Date(takenMs).toISOString()}, and until then keep those users out at your login:`,
+    "  retire-device                 for each retired device, including those that users retired themselves",
+    "  suspend-caller, suspend-name  for each suspension",
+    "  erase-user                    for each erased user",
+    "  rotate-key                    if you rotated the key",
   ];
 }
 
 function undecided(/** @type {string} */ reason) {
-  return new Failure(
-    [
-      `${reason}. Nothing was changed. Run the command again with one of these options:`,
-      "  --replace-registry  to use the backup's Registry, and lose the registrations and revocations that only the current one has",
-      "  --keep-registry     to use the current Registry, and lose those that only the backup has",
-    ].join("\n"),
-  );
+  return new Failure(`${reason}. Nothing was changed. Choose an option:\n  ${REPLACE_OPTION}\n  ${KEEP_OPTION}`);
 }

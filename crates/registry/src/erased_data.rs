@@ -2,7 +2,7 @@
 //! from an older backup too. The rows do not say whose they were.
 
 use conclave_grpc_web::Status;
-use conclave_sql::Sql;
+use conclave_sql::{Sql, SqlError};
 use prost::bytes::Bytes;
 
 use crate::Registry;
@@ -14,6 +14,18 @@ pub(crate) const ADD_TABLE: &[&str] = &["CREATE TABLE erased (
         id BLOB NOT NULL,
         UNIQUE (is_file, id)
     )"];
+
+/// Merges the list of the Registry that a restore has replaced, which the restore leaves in the table
+/// `replaced_erased`. Must be called in a transaction.
+pub(crate) fn adopt_replaced_list(sql: &impl Sql) -> Result<(), SqlError> {
+    let exists = "SELECT 1 FROM sqlite_master WHERE name = 'replaced_erased'";
+    if sql.query(exists, &[])?.is_empty() {
+        return Ok(());
+    }
+    let merge = "INSERT OR IGNORE INTO erased (is_file, id) SELECT is_file, id FROM replaced_erased";
+    sql.execute(merge, &[])?;
+    sql.execute("DROP TABLE replaced_erased", &[])
+}
 
 /// A topic or file that was deleted when a user was erased.
 #[derive(Clone, Debug, PartialEq, Eq)]

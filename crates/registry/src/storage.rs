@@ -69,8 +69,8 @@ const TABLES: &[&str] = &[
 pub enum RegistryOpenError {
     /// The database is empty although a key is pinned, so its data must have been lost.
     #[error(
-        "the storage is empty, but CONCLAVE_REGISTRY_KEY is set. Restore a backup. Leave that variable empty \
-         only for a new deployment"
+        "the storage is empty, but CONCLAVE_REGISTRY_KEY is set. Restore a backup. Remove that pin only for \
+         a new deployment"
     )]
     Lost,
     /// The database's first key differs from the pinned key.
@@ -166,6 +166,7 @@ pub(crate) fn open<S: Sql>(
     sql.transaction(|| {
         reject_unversioned(sql)?;
         SCHEMA.migrate(sql)?;
+        crate::erased_data::adopt_replaced_list(sql)?;
         let foundation = sql.query("SELECT wire_version, signer FROM foundation", &[])?;
         let first_thumbprint = match foundation.first() {
             Some(foundation) => check_wire_version(foundation, wire_version)?,

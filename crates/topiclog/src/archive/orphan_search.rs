@@ -48,7 +48,7 @@ fn add_orphans(
     now_ms: u64,
 ) -> Result<(), SqlError> {
     // Restoring a backup is irreversible, so the segments that it orphans can be deleted soon. A
-    // point-in-time recovery can be undone, so the segments that it orphans are kept longer.
+    // rollback of the state folder can be undone, so the segments that it orphans are kept longer.
     let keep_ms = match ArchiveProgress::load(sql)?.is_restored {
         true => ABANDONED_MS,
         false => settings.keep_deleted_ms(),

@@ -273,7 +273,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                 let (method, request) = whole.to_call();
                 return self.call_program(&method, request.into(), Some(&whole)).await;
             }
-            Some(command @ (OperatorCommand::DeleteErased(_) | OperatorCommand::RememberErased(_)))
+            Some(command @ (OperatorCommand::DeleteErased(_) | OperatorCommand::ListErased { .. }))
                 if self.maintenance_job()?.phase == MaintenancePhase::Restored =>
             {
                 self.run_on_restored_data(command)

@@ -140,6 +140,9 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                 ..job.clone()
             },
             &|| {
+                if page.number == 0 {
+                    schema_introspection::set_aside_erased(sql)?;
+                }
                 backup_pages::write(sql, &page)?;
                 if let Some((id, location, name)) = &segment {
                     catalog::relocate(sql, *id, *location, name)?;

@@ -7,8 +7,8 @@ use sha2::{Digest as _, Sha256};
 /// An SQL condition on `sqlite_master` that matches the schema entries of the object's program (such as a
 /// shard or the Registry). The excluded names belong to SQLite, the runtime and the host's backup, restore
 /// and reshard code.
-const PROGRAM_SCHEMA_FILTER: &str =
-    "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' AND name NOT GLOB 'maintenance*'";
+const PROGRAM_SCHEMA_FILTER: &str = "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' \
+     AND name NOT GLOB 'maintenance*' AND name != 'replaced_erased'";
 
 /// The tables that track callers' usage. Their rows reveal IP addresses and who writes where, so a backup
 /// includes these tables without their rows, and a restore resets every caller's budget.
@@ -82,6 +82,17 @@ fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
 pub(super) fn drop_all(sql: &impl Sql) -> Result<(), SqlError> {
     let drop = |name: &String| sql.execute(&format!("DROP TABLE {}", quote(name)), &[]);
     names(sql)?.iter().try_for_each(drop)
+}
+
+/// Renames the Registry's table of erased topics and files, if the object has one, so that [`drop_all`] keeps
+/// it. The restored Registry merges it into its own. If an interrupted restore has already set one aside,
+/// the current table is only that restore's partial copy.
+pub(super) fn set_aside_erased(sql: &impl Sql) -> Result<(), SqlError> {
+    let tables = "SELECT name FROM sqlite_master WHERE name IN ('erased', 'replaced_erased')";
+    if query_strings(sql, tables)? == ["erased"] {
+        sql.execute("ALTER TABLE erased RENAME TO replaced_erased", &[])?;
+    }
+    Ok(())
 }
 
 /// Returns the sorted names of the tables whose rows are included in a backup.

@@ -1,4 +1,4 @@
-//! Tests the archive with backups and with point-in-time recovery of a shard's database.
+//! Tests the archive with backups and with a rollback of a shard's database.
 
 use bytes::Bytes;
 use conclave_topiclog::{Configuration, platform::ObjectName};
@@ -77,7 +77,7 @@ fn add_orphans(world: &World, owner: ObjectName, prefix: &str, count: u32) {
     folders.entry(owner).or_default().extend(orphans);
 }
 
-/// Signals a point-in-time recovery, which makes `owner` search for orphaned segments.
+/// Signals a rollback of the storage, which makes `owner` search for orphaned segments.
 fn start_search(world: &World, owner: ObjectName, label: &str) {
     world.redeploy(Configuration {
         restored: label.to_owned(),
