@@ -9,7 +9,8 @@ import { SECRET_NAME } from "../shared/variables.mjs";
 /**
  * @typedef {Pick<
  *   Config,
- *   "account_id" | "compatibility_flags" | "compliance_region" | "durable_objects" | "exports" | "migrations" | "r2_buckets"
+ *   | "account_id" | "compatibility_flags" | "compliance_region" | "durable_objects" | "exports" | "migrations"
+ *   | "r2_buckets"
  * > & { file: string, name: string, vars: Record<string, unknown> }} Settings The project's wrangler configuration.
  *   `file` is the path of the configuration file that the user edits. `vars` contains only the backend's variables.
  */

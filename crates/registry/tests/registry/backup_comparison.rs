@@ -42,7 +42,8 @@ fn dana() -> UserId {
 
 #[test]
 fn each_kind_of_permanent_change_is_missing_only_from_a_registry_that_has_not_made_it() {
-    let changes: [(&str, fn(&TestRegistry)); 6] = [
+    type Change = fn(&TestRegistry);
+    let changes: [(&str, Change); 6] = [
         ("a name", |registry| drop(registered_card(registry, 1, "alice"))),
         ("a device", |registry| drop(new_device(registry, DANA, 2))),
         ("a retirement", |registry| {
