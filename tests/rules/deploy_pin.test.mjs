@@ -73,6 +73,16 @@ test("records a separate key for each account, Worker and identifier", () => {
   assert.equal(recordedKey(project), KEY);
 });
 
+test("reads a file that an editor has saved with a byte order mark", () => {
+  const settings = newProject();
+  recordKey(settings, KEY);
+  const text = fs.readFileSync(keyFile(settings), "utf8");
+  for (const encoding of ["utf8", "utf16le"]) {
+    fs.writeFileSync(keyFile(settings), `\ufeff${text}`, encoding);
+    assert.equal(recordedKey(settings), KEY, encoding);
+  }
+});
+
 test("rejects a damaged file without changing it", () => {
   const project = newProject();
   const entry = { account: "mine", worker: "chat", identifier: "x", key: KEY };

@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Failure } from "../shared/failure.mjs";
-import { PRIVATE_FOLDER, createPrivateFolder, writePrivately } from "../shared/files.mjs";
+import { PRIVATE_FOLDER, createPrivateFolder, readText, writePrivately } from "../shared/files.mjs";
 
 /**
  * @typedef {object} Encryption The public keys that a backup is encrypted to.
@@ -86,12 +86,6 @@ function findKeyFile() {
     throw new Failure(`${KEY_FILE_VARIABLE} contains a key; save the key in a file, and set the variable to its path`);
   if (!fs.statSync(given, { throwIfNoEntry: false })?.isDirectory() && fs.existsSync(given)) return given;
   throw new Failure(`${KEY_FILE_VARIABLE} is "${given}", which is not a file`);
-}
-
-/** Reads a text file in UTF-8, or in the UTF-16 that `>` produces in Windows PowerShell. */
-function readText(/** @type {string} */ file) {
-  const bytes = fs.readFileSync(file);
-  return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
 }
 
 /** Splits a list of keys that are separated by whitespace or commas, ignoring comments. */
