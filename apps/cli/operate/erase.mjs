@@ -24,7 +24,7 @@ const LEFT = `Not erased:
 - deleted text and the user's id in the free pages of the Durable Objects' SQLite files, until those pages are reused
 - on Cloudflare, the Durable Objects' history, from which deleted data can be recovered for 30 days
 - deleted envelopes and files in the archive, which does not serve them, for CONCLAVE_ARCHIVE_KEEP_DELETED_DAYS
-- your app's logs, and any data that its \`onErase\` does not delete
+- your app's logs and traces, and any data that its \`onErase\` does not delete
 - data held by other agents and on people's devices, including the user's
 - older backups`;
 

@@ -10,7 +10,8 @@ import { readPages } from "./backup.mjs";
 import { REGISTRY_LOST_MESSAGE } from "./deployment_client.mjs";
 
 export const REGISTRY_KEPT =
-  "The Registry was kept, with its retirements, suspensions and erasures. If an earlier restore replaced it, repeat those that it lost.";
+  "The Registry was kept, so its retirements and suspensions still apply, and erased topics and files were deleted again.\n" +
+  "If an earlier restore replaced the Registry, you must still repeat the revocations since that backup.";
 
 const REPLACE_OPTION =
   "--replace-registry  to use the backup's Registry, and lose the registrations and revocations that only the current one has";
