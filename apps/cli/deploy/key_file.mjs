@@ -6,6 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Failure } from "../shared/failure.mjs";
 import { readJson, writeJson } from "../shared/files.mjs";
+import { readText } from "../shared/text_file.mjs";
 
 /** @typedef {{ account: string, worker: string, identifier: string, key: string }} Entry */
 
@@ -44,7 +45,7 @@ function identify(/** @type {Settings} */ { account_id = "", name, vars }) {
 /** @returns {Entry[]} */
 function readEntries(/** @type {Settings} */ settings) {
   const file = keyFile(settings);
-  const entries = fs.existsSync(file) ? readJson(file) : [];
+  const entries = fs.existsSync(file) ? readJson(file, readText(file)) : [];
   if (Array.isArray(entries) && entries.every(isEntry)) return entries;
   throw new Failure(
     `${file} must be a list of objects that each have an "account", a "worker", an "identifier" and a "key" that is a thumbprint URI; restore it from version control`,

@@ -7,7 +7,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Failure } from "../shared/failure.mjs";
-import { PRIVATE_FOLDER, createPrivateFolder, readText, writePrivately } from "../shared/files.mjs";
+import { PRIVATE_FOLDER, createPrivateFolder, writePrivately } from "../shared/files.mjs";
+import { readText } from "../shared/text_file.mjs";
 
 /**
  * @typedef {object} Encryption The public keys that a backup is encrypted to.

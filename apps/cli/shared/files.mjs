@@ -4,7 +4,6 @@ import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 import { Failure } from "./failure.mjs";
 
 /** The folder for local data and secrets, relative to the working directory. */
@@ -30,12 +29,8 @@ export function copy(/** @type {string | URL} */ from, /** @type {string} */ to)
   fs.cpSync(from, to, { recursive: true });
 }
 
-/** Reads a text file in UTF-8, or in the encoding that its byte order mark names. */
-export const readText = (/** @type {string | URL} */ file) => legacyHookDecode(fs.readFileSync(file));
-
-/** Reads a JSON file. The error message omits the file's contents, which may include secrets. */
-export function readJson(/** @type {string | URL} */ file) {
-  const text = readText(file);
+/** Reads a JSON file, or parses its `text`. The error message omits the contents, which may include secrets. */
+export function readJson(/** @type {string | URL} */ file, text = fs.readFileSync(file, "utf8")) {
   try {
     return JSON.parse(text);
   } catch {
