@@ -102,15 +102,15 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 15,
+        protocol: 16,
         values: 5,
         operations:
           `acknowledge admitAddress agents announceSends arrivals card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset
           contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered
-          listValues load markDue name next noteActivity nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
+          listValues load markDue name next noteActivity nudge peek peekPage peerTopics preview principal principals pushRound pushServerKey pushTarget
           readValue registryKey retire safetyNumber scrub send
           sendOnce settled signHead startViewEvents statistics subscribe sweep timestamp unloadAll
-          unsubscribe userId waitingFor wake writeValue`.split(/\s+/),
+          unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
       },
     );
   });
