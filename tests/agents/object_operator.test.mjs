@@ -244,11 +244,11 @@ describe("operator commands on an app with an AgentObject", { timeout: 16 * DEFA
     assert.deepEqual(await areStored(["an old secret", "a new question"]), [false, true]);
   });
 
-  test("an erasure fails with `schema-too-old` and deletes nothing if the object has an outdated table", async () => {
+  test("an erasure fails with `pre-reset` and deletes nothing if the object has an outdated table", async () => {
     await desk("runSql", "CREATE TABLE conclave_older (words)");
     await objects.restart();
     const { code, message, retryable } = await erase({ user: "user:hana" });
-    assert.deepEqual([code, retryable], ["schema-too-old", false]);
+    assert.deepEqual([code, retryable], ["pre-reset", false]);
     assert.match(message, /conclave_older is from version 0\.5\.0 or earlier/);
     assert.deepEqual(await areStored(["a new question"]), [true]);
     await desk("runSql", "DROP TABLE conclave_older");

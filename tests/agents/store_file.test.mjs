@@ -145,11 +145,11 @@ for (const [what, code, damage] of [
   ],
   ["a newer release's store", "newer-schema", (file) => setLayout(file, 99)],
   ["a store with a newer release's values", "newer-schema", (file) => setValuesVersion(file, 99)],
-  ["a store from before the baseline", "schema-too-old", (file) => setLayout(file, 8)],
-  ["a store with values from before the baseline", "schema-too-old", (file) => setValuesVersion(file, 4)],
+  ["a store from before the baseline", "pre-reset", (file) => setLayout(file, 8)],
+  ["a store with values from before the baseline", "pre-reset", (file) => setValuesVersion(file, 4)],
   [
     "an old store whose values have no version",
-    "schema-too-old",
+    "pre-reset",
     (file) => {
       setLayout(file, 4);
       execute(file, `DELETE FROM local WHERE key = ${VALUES_VERSION_KEY}`);
@@ -163,7 +163,7 @@ for (const [what, code, damage] of [
     damage(store);
     const bytes = fs.readFileSync(store);
     await assert.rejects(openOffline(store), { name: "ConclaveError", code });
-    if (code === "schema-too-old") await assert.rejects(Endpoint.open({ ...OFFLINE, store, readOnly: true }), { code });
+    if (code === "pre-reset") await assert.rejects(Endpoint.open({ ...OFFLINE, store, readOnly: true }), { code });
     assert.equal(await Endpoint.inspect({ store }).catch((error) => error.code), code);
     assert.ok(fs.readFileSync(store).equals(bytes));
   });

@@ -76,7 +76,7 @@ describe("the binding between a store and its deployment", () => {
   });
 
   // CONV-G01
-  test("an old-schema store named after the URL fails with `schema-too-old` until it is deleted", async () => {
+  test("an old-schema store named after the URL fails with `pre-reset` until it is deleted", async () => {
     const page = await tab(await suite.browser.newContext());
     const older = recordedStore();
     // The old schema did not record deployment URLs.
@@ -86,8 +86,8 @@ describe("the binding between a store and its deployment", () => {
     ];
     await page.evaluate(storesInPage);
     await page.evaluate((content) => window.stores.load(`conclave ${location.origin} veteran`, content), older);
-    assert.equal(await statically(page, "inspect", "veteran"), "schema-too-old");
-    assert.equal(await open(page, "veteran"), "ConclaveError schema-too-old");
+    assert.equal(await statically(page, "inspect", "veteran"), "pre-reset");
+    assert.equal(await open(page, "veteran"), "ConclaveError pre-reset");
     assert.equal(await statically(page, "deleteStore", "veteran"), undefined);
     assert.equal(await open(page, "veteran"), undefined);
     const store = `conclave ${suite.deployment.url} veteran`;

@@ -49,7 +49,7 @@ describe("the store in a browser", () => {
     const foreign = { version: 3, stores: { shopping: [[[1], "milk"]] } };
     for (const [content, code] of [
       [newer, "newer-schema"],
-      [older, "schema-too-old"],
+      [older, "pre-reset"],
       [foreign, "incompatible"],
     ]) {
       const opened = await withStore(suite, content);

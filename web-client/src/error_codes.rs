@@ -59,7 +59,7 @@ codes! {
     KeyUsedElsewhere = "key-used-elsewhere",
     Moved = "moved",
     NewerSchema = "newer-schema",
-    SchemaTooOld = "schema-too-old",
+    PreReset = "pre-reset",
     Incompatible = "incompatible",
     OutboxTooOld = "outbox-too-old",
     MigrationFailed = "migration-failed",

@@ -82,7 +82,7 @@ impl From<OpeningRejection> for StoreFailure {
     fn from(rejection: OpeningRejection) -> Self {
         let code = match rejection {
             OpeningRejection::NewerSchema { .. } => Code::NewerSchema,
-            OpeningRejection::SchemaTooOld { .. } => Code::SchemaTooOld,
+            OpeningRejection::PreReset { .. } => Code::PreReset,
             OpeningRejection::Incompatible(_) => Code::Incompatible,
             OpeningRejection::Evicted(_) | OpeningRejection::RolledBack => Code::AgentLost,
         };

@@ -45,8 +45,8 @@ async function migrate(database, fatalCommit) {
 test("a store opens if its version is supported, and needs migration unless that version is current", () => {
   for (const [stored, code, isReadable] of [
     [undefined, undefined, false],
-    [{ version: VALUES_BASELINE - 1 }, "schema-too-old", false],
-    [{ version: VALUES_BASELINE, after: "a" }, "schema-too-old", false],
+    [{ version: VALUES_BASELINE - 1 }, "pre-reset", false],
+    [{ version: VALUES_BASELINE, after: "a" }, "pre-reset", false],
     [{ version: VALUES_BASELINE }, undefined, false],
     [{ version: RELEASED + 2, after: "a" }, undefined, false],
     [{ version: RELEASED + 2 }, undefined, true],

@@ -59,7 +59,7 @@ export const isCurrent = (stored: ValuesFormatVersion | undefined): boolean =>
 
 /** Why this release cannot open a store. */
 interface VersionRejection {
-  readonly code: "newer-schema" | "schema-too-old";
+  readonly code: "newer-schema" | "pre-reset";
   readonly message: string;
 }
 
@@ -72,7 +72,7 @@ export function findVersionRejection(stored: ValuesFormatVersion | undefined): V
   const finished = fullyMigratedVersion(stored);
   if (finished < VALUES_BASELINE) {
     const message = `this store (values version ${finished}) is too old for this release: keep it, and open it with the release that wrote it`;
-    return { code: "schema-too-old", message };
+    return { code: "pre-reset", message };
   }
   return undefined;
 }

@@ -252,7 +252,7 @@ export type ErrorCode =
    * The store is too old for this release to open, and has not been modified. Final: keep it, and open it with the
    * release that wrote it.
    */
-  | "schema-too-old"
+  | "pre-reset"
   /** The database is not a Conclave store, and has not been modified. Final: open with another `storageName`. */
   | "incompatible"
   /**

@@ -17,7 +17,7 @@ export interface ValueMigration {
   writesFor(key: string, value: unknown): readonly (readonly [key: string, value: unknown])[];
 }
 
-/** The oldest supported version of the stored values. An older store is rejected with `schema-too-old`. */
+/** The oldest supported version of the stored values. An older store is rejected with `pre-reset`. */
 export const VALUES_BASELINE = 5;
 
 /** One migration for each version after `VALUES_BASELINE`, in order. */

@@ -15,7 +15,7 @@ export type StoreInspection =
   | "migrate"
   /** Fail with this error code, or one of the following, and leave the store unchanged. */
   | "newer-schema"
-  | "schema-too-old"
+  | "pre-reset"
   | "incompatible"
   | "moved"
   | "agent-lost";

@@ -36,7 +36,7 @@ pub type RewriteRow = fn(&Key, &[u8]) -> Result<Vec<RowWrite>, CorruptRowError>;
 #[derive(Clone, Copy, Debug)]
 pub struct StoreLayouts {
     /// The oldest supported layout version. An older store cannot be migrated, and is rejected with the code
-    /// `schema-too-old`.
+    /// `pre-reset`.
     pub baseline: u32,
     /// One migration for each later layout, in order.
     pub migrations: &'static [Migration],

@@ -86,12 +86,12 @@ pub enum OpeningRejection {
         /// The store's layout version.
         version: u32,
     },
-    /// The store's layout is older than any that this release can migrate (`schema-too-old`).
+    /// The store's layout is older than any that this release can migrate (`pre-reset`).
     #[error(
         "this store (layout {version}) is too old for this release: keep it, and open it with the release \
          that wrote it"
     )]
-    SchemaTooOld {
+    PreReset {
         /// The store's layout version.
         version: u32,
     },
@@ -130,7 +130,7 @@ pub fn decide_open_action(
             return Err(OpeningRejection::NewerSchema { version });
         }
         Some(version) if version < layouts.baseline => {
-            return Err(OpeningRejection::SchemaTooOld { version });
+            return Err(OpeningRejection::PreReset { version });
         }
         _ => {}
     }
@@ -166,7 +166,7 @@ pub fn decide_open_action(
     }
     if let Some(MigrationCursor { layout, .. }) = row.cursor {
         if layout < layouts.baseline {
-            return Err(OpeningRejection::SchemaTooOld { version: layout });
+            return Err(OpeningRejection::PreReset { version: layout });
         }
         return Ok(OpenAction::Resume);
     }

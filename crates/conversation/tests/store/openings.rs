@@ -74,7 +74,7 @@ fn a_store_is_initialized_reopened_migrated_or_rejected_depending_on_its_schema(
     let older = BASELINE - 1;
     assert_eq!(
         decide_opening(&used_store(&row(older, None))),
-        Err(OpeningRejection::SchemaTooOld { version: older })
+        Err(OpeningRejection::PreReset { version: older })
     );
     let foreign = DatabaseState {
         tables: Some(&[Table::SchemaMeta]),
@@ -126,7 +126,7 @@ fn a_store_from_before_the_first_release_is_rejected_as_too_old() {
     for version in 1..=6 {
         assert_eq!(
             opening::decide_open_action(&used_store(&row(version, None)), StoreLayouts::RELEASED),
-            Err(OpeningRejection::SchemaTooOld { version })
+            Err(OpeningRejection::PreReset { version })
         );
     }
 }
@@ -186,7 +186,7 @@ fn an_interrupted_migration_can_be_resumed_or_restored_unless_its_layout_is_too_
     let version = BASELINE - 1;
     assert_eq!(
         decide_opening(&used_store(&at(version))),
-        Err(OpeningRejection::SchemaTooOld { version })
+        Err(OpeningRejection::PreReset { version })
     );
 }
 
