@@ -197,7 +197,7 @@ export const MISTAKES = {
     seed: 5,
   },
   "sign-out-does-not-wait-for-unsent-posts": {
-    file: "web-client/ts/app/sign_out.ts",
+    file: "web-client/ts/app/retirement_guard.ts",
     right: "const ended = new Set",
     wrong: "return; const ended = new Set",
     foundBy: "signing out leaves no post unsent",

@@ -6,7 +6,7 @@ import type { AgentAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { getClientServices } from "./client_services.js";
 import { type CancelOptions, checkCancelOptions, checkUser } from "./devices.js";
-import { SignOutGuard } from "./sign_out.js";
+import { RetirementGuard } from "./retirement_guard.js";
 
 /**
  * Permanently revokes one of the current user's devices, by default this one. Idempotent. The device keeps its history
@@ -45,7 +45,7 @@ export async function retireDevice(
   const { push, connection } = endpoint.state;
   const retire = () => directory.retire(user, agent, options.signal);
   if (agent !== endpoint.address || connection.isRetired) return retire();
-  await new SignOutGuard(endpoint, directory).run(async () => {
+  await new RetirementGuard(endpoint, directory).run(async () => {
     if (push !== undefined) await endpoint.disablePush();
     await retire();
   }, options.signal);

@@ -21,7 +21,7 @@ const WAIT_MS = 10_000;
 const POLL_MS = 50;
 
 /** Waits for this device's unsent posts to be published before `retireDevice` retires it. */
-export class SignOutGuard {
+export class RetirementGuard {
   readonly #endpoint: Endpoint;
   readonly #directory: DeviceDirectory;
   /**
