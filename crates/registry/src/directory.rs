@@ -2,8 +2,8 @@
 //! suspended name are omitted. Devices are not listed, because their names can be resolved to user ids, which
 //! may be email addresses.
 
-use crate::{Registry, failure::Failure, request::LookupKey};
-use conclave_crypto::AgentId;
+use crate::{Registry, failure::Failure, registration::has_device_prefix, request::LookupKey};
+use conclave_crypto::{AgentId, AgentName};
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::registry::v1::{ListResponse, LookupResponse};
 use conclave_sql::{Sql, SqlError, Value};
@@ -22,10 +22,29 @@ impl<S: Sql> Registry<S> {
             LookupKey::AgentId(id) => ("agent_id", Value::from(id.as_bytes().as_slice())),
             LookupKey::AgentName(name) => ("agent_name", Value::from(name.as_str())),
         };
-        let statement = format!("SELECT card FROM agent WHERE {column} = ? AND agent_name NOT IN suspension");
-        let row = self.sql.query(&statement, &[value])?.pop();
+        let statement = format!("SELECT card, agent_id, agent_name FROM agent WHERE {column} = ?");
+        let Some(row) = self.sql.query(&statement, &[value])?.pop() else {
+            // Peers still have the card of an agent that a restore has lost, and its name can be suspended.
+            let is_suspended = match key {
+                LookupKey::AgentName(name) => !has_device_prefix(name) && self.is_suspended(name)?,
+                LookupKey::AgentId(_) => false,
+            };
+            return Ok(LookupResponse {
+                agent_card: None,
+                is_suspended,
+            });
+        };
+        let agent = AgentId::from_bytes(row.array(1)?);
+        let name: AgentName = row
+            .text(2)?
+            .parse()
+            .map_err(|_| Failure(Status::internal("a stored agent name is corrupt")))?;
+        let is_suspended = self.is_agent_suspended(agent, &name, None)?;
+        let is_hidden = is_suspended && self.is_suspended(&name)?;
         Ok(LookupResponse {
-            agent_card: row.map(|row| row.blob(0)).transpose()?,
+            agent_card: (!is_hidden).then(|| row.blob(0)).transpose()?,
+            // A device's state is reported by LookupUser, which also accounts for its user.
+            is_suspended: is_suspended && !has_device_prefix(&name),
         })
     }
 

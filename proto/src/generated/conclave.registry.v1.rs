@@ -126,6 +126,9 @@ pub struct LookupResponse {
     /// JCS of the encoded AgentCard; absent when there is none, or its name is suspended.
     #[prost(bytes = "bytes", optional, tag = "1")]
     pub agent_card: ::core::option::Option<::prost::bytes::Bytes>,
+    /// Whether the agent is suspended: by name, by id or as a program. False for a device, whose state is in LookupUser.
+    #[prost(bool, tag = "2")]
+    pub is_suspended: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListRequest {

@@ -1,9 +1,9 @@
 //! Tests who may register which name: policies, one-time tokens, suspension and rate limits.
 
-use crate::{opening::File, support::*};
+use crate::{devices::new_device, opening::File, support::*};
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::retry_delay_ms;
+use conclave_limits::{CallerId, retry_delay_ms};
 use conclave_proto::conclave::{
     internal::v1::{AccessList, register_call::Claim},
     registry::v1::{
@@ -149,6 +149,39 @@ fn a_suspended_name_is_hidden_from_lookups_and_added_to_the_access_list_until_re
     assert_eq!(observe(), ([true; 2], 1, Vec::new()));
     assert_eq!(registry.suspended_names().unwrap(), ["unused"]);
     assert_eq!(registry.agent_count().unwrap(), 1);
+}
+
+#[test]
+fn a_lookup_reports_every_kind_of_suspension_except_that_of_a_device() {
+    let registry = registry();
+    let [_, by_name, by_id, as_program] = [(1, "shop"), (2, "spammer"), (3, "flooder"), (4, "bot")]
+        .map(|(number, name)| registered_card(&registry, number, name));
+    let device = new_device(&registry, "ann", 5);
+    let unregistered = "lost".parse().unwrap();
+    for name in [by_name.agent_name(), device.agent_name(), &unregistered] {
+        registry.suspend(name).unwrap();
+    }
+    for caller in [
+        CallerId::agent(by_id.agent_id()),
+        CallerId::program(as_program.agent_name()),
+    ] {
+        registry.suspend_caller(&caller).unwrap();
+    }
+
+    for (name, has_card, is_suspended) in [
+        ("shop", true, false),
+        ("spammer", false, true),
+        ("flooder", true, true),
+        ("bot", true, true),
+        ("lost", false, true),
+        ("unused", false, false),
+        (device.agent_name().as_str(), false, false),
+    ] {
+        let by = Some(By::AgentName(name.to_owned()));
+        let response = call::<Lookup>(&registry, &LookupRequest { by }).unwrap();
+        assert_eq!(response.agent_card.is_some(), has_card, "{name}");
+        assert_eq!(response.is_suspended, is_suspended, "{name}");
+    }
 }
 
 #[test]
