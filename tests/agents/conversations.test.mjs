@@ -225,6 +225,21 @@ test("an export includes a blocked member's posts and does not wait for that mem
   assert.equal(messages[0].parts[0].text, "pay, or else");
 });
 
+test("a block outlives `forget()`, and can still be lifted and set again", async () => {
+  const [host, pest] = [await open("host"), await open("pest")];
+  const statuses = async () => (await host.contacts()).map(({ agent, contactStatus }) => [agent, contactStatus]);
+  await pest.send(host.address, "hello");
+  await host.block(pest.address);
+  await host.forget(pest.address);
+  assert.deepEqual([await statuses(), await host.conversations()], [[[pest.address, "blocked"]], []]);
+  await host.unblock(pest.address);
+  assert.deepEqual(await statuses(), []);
+  await host.block(pest.address);
+  assert.deepEqual(await statuses(), [[pest.address, "blocked"]]);
+  await assert.rejects(host.accept(pest.address), { code: "forgotten" });
+  await assert.rejects(host.send(pest.address, "hello"), { code: "forgotten" });
+});
+
 test("`forget()` removes a conversation from its view, the list and the stored values", async () => {
   const keeper = await open("keeper");
   const other = await open("other");

@@ -114,8 +114,8 @@ export class Contacts {
     this.#review();
   }
 
-  forget(agent, side) {
-    this.choices.delete(agent);
+  forget(agent, side, bars) {
+    if (bars || this.choices.get(agent) !== "blocked") this.choices.delete(agent);
     for (const { author, json } of side.history) this.#usageOf(author).bytes -= json.length;
     this.#review();
   }

@@ -221,7 +221,7 @@ export class Engine {
     side.phase = "forgotten";
     this.sides.delete(peer);
     this.forgotten.add(peer);
-    this.contacts.forget(peer, side);
+    this.contacts.forget(peer, side, bars);
     this.world.noteVerdict(side);
     for (const [id, delivery] of this.inbox) if (delivery.side === side) this.inbox.delete(id);
     const unloaded = { kind: "unloaded", address: peer };

@@ -76,7 +76,12 @@ impl EndpointHandle {
             ParsedAddress::parse(address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let membership = self.resolve_membership(&destination).await?;
         let allowed = self.ensure_not_forgotten(*membership.conversation_id()).await;
-        self.unpin_if_forgotten(&destination, allowed).await?;
+        match (kind, self.unpin_if_forgotten(&destination, allowed).await) {
+            // A block also covers groups, so it still applies once the direct conversation is forgotten.
+            (ConsentChoiceKind::Block | ConsentChoiceKind::Unblock, Err(failure))
+                if failure.code == Code::Forgotten => {}
+            (_, allowed) => allowed?,
+        }
         let only_other: Option<AgentCard> = match destination.other_members() {
             [name] => membership.card_named(name).cloned(),
             _ => None,

@@ -22,8 +22,8 @@ impl EndpointHandle {
     /// Permanently deletes the direct conversation with the agent at `address`, and unpins that agent's card.
     /// Resolves once all the conversation's rows are deleted.
     ///
-    /// If `writes_tombstone` is set, a conversation that has not started yet is also barred from ever
-    /// starting, by writing a tombstone for it. This may require a Registry lookup.
+    /// If `writes_tombstone` is set, a block is deleted too, and a conversation that has not started yet is
+    /// barred from ever starting, by writing a tombstone for it. This may require a Registry lookup.
     pub async fn forget(&self, address: String, writes_tombstone: bool) -> Result<(), Failure> {
         let (destination, name) = self.parse_peer(&address)?;
         let card = if writes_tombstone {

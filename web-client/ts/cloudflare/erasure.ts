@@ -70,8 +70,10 @@ async function deleteConversations(
     const length = await agent.leftovers.evictCitedFiles(device);
     posts += length;
     // The topics of any other device are queued once its agent card has shown that it is the user's.
-    if (owner !== undefined || length > 0) await agent.leftovers.queueTopics(device);
-    await endpoint.forget(device);
+    if (owner !== undefined || length > 0) {
+      await agent.leftovers.queueTopics(device);
+      await endpoint.forgetAndBar(device);
+    } else await endpoint.forget(device);
     await deleteDeviceData(agent, device);
     if (owner !== undefined) conversations += 1;
   }

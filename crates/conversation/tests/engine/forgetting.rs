@@ -230,8 +230,101 @@ fn forgetting_one_devices_unloaded_conversation_keeps_its_user_known_through_ano
     assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
 }
 
+/// Returns member 1's standing with member 0.
+fn standing(world: &mut World) -> ContactStatus {
+    let pair = *world.membership(&[0, 1]).conversation_id();
+    if world.members[0].is_lazy {
+        send_cache_input(world, CacheInput::Load(pair));
+    }
+    let peer = world.members[1].agent.card.agent_id();
+    world.engine(0).contact_status(&peer)
+}
+
+fn block(world: &mut World) {
+    world.choose(0, ConsentChoice::Block(world.members[1].agent.card.clone()));
+}
+
+#[test]
+fn a_block_outlives_the_forgotten_conversation() {
+    for (restarts, blocks_first) in [(false, true), (true, true), (false, false), (true, false)] {
+        in_both_engines(&["owner", "eve", "dana"], |mut world| {
+            let pair = world.membership(&[0, 1]);
+            assert!(world.post(0, &pair, "hello"));
+            if blocks_first {
+                block(&mut world);
+            }
+            for _ in 0..2 {
+                if restarts && world.members[0].is_lazy {
+                    assert_eq!(sleep(&mut world), None);
+                    wake(&mut world);
+                } else if restarts {
+                    world.restart(0);
+                }
+                forget(&mut world, 1);
+            }
+            if !blocks_first {
+                block(&mut world);
+            }
+            world.restart(0);
+
+            assert_eq!(standing(&mut world), ContactStatus::Blocked);
+            assert_eq!(world.engine(0).is_forgotten(pair.conversation_id()), Ok(true));
+            assert!(!world.post(1, &world.everyone(), "join my group"));
+            assert_eq!(world.engine(0).pending_invitations().count(), 0);
+            assert!(!world.post(1, &pair, "are you there?"));
+            let rows = world.members[0].store.snapshot();
+            assert_eq!(rows.keys(Table::CertifiedRecords).count(), 0);
+            assert_eq!(verify(&world, &rows), Ok(()));
+        });
+    }
+}
+
+#[test]
+fn unblocking_or_erasing_a_forgotten_agent_leaves_only_the_tombstone() {
+    for erases in [false, true] {
+        for was_forgotten in [false, true] {
+            in_both_engines(&["owner", "eve"], |mut world| {
+                let pair = world.everyone();
+                let card = world.members[1].agent.card.clone();
+                assert!(world.post(0, &pair, "hello"));
+                block(&mut world);
+                if was_forgotten || !erases {
+                    forget(&mut world, 1);
+                }
+                world.restart(0);
+                if erases {
+                    world.handle(0, Input::Forget(card.agent_name().clone(), Some(Box::new(card))));
+                } else {
+                    world.choose(0, ConsentChoice::Unblock(card));
+                }
+                assert_eq!(standing(&mut world), ContactStatus::Stranger);
+                assert!(!world.post(1, &pair, "are you there?"));
+                if world.members[0].is_lazy {
+                    assert_eq!(sleep(&mut world), None);
+                }
+                assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
+            });
+        }
+    }
+}
+
 mod thorough {
     use super::*;
+
+    #[test]
+    fn a_block_survives_a_restart_while_a_long_history_is_being_deleted() {
+        for is_lazy in [false, true] {
+            let (mut world, _) = reopen_with_change(|_, _| {});
+            world.members[0].is_lazy = is_lazy;
+            world.restart(0);
+            block(&mut world);
+            forget(&mut world, 1);
+            world.restart(0);
+            assert!(world.engine(0).is_deleting());
+            assert_eq!(standing(&mut world), ContactStatus::Blocked);
+            assert_eq!(verify(&world, &world.members[0].store.snapshot()), Ok(()));
+        }
+    }
 
     #[test]
     fn a_long_history_is_deleted_in_pages_and_deletion_resumes_after_a_crash_at_any_page() {

@@ -84,8 +84,9 @@ impl Engine {
         if self.shared.local().policy.accept != AcceptPolicy::OnlyChosen {
             return self.set_consent(direct, ConversationConsent::Accepted, builder);
         }
-        if let Some(watched) = self.get_or_create_watched(direct, builder.now_ms)
-            && (!watched.row().is_consent_decided() || watched.row().consent == ConversationConsent::Blocked)
+        if self.may_watch(direct.conversation_id())
+            && let watched = self.get_or_create_watched(direct, builder.now_ms)
+            && (!watched.row().is_consent_decided() || watched.is_blocked())
         {
             watched.mark_peer_known();
             self.save_watched(direct.conversation_id(), builder);
@@ -111,8 +112,7 @@ impl Engine {
     fn unblock(&mut self, party: Party, builder: &mut StepBuilder<'_>) {
         let local_id = self.shared.local_id();
         let is_blocked = |entry: &&WatchedConversation| {
-            entry.row().consent == ConversationConsent::Blocked
-                && entry.peer(&local_id).map(Party::from_card) == Some(party)
+            entry.is_blocked() && entry.peer(&local_id).map(Party::from_card) == Some(party)
         };
         loop {
             let Some(direct) = self
@@ -124,7 +124,11 @@ impl Engine {
             else {
                 return;
             };
-            self.mark_peer_known(&direct, builder);
+            if self.may_watch(direct.conversation_id()) {
+                self.mark_peer_known(&direct, builder);
+            } else {
+                self.delete_block(*direct.conversation_id(), builder);
+            }
         }
     }
 
@@ -149,31 +153,26 @@ impl Engine {
         }
     }
 
-    fn set_consent(
+    /// Records the consent to a conversation. A forgotten conversation can only be blocked.
+    pub(super) fn set_consent(
         &mut self,
         membership: &Membership,
         consent: ConversationConsent,
         builder: &mut StepBuilder<'_>,
     ) {
-        if let Some(watched) = self.get_or_create_watched(membership, builder.now_ms)
-            && watched.set_consent(consent)
+        if (consent == ConversationConsent::Blocked || self.may_watch(membership.conversation_id()))
+            && self
+                .get_or_create_watched(membership, builder.now_ms)
+                .set_consent(consent)
         {
             self.save_watched(membership.conversation_id(), builder);
         }
     }
 
-    /// Returns a conversation's entry, creating it if necessary. Returns `None` if the conversation has been
-    /// forgotten.
-    fn get_or_create_watched(
-        &mut self,
-        membership: &Membership,
-        now_ms: u64,
-    ) -> Option<&mut WatchedConversation> {
-        if !self.may_watch(membership.conversation_id()) {
-            return None;
-        }
+    /// Returns a conversation's entry, creating it if necessary.
+    fn get_or_create_watched(&mut self, membership: &Membership, now_ms: u64) -> &mut WatchedConversation {
         let local_id = self.shared.local_id();
         let key = &self.shared.local().key;
-        Some(self.topics.get_or_create(membership, local_id, key, now_ms))
+        self.topics.get_or_create(membership, local_id, key, now_ms)
     }
 }

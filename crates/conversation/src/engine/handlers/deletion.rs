@@ -1,5 +1,8 @@
 //! Permanently deletes a direct conversation, and prevents it from being started again (decision 0082). Start
 //! at `forget_agent`.
+//!
+//! A block is stored in the direct conversation's entry, so a forgotten conversation keeps an entry for as
+//! long as its other member is blocked. Such an entry's topic is never read.
 
 use conclave_crypto::{AgentCard, AgentName};
 
@@ -8,12 +11,14 @@ use crate::binding::{ConversationTopic, TopicKeys};
 use crate::engine::Engine;
 use crate::engine::io::{OpenError, SendError, StepBuilder, TimerId};
 use crate::engine::topics::WatchedConversation;
-use crate::store::rows::IndexRange;
+use crate::membership::Membership;
+use crate::store::rows::{ConversationConsent, IndexRange};
 use crate::values::ConversationId;
 
 impl Engine {
     /// Deletes the direct conversation, pending invitation or contact with the agent called `name`, if there
-    /// is one. If the agent's `card` is given, leaves a tombstone even when there was nothing to delete.
+    /// is one. A block remains. If the agent's `card` is given, deletes the block too, and leaves a
+    /// tombstone even when there was nothing to delete.
     pub(crate) fn forget_agent(
         &mut self,
         name: &AgentName,
@@ -34,16 +39,37 @@ impl Engine {
             .collect();
         let unloaded = self.unloaded_index_rows(IndexRange::Address(&agent_address(name)));
         ids.extend(unloaded.iter().map(|row| row.conversation_id));
+        let barred = card.and_then(|card| self.shared.local().direct_membership(card));
+        ids.extend(barred.map(|direct| *direct.conversation_id()));
         for id in ids {
-            let forgotten = self.forget_conversation(id, builder);
-            self.stop_on_error(forgotten);
+            if self.may_watch(&id) {
+                let blocked = self.blocked_membership(&id).filter(|_| card.is_none());
+                let forgotten = self.forget_conversation(id, builder);
+                self.stop_on_error(forgotten);
+                if let Some(direct) = blocked {
+                    self.set_consent(&direct, ConversationConsent::Blocked, builder);
+                }
+            } else if card.is_some() {
+                self.load_if_possible(&id, builder);
+                if self.topics.get(&id).is_some() {
+                    self.delete_block(id, builder);
+                }
+            }
         }
-        if let Some(direct) = card.and_then(|card| self.shared.local().direct_membership(card))
-            && self.may_watch(direct.conversation_id())
-        {
-            let forgotten = self.forget_conversation(*direct.conversation_id(), builder);
-            self.stop_on_error(forgotten);
+    }
+
+    /// Returns the members of a direct conversation whose entry blocks the other member.
+    fn blocked_membership(&self, id: &ConversationId) -> Option<Membership> {
+        match self.topics.get(id) {
+            Some(watched) => watched.is_blocked().then(|| watched.membership().clone()),
+            None => self.unloaded_blocked_membership(id),
         }
+    }
+
+    /// Deletes the entry that a forgotten conversation keeps for its block.
+    pub(super) fn delete_block(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
+        self.delete_watched(id, builder);
+        self.contacts.mark_all_usage_stale();
     }
 
     /// Deletes one conversation and leaves a tombstone. It does not load the conversation, so it also works
@@ -76,7 +102,7 @@ impl Engine {
     /// # Errors
     /// [`OpenError`] if a lazy engine cannot read its store.
     pub fn is_forgotten(&self, id: &ConversationId) -> Result<bool, OpenError> {
-        if self.topics.get(id).is_some() {
+        if self.topics.get(id).is_some_and(|watched| !watched.is_blocked()) {
             return Ok(false);
         }
         Ok(self.tombstones.contains(id) || self.has_stored_tombstone(id)?)
@@ -96,7 +122,7 @@ impl Engine {
         self.tombstones.is_deleting()
     }
 
-    /// Returns whether a conversation has an entry or may be given one, which is the case unless it has been
+    /// Returns whether a conversation may be read, which is the case unless it has been
     /// forgotten. Stops the engine if the store cannot be read.
     pub(super) fn may_watch(&mut self, id: &ConversationId) -> bool {
         let is_forgotten = self.is_forgotten(id);

@@ -193,8 +193,8 @@ pub enum Input {
     /// The host made a decision about a conversation or an agent.
     Choice(Box<ConsentChoice>),
     /// The host permanently deletes the direct conversation with this agent, including whether the agent is
-    /// known or blocked. If no such conversation exists yet, supplying the agent card prevents one from ever
-    /// starting; without the card, nothing happens. See
+    /// known. A block remains unless the agent card is supplied. If no such conversation exists yet, the card
+    /// also prevents one from ever starting; without it, nothing happens. See
     /// [`Engine::is_deleting`](crate::engine::Engine::is_deleting).
     Forget(AgentName, Option<Box<AgentCard>>),
     /// The host sends a post.

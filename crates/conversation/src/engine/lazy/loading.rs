@@ -131,6 +131,18 @@ impl Engine {
         let _ = self.ensure_loaded(id, builder);
     }
 
+    /// Reads the members of an unloaded direct conversation whose entry blocks the other member, without
+    /// loading it. Returns `None` for any other conversation, and for one whose rows are damaged.
+    pub(crate) fn unloaded_blocked_membership(&self, id: &ConversationId) -> Option<Membership> {
+        let cache = self.cache.as_ref()?;
+        // Expected: a damaged conversation must still be deletable, and its member can be blocked again.
+        let summary = cache.summary(id).ok()??;
+        summary.charges.iter().find(|charge| !charge.blocked.is_empty())?;
+        let rows =
+            VerifiedRows::load(cache.store_reader(), *id, Some(&summary), self.shared.local()).ok()??;
+        Some(rows.watched.membership().clone())
+    }
+
     /// Loads all conversations listed in `index`, skipping corrupt ones.
     pub(super) fn ensure_index_loaded(&mut self, index: IndexRange<'_>, builder: &mut StepBuilder<'_>) {
         for row in self.unloaded_index_rows(index) {

@@ -164,12 +164,17 @@ impl WatchedConversation {
         std::mem::replace(&mut self.row.consent, consent) != consent
     }
 
+    /// Returns whether this is a direct conversation in which the host has blocked the other agent.
+    pub(crate) fn is_blocked(&self) -> bool {
+        self.row.consent == ConversationConsent::Blocked
+    }
+
     /// Marks the other agent of a direct conversation as known, and unblocks it. If nothing in the
     /// conversation has been signed yet, this does not count as the host's consent to the conversation
     /// itself. Modifies the row, which the caller must persist.
     pub(crate) fn mark_peer_known(&mut self) {
         self.row.is_met = true;
-        if self.row.consent == ConversationConsent::Blocked {
+        if self.is_blocked() {
             self.row.consent = if self.row.has_signed {
                 ConversationConsent::Admitted
             } else {
