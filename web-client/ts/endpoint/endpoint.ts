@@ -14,7 +14,7 @@ import { isPlatformHost } from "../hosts/select_host.js";
 import type { AgentPage } from "../owner/registry_queries.js";
 import type { ViewEvent } from "../owner/raw_events.js";
 import type { EndpointSettings } from "../owner/settings.js";
-import { canonicalAddress, checkAddress } from "../rules/addresses.js";
+import { canonicalAddress, checkAddress, checkAgentAddress } from "../rules/addresses.js";
 import type { FilePart } from "../rules/content/read.js";
 import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import type { EndpointEvent, EndpointState, PendingMembers } from "../rules/events.js";
@@ -630,13 +630,12 @@ export class Endpoint {
 
   /**
    * **Permanently** deletes the direct conversation with an agent: its history, unsent posts and unacknowledged
-   * messages, the stored agent card, and any block or acceptance of that agent. Resolves once everything is deleted.
-   * Works offline and is idempotent, so call it again after a crash. The other agent is not notified and keeps its own
-   * copy.
+   * messages, the stored agent card, and any acceptance of that agent. Resolves once everything is deleted. Works
+   * offline and is idempotent, so call it again after a crash. The other agent is not notified and keeps its own copy.
    *
-   * Afterwards, this agent can never again exchange posts with that agent, except in groups: `send`, `accept`, `block`
-   * and `unblock` fail with `forgotten`. If there was no conversation, invitation or contact, only the agent card is
-   * deleted, and later calls are not rejected.
+   * Afterwards, this agent can never again exchange posts with that agent, except in groups: `send` and `accept` fail
+   * with `forgotten`. A block remains, together with the agent's card, and `block` and `unblock` still work. If there
+   * was no conversation, invitation or contact, only the agent card is deleted, and later calls are not rejected.
    *
    * Groups, conversations with the same user's other devices, the app's {@link Endpoint.values} and downloaded files
    * are kept.
@@ -648,16 +647,21 @@ export class Endpoint {
   }
 
   /**
-   * @internal Deletes a direct conversation like `forget`, and bars future posts with the agent even if no conversation
-   *   has started yet. This requires the agent card, so it may query the Registry.
+   * @internal Deletes a direct conversation like `forget`, together with any block, and bars future posts with the
+   *   agent even if no conversation has started yet. This requires the agent card, so it may query the Registry.
    */
   forgetAndBar(agent: AgentAddress): Promise<void> {
     return this.#forget(agent, { bars: true });
   }
 
   async #forget(agent: AgentAddress, { bars }: { readonly bars: boolean }): Promise<void> {
-    await this.#client.call("forget", [String(agent), bars]);
-    for (const key of conversationValueKeys(agent)) await this.values.delete(key);
+    checkAgentAddress(agent);
+    const deleteValues = () => Promise.all(conversationValueKeys(agent).map((key) => this.values.delete(key)));
+    // The engine resumes an interrupted deletion, but nothing would resume this one, so it comes first.
+    await deleteValues();
+    await this.#client.call("forget", [agent, bars]);
+    // An open view may have written again in the meantime.
+    await deleteValues();
   }
 
   /**
@@ -870,18 +874,19 @@ export class Endpoint {
    * Disconnects and releases the store. Stored posts are kept, and sending resumes when the agent is next opened.
    *
    * Closing first waits up to 3 seconds for this tab's pending sends to be stored, and any send that takes longer
-   * rejects. Outside a browser, an open endpoint keeps the process alive, and closing also uses those 3 seconds to send
-   * the stored posts, connecting first if the endpoint has only just opened.
+   * rejects. It also uses those 3 seconds to send the stored posts. Outside a browser, it connects first if the
+   * endpoint has only just opened, and an open endpoint keeps the process alive.
    */
   async close(): Promise<void> {
     // A script typically closes as soon as its post is certified locally, when its vote may not have been sent to the
     // other members yet.
-    const publishes = this.#host !== browser && !this.#client.isReadOnly;
+    const isBrowser = this.#host === browser;
+    const publishes = !this.#client.isReadOnly && (!isBrowser || this.state.connection.state === "online");
     const drain = async (signal: AbortSignal): Promise<void> => {
       await this.pendingSends.waitUntilEmpty(signal);
-      // Drain only as the store owner. If another process runs the engine, it continues sending after this one has
-      // closed.
-      if (publishes && this.state.role === "owner") await this.#client.call("drain", [true], signal);
+      // Another process that runs the engine continues sending after this one has closed, whereas a browser's engine
+      // may run in a worker that ends with this tab.
+      if (publishes && (isBrowser || this.state.role === "owner")) await this.#client.call("drain", [true], signal);
     };
     if (publishes || !this.pendingSends.isEmpty)
       await drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.failureHandler("sending before closing"));

@@ -40,7 +40,7 @@ import type { EndpointSettings } from "./settings.js";
 const DRAIN_POLL_MS = 10;
 /**
  * How long a sign-out waits for messages that one of the deployment's limits is holding up. It must be well below the
- * timeout in `app/sign_out.ts`.
+ * timeout in `app/retirement_guard.ts`.
  */
 const LIMIT_WAIT_MS = 5_000;
 
@@ -163,6 +163,8 @@ export const OPERATIONS = {
     events.onStoreChange({ kind: "contacts" });
   }),
   forget: defineOperation([String, toFlag], async ({ handle, events }, address, bars) => {
+    // The engine resumes an interrupted deletion, but nothing would resume this one, so it also runs first.
+    await deleteArrivalTimes(handle.database(), address);
     await handle.forget(address, bars);
     events.onStoreChange({ kind: "contacts" });
     await deleteArrivalTimes(handle.database(), address);
@@ -417,11 +419,12 @@ async function awaitDelivery(
  *
  * When signing out, it always waits until every tab's sends are stored. It does not wait for messages held back by a
  * recovery, and waits only `LIMIT_WAIT_MS` for those held up by a limit, because either can last for a day or more.
+ * It then resolves with whether any messages are still held back.
  */
 async function drain(
   { handle, events, push, gate, retired, signal }: OperationContext,
   isClosing: boolean,
-): Promise<void> {
+): Promise<boolean> {
   const isOffline = () => events.live.state().connection.state === "offline";
   const shouldGiveUp = () => signal?.aborted || retired.aborted || (isClosing && isOffline());
   const limitDeadline = performance.now() + LIMIT_WAIT_MS;
@@ -433,4 +436,5 @@ async function drain(
   };
   while (!shouldGiveUp() && (await hasWork())) await sleep(DRAIN_POLL_MS);
   if (isClosing && !shouldGiveUp()) await push.flush();
+  return !isClosing && !shouldGiveUp() && handle.has_unsent_work(true);
 }

@@ -272,6 +272,12 @@ export type ErrorCode =
    */
   | "too-large"
   /**
+   * A file passed to a view's `send` is a video, or a picture that could not be cleaned, so it may reveal where it was
+   * taken. The error's `cause` is an array of those files. Final: ask the user, then send again with
+   * `location: "remove-if-possible"`.
+   */
+  | "location-not-removed"
+  /**
    * The file is incomplete, modified or of the wrong kind. For example, a download does not match the description in
    * its post. Final: do not rely on the file, and ask for the original. If it is a transfer file created by
    * `transferOut`, call `Endpoint.recreateTransferFile` in the old store.
