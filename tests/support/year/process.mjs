@@ -59,6 +59,7 @@ export class Process {
     const ask = (answer, signal) => this.#respond(() => engine.askRegistry(answer, { hasProof: false }), 0, signal);
     Object.assign(this.endpoint.userRegistry, {
       lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),
+      isSuspended: (agent, signal) => ask(() => world.registry.suspended.has(agent), signal),
       retire: (agent, signal) => ask(() => world.retire(agent), signal),
     });
   }

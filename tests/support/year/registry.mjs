@@ -6,7 +6,7 @@ import { DAY } from "./scheduler.mjs";
 const ACTIVE = { devices: 5, ms: 30 * DAY };
 
 export class Registry {
-  /** The currently suspended users. */
+  /** The currently suspended users, and agents that are not devices. */
   suspended = new Set();
   /** Whether the Registry is unavailable, in which case every lookup fails. */
   isDown = false;

@@ -118,17 +118,17 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
 }
 
 /**
- * Determines who a post is from, and whether the device that wrote it is in good standing. `serve`, views and
- * notifications do this for you. Call it yourself before acting on a post from `messages()`, `inbox()` or `history()`.
- * `conversation` is the conversation's address as the endpoint reports it.
+ * Determines who a post is from, and whether the device or agent that wrote it is in good standing. `serve`, views
+ * and notifications do this for you. Call it yourself before acting on a post from `messages()`, `inbox()` or
+ * `history()`. `conversation` is the conversation's address as the endpoint reports it.
  *
  * Once a lookup has found a post with a `position` to be `ok`, that post and its author's earlier posts stay `ok`. If
- * the Registry does not respond, the result is based on stored data and may change later.
+ * the Registry does not respond, the result is based on stored data, and has `isUnconfirmed` set.
  *
  * @example
  * ```ts
- * const { from, device } = await checkAuthor(endpoint, message.address, message);
- * if (device === "ok") console.log(from, contentText(message.content));
+ * const { from, device, isUnconfirmed } = await checkAuthor(endpoint, message.address, message);
+ * if (device === "ok" && !isUnconfirmed) console.log(from, contentText(message.content));
  * ```
  *
  * @throws {@link client!ConclaveError ConclaveError} if the store fails, or if `maxAgeMs` is 0 and the Registry does

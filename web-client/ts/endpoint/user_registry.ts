@@ -37,7 +37,10 @@ const LOOKUP_USER = defineRpc(RegistryService.method.lookupUser, (user) => ({
   listed: toListedDevices(user),
 }));
 
-const LOOKUP = defineRpc(RegistryService.method.lookup, ({ agentCard }) => agentCard && decodeUtf8(agentCard));
+const LOOKUP = defineRpc(RegistryService.method.lookup, ({ agentCard, isSuspended }) => ({
+  card: agentCard && decodeUtf8(agentCard),
+  isSuspended,
+}));
 
 const RETIRE_DEVICE = defineRpc(RegistryService.method.retireDevice, () => undefined);
 
@@ -115,12 +118,19 @@ export class UserRegistry {
    * can disappear when the backend is restored from a backup, or when the name is suspended.
    */
   async hasOwnCard(signal: AbortSignal): Promise<boolean> {
-    const listed = await callOnce(this.#connection, LOOKUP, { by: agentNameSelector(this.#own) }, { signal }).catch(
-      (thrown: unknown) => {
-        throw registryError(`failed to look up ${this.#own}`, thrown);
-      },
-    );
-    return listed === (await this.#client.call("card", []));
+    const { card } = await this.#lookUpAgent(this.#own, signal);
+    return card === (await this.#client.call("card", []));
+  }
+
+  /** Queries the Registry, and returns whether an agent that is not a device is suspended. */
+  async isSuspended(agent: AgentAddress, signal: AbortSignal): Promise<boolean> {
+    return (await this.#lookUpAgent(agent, signal)).isSuspended;
+  }
+
+  #lookUpAgent(agent: AgentAddress, signal: AbortSignal): Promise<{ card: string | undefined; isSuspended: boolean }> {
+    return callOnce(this.#connection, LOOKUP, { by: agentNameSelector(agent) }, { signal }).catch((thrown: unknown) => {
+      throw registryError(`failed to look up ${agent}`, thrown);
+    });
   }
 
   /** Retires one of the devices of this endpoint's user. Rejects with the signal's reason if aborted. */

@@ -1,16 +1,17 @@
 /**
  * Checks who is behind each post, which every reader must do because a retired device can still sign posts. The
  * `AuthorChecker` finds a post's user, and whether its device is retired, suspended or not yet accepted. If it is none
- * of these, the post *counts*. The pure function `checkAuthor` makes the decision from these facts.
+ * of these, the post *counts*. An agent that is not a device can only be suspended. The pure function `checkAuthor`
+ * makes the decision from these facts.
  *
  * A stored high-water mark per author and conversation keeps posts valid if they were checked before their device was
  * retired.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { addressHash } from "../rules/address_hash.js";
-import { looksLikeDevice } from "../rules/addresses.js";
-import type { Address, AgentAddress } from "../rules/types.js";
+import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
+import { AgentSuspensions } from "./agent_suspensions.js";
 import { type DeviceDirectory, ErasedUserError, isLookupFailure } from "./device_directory.js";
 import {
   type AuthorInfo,
@@ -22,16 +23,19 @@ import {
   type AuthorCheck,
 } from "./rules/author_check.js";
 import type { ValueCache } from "./key_value_cache.js";
+import { isRegistryUnreachable } from "./registry_lookups.js";
 
 export class AuthorChecker {
   readonly #endpoint: Endpoint;
   readonly #directory: DeviceDirectory;
   readonly #cache: ValueCache;
+  readonly #suspensions: AgentSuspensions;
 
   constructor(endpoint: Endpoint, directory: DeviceDirectory, cache: ValueCache) {
     this.#endpoint = endpoint;
     this.#directory = directory;
     this.#cache = cache;
+    this.#suspensions = new AgentSuspensions(endpoint, directory.lookups);
   }
 
   /**
@@ -64,17 +68,16 @@ export class AuthorChecker {
   ): Promise<AuthorInfo> {
     const endpoint = this.#endpoint;
     if (agent === endpoint.address) return { kind: "cleared", user: endpoint.user };
-    if (!looksLikeDevice(agent)) return { kind: "program" };
     const directory = this.#directory;
     const mark = position === undefined ? undefined : { key: await highWaterMarkKey(conversation, agent), position };
     try {
       const user = await directory.userOf(agent);
-      if (user === undefined) return { kind: "program" };
       if (mark && mark.position <= ((await this.#cache.get<number>(mark.key)) ?? -1)) return { kind: "cleared", user };
-      const { devices, isFresh } = await directory.devices(user, maxAgeMs, agent);
-      const device = devices.find((listed) => listed.agent === agent);
-      const author: AuthorInfo = { kind: "device", user, device, isStale: !isFresh };
-      if (isFresh && mark && checkAuthorDevice(author) === "ok") await this.#cache.storeMax(mark.key, mark.position);
+      const author = await this.#lookUp(agent, user, maxAgeMs);
+      if (mark && !isProvisional(author) && checkAuthorDevice(author) === "ok")
+        await this.#cache
+          .storeMax(mark.key, mark.position)
+          .catch(endpoint.log.failureHandler("recording a checked post"));
       return author;
     } catch (thrown) {
       if (!isLookupFailure(thrown)) throw thrown;
@@ -83,8 +86,17 @@ export class AuthorChecker {
       if (device !== undefined) return { kind: "device", user: device.user, device };
       if (thrown instanceof ErasedUserError) return { kind: "erased" };
       if (maxAgeMs === 0) throw thrown;
-      return { kind: "unknown", requiresAcceptance: directory.requiresAcceptance };
+      const { requiresAcceptance } = directory;
+      return { kind: "unknown", requiresAcceptance, isUnreachable: isRegistryUnreachable(thrown) };
     }
+  }
+
+  /** Returns the current state of an agent, which is a device of `user` unless that is `undefined`. */
+  async #lookUp(agent: AgentAddress, user: UserAddress | undefined, maxAgeMs: number): Promise<AuthorInfo> {
+    if (user === undefined) return { kind: "program", ...(await this.#suspensions.check(agent, maxAgeMs)) };
+    const { devices, isFresh, isUnreachable } = await this.#directory.devices(user, maxAgeMs, agent);
+    const device = devices.find((listed) => listed.agent === agent);
+    return { kind: "device", user, device, isStale: !isFresh, isUnreachable };
   }
 }
 

@@ -28,14 +28,7 @@ import {
   mergeRegistryResponse,
 } from "../rules/users/device_list.js";
 import type { ValueCache } from "./key_value_cache.js";
-
-/** The timeout for a Registry lookup, including any time spent waiting out a rate limit. */
-const LOOKUP_TIMEOUT = { ms: 10_000, late: () => new Error("the lookup timed out") };
-/**
- * How long after a failed lookup stored lists are served without retrying. This matters because a view checks many
- * posts in quick succession.
- */
-const COOLDOWN_MS = 10_000;
+import { isRegistryUnreachable, RegistryLookups } from "./registry_lookups.js";
 
 /** The key prefix of an index over the stored device lists, which maps each retired device to its user. */
 const RETIRED_PREFIX = "users/retired/";
@@ -58,6 +51,8 @@ const retiredIndexEntries = (user: UserAddress, { devices }: DeviceList) =>
 export interface DeviceLookupResult {
   readonly devices: readonly Device[];
   readonly isFresh: boolean;
+  /** Whether the list is stale because the Registry did not respond, and not because its response was unusable. */
+  readonly isUnreachable: boolean;
 }
 
 /**
@@ -74,19 +69,18 @@ export class ErasedUserError extends ConclaveError {
  * agent cards.
  */
 export class DeviceDirectory {
+  /** Runs the lookups. Other users of the Registry share it, so that one failure starts a common cooldown. */
+  readonly lookups: RegistryLookups;
   readonly #endpoint: Endpoint;
   readonly #values: Values;
   readonly #cache: ValueCache;
   readonly #log: Log;
   readonly #clock: Clock;
   readonly #registry: Endpoint["userRegistry"];
-  readonly #closed: AbortSignal;
   /** The lookups in flight, keyed by the user or device being looked up. */
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
   /** The users that have been erased since the endpoint opened, with their devices. */
   readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
-  /** When a lookup last failed, which starts the cooldown. */
-  #failedAt = -Infinity;
   /** The address whose users `addressWith` looked up most recently; see `markLookedUp`. */
   #lookedUp: Address | undefined;
 
@@ -99,7 +93,7 @@ export class DeviceDirectory {
     this.#log = endpoint.log;
     this.#clock = endpoint.clock;
     this.#registry = endpoint.userRegistry;
-    this.#closed = closed;
+    this.lookups = new RegistryLookups(endpoint, closed);
   }
 
   /** Whether a user's new devices must be accepted by the app (`newDevices: "ask"`). */
@@ -113,9 +107,10 @@ export class DeviceDirectory {
    */
   async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<DeviceLookupResult> {
     const stored = await this.#cache.get<DeviceList>(deviceListKey(user));
-    const found = (list: DeviceList, isFresh: boolean) => ({
+    const found = (list: DeviceList, isFresh: boolean, isUnreachable = false) => ({
       devices: toPublicDevices(list, user, this.requiresAcceptance),
       isFresh,
+      isUnreachable,
     });
     // Retirement is final, so a new lookup could not change the result.
     if (stored?.devices.some(({ agent, state }) => agent === wanted && state === "retired")) return found(stored, true);
@@ -123,7 +118,7 @@ export class DeviceDirectory {
     if (maxAgeMs === 0) return found(await this.#refresh(user, wanted), true);
     const isComplete = stored !== undefined && (!wanted || stored.devices.some(({ agent }) => agent === wanted));
     if (isComplete && Math.abs(this.#clock.now() - stored.askedAt) < maxAgeMs) return found(stored, true);
-    if (isComplete && this.#isCoolingDown()) return found(stored, false);
+    if (isComplete && this.lookups.isCoolingDown) return found(stored, false, true);
     try {
       const by = isComplete || wanted === undefined ? user : wanted;
       const list = await this.#singleFlight(by, () => this.#refresh(user, wanted));
@@ -132,7 +127,7 @@ export class DeviceDirectory {
       const lacks = wanted !== undefined && !list.devices.some(({ agent }) => agent === wanted);
       return found(lacks ? await this.#refresh(user, wanted) : list, true);
     } catch (thrown) {
-      if (isComplete && isLookupFailure(thrown)) return found(stored, false);
+      if (isComplete && isLookupFailure(thrown)) return found(stored, false, isRegistryUnreachable(thrown));
       throw thrown;
     }
   }
@@ -349,23 +344,8 @@ export class DeviceDirectory {
     return list ?? mergeResponse(undefined);
   }
 
-  async #queryRegistry(by: UserAddress | AgentAddress) {
-    try {
-      return await this.#clock.withDeadline(LOOKUP_TIMEOUT, this.#closed, (signal) =>
-        this.#registry.lookUp(by, signal),
-      );
-    } catch (thrown) {
-      this.#failedAt = this.#clock.now();
-      throw thrown;
-    }
-  }
-
-  /** Returns whether a lookup failed too recently to retry. Reconnecting ends the cooldown early. */
-  #isCoolingDown(): boolean {
-    const { state, since } = this.#endpoint.state.connection;
-    return (
-      Math.abs(this.#clock.now() - this.#failedAt) < COOLDOWN_MS && !(state === "online" && since > this.#failedAt)
-    );
+  #queryRegistry(by: UserAddress | AgentAddress): Promise<UserLookupResponse> {
+    return this.lookups.run((signal) => this.#registry.lookUp(by, signal));
   }
 
   /** Runs `ask`, or shares the result of an identical lookup that is already in flight. */
@@ -381,14 +361,7 @@ export class DeviceDirectory {
  * endpoint.
  */
 export function isLookupFailure(thrown: unknown): boolean {
-  return hasCode(
-    thrown,
-    "network-unavailable",
-    "unauthenticated",
-    "credential-failed",
-    "registry-untrusted",
-    "unknown-agent",
-  );
+  return isRegistryUnreachable(thrown) || hasCode(thrown, "registry-untrusted", "unknown-agent");
 }
 
 function untrustedRegistryError(agent: string): ConclaveError {

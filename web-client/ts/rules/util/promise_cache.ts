@@ -25,6 +25,11 @@ export class PromiseCache<Key, Value> {
     return reading;
   }
 
+  /** Returns the cached promise for `key`, or `undefined` on a cache miss. */
+  peek(key: Key): Promise<Value> | undefined {
+    return this.#reads.get(key);
+  }
+
   /** Evicts the keys for which `isStale` returns true, so that the next `get` reads them again. */
   invalidate(isStale: (key: Key) => boolean): void {
     for (const key of this.#reads.keys()) if (isStale(key)) this.#reads.delete(key);

@@ -10,11 +10,11 @@ import type { Device } from "../../rules/users/device_list.js";
 /**
  * The result of checking the device that wrote a post:
  *
- * - `ok`: the post can be acted on. This is always the result for an agent that is not a device.
+ * - `ok`: the post can be acted on.
  * - `retired`: the device was retired before this store first checked the post. Whoever holds it no longer speaks for
  *   its user.
  * - `suspended`: like `retired`, but the device or its user is only suspended, and the result lasts until the
- *   suspension is lifted.
+ *   suspension is lifted. This is also the result for a suspended agent that is not a device.
  * - `unaccepted`: the device is new, and is waiting for {@link app!acceptDevice acceptDevice}.
  */
 export type DeviceCheck = "ok" | "retired" | "suspended" | "unaccepted";
@@ -28,6 +28,11 @@ export interface AuthorCheck {
   readonly from: AgentAddress | UserAddress;
   /** The result of checking the author's device. Act on the post only if this is `ok`. */
   readonly device: DeviceCheck;
+  /**
+   * Present if the Registry is unreachable and its last answer about the author has expired, so that `device` may be
+   * out of date. Check again later before you act on the post or discard it.
+   */
+  readonly isUnconfirmed?: true;
 }
 
 /** A post whose author is to be checked: a message, a history entry or a `PostEvent`. */
@@ -40,10 +45,9 @@ export interface AuthoredPost {
   readonly position?: number | undefined;
 }
 
-/** What a store knows about the author of a post. */
-export type AuthorInfo =
-  /** The author is an agent that is not a device. */
-  | { readonly kind: "program" }
+/** What a store knows about the author of a post. `isUnreachable` is set if a lookup was due but got no response. */
+export type AuthorInfo = { readonly isUnreachable?: boolean } /** The author is an agent that is not a device. */ & (
+  | { readonly kind: "program"; readonly isSuspended?: boolean }
   /**
    * The author's name looks like a device's, but the Registry did not respond. `requiresAcceptance` is whether the app
    * set `newDevices: "ask"`.
@@ -62,7 +66,8 @@ export type AuthorInfo =
       readonly user: UserAddress;
       readonly device: Device | undefined;
       readonly isStale?: boolean;
-    };
+    }
+);
 
 /**
  * Checks whether a device may currently speak for its user. Pass `undefined` for a device that is missing from its
@@ -77,14 +82,15 @@ export function checkDevice(device: Device | undefined): DeviceCheck {
 export function checkAuthorDevice(author: AuthorInfo): DeviceCheck {
   if (author.kind === "device") return checkDevice(author.device);
   if (author.kind === "erased") return "retired";
+  if (author.kind === "program" && author.isSuspended) return "suspended";
   return author.kind === "unknown" && author.requiresAcceptance ? "unaccepted" : "ok";
 }
 
 /** Returns whether the Registry failed to respond about an author, in which case retrying may change the judgement. */
 export const isProvisional = (author: AuthorInfo): boolean =>
-  author.kind === "unknown" || (author.kind === "device" && author.isStale === true);
+  author.isUnreachable === true || author.kind === "unknown" || (author.kind === "device" && author.isStale === true);
 
 export function checkAuthor(post: AuthoredPost, author: AuthorInfo): AuthorCheck {
   const from = ("user" in author ? author.user : undefined) ?? post.author;
-  return { from, device: checkAuthorDevice(author) };
+  return { from, device: checkAuthorDevice(author), ...(author.isUnreachable && { isUnconfirmed: true }) };
 }
