@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { USERS, World } from "../support/year/world.mjs";
 
-test("erasing a user also deletes the quota row created for their device during a Registry outage", async () => {
+test("erasing a user also deletes the quota row created for their device while the Registry did not know it", async () => {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { isObject: true, checkers: {} });
   const { shop, registry, operator } = world;
   const device = world.addDevice(USERS[0]);
@@ -16,12 +16,13 @@ test("erasing a user also deletes the quota row created for their device during 
   void device.page.write(shop.address);
   await world.pass(SOON_MS);
 
-  registry.isDown = true;
+  // Simulate a restore that has lost the device. The Registry responds, so the message is not held back.
+  registry.lookUp = () => ({ userId: undefined, devices: [] });
   shop.engine.setNetwork(true);
   await world.pass(SOON_MS);
   assert.equal(rowsOfDevice().length, 1);
 
-  registry.isDown = false;
+  delete registry.lookUp;
   await operator.erase(device.user);
   assert.deepEqual(rowsOfDevice(), []);
 });

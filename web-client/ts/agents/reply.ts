@@ -27,15 +27,18 @@ interface ReplyAttempt {
 export class ReplySender {
   readonly #endpoint: Endpoint;
   readonly #message: Message;
+  /** The `after` field of the reply's context: the post up to which the handler has received every message. */
+  readonly #after: string | null;
   /**
    * The reply or apology that still has to be sent, or `undefined` if there is none. Typed as `unknown` because a
    * handler in plain JavaScript can return any value.
    */
   #pending: unknown;
 
-  constructor(endpoint: Endpoint, message: Message, reply: unknown) {
+  constructor(endpoint: Endpoint, message: Message, after: string | null, reply: unknown) {
     this.#endpoint = endpoint;
     this.#message = message;
+    this.#after = after;
     this.#pending = reply;
   }
 
@@ -62,7 +65,7 @@ export class ReplySender {
     const { address, hash } = this.#message;
     const hasContext = typeof reply !== "string" && hasOwnPostContext(reply, this.#message);
     const at = await endpoint.checkedNow();
-    const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
+    const content = hasContext ? reply : withContext(reply, { at, after: this.#after, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
       // Expected: `idempotency-conflict` if another tab has already replied to this message with different content.
       // That reply stands.

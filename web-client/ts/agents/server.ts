@@ -5,8 +5,7 @@
  * Each message goes through three steps: `#runCheckStep` filters it, `#runHandleStep` calls the app, and
  * `#runFinishStep` stores the reply and acknowledges the message. Delivery is therefore at least once (the conversation
  * specification, "Pending runtime delivery"). A `FairScheduler` chooses which step runs next. A message that is not
- * allowed to be handled yet is
- * *held*: it stays unacknowledged and is checked again later.
+ * allowed to be handled yet is *held*: it stays unacknowledged and is checked again later.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { isUser, looksLikeDevice } from "../rules/addresses.js";
@@ -19,6 +18,7 @@ import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
 import { userOfDeviceListKey } from "../users/device_directory.js";
 import type { AuthorChecker } from "../users/author_checker.js";
+import { readMarks, readPreviousHash } from "./read_marks.js";
 import { ReplySender } from "./reply.js";
 import { type MessageJob, type SenderRank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
@@ -75,6 +75,8 @@ interface QueuedMessage extends MessageJob {
   from: AgentAddress | UserAddress;
   /** Set once a `held` event has been emitted for this message, so that it is emitted only once. */
   wasHeld?: true;
+  /** Set once the handler has been called with this message, even if it then failed. */
+  wasDelivered?: true;
   /** Sends the handler's reply during the `finish` step. Unset if the handler was not called. */
   replier?: ReplySender;
 }
@@ -149,15 +151,16 @@ export class MessageServer {
   }
 
   /**
-   * Retries the held messages whenever an endpoint event may have unblocked them: a sender or device was accepted, or a
-   * full conversation now has space for the reply.
+   * Retries the held messages whenever an endpoint event may have unblocked them: a sender or device was accepted, the
+   * connection is back, or a full conversation now has space for the reply.
    */
   async #releaseHeldOnEvents(): Promise<void> {
     for await (const event of this.#endpoint.events({ signal: this.#ending.signal })) {
       const isAccepted = event.kind === "value" && userOfDeviceListKey(event.key) !== undefined;
       const hasRoom =
         event.kind === "post" && event.stage === "certified" && this.#fullConversations.delete(event.address);
-      if (!isAccepted && !hasRoom && event.kind !== "contacts" && event.kind !== "missed") continue;
+      const isOnline = event.kind === "connection" && event.state === "online";
+      if (!isAccepted && !hasRoom && !isOnline && event.kind !== "contacts" && event.kind !== "missed") continue;
       this.#scheduler.releaseHeld();
       this.#startSteps();
     }
@@ -233,8 +236,10 @@ export class MessageServer {
     // An earlier run stored a reply but stopped before acknowledging the message.
     if (await this.#hasReply(work)) return "finish";
 
-    const { from, device } = await abortable(this.#authorChecker.check(message.address, message), this.#ending.signal);
+    const checking = this.#authorChecker.check(message.address, message);
+    const { from, device, isUnconfirmed } = await abortable(checking, this.#ending.signal);
     work.from = from;
+    if (isUnconfirmed) return this.#hold(work, `messages from ${sender} are held back until the Registry responds`);
     if (device === "unaccepted")
       return this.#hold(work, `messages from ${sender} are held back until that device is accepted`, "hold-for-device");
     if (device === "ok") {
@@ -242,7 +247,8 @@ export class MessageServer {
       if (rejection !== undefined) return this.#hold(work, rejection);
       return this.#options.isSuspect?.(id) ? "recover" : "handle";
     }
-    this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
+    const reason = looksLikeDevice(sender) ? `${sender} is a ${device} device` : `${sender} is ${device}`;
+    this.#emit(work, { kind: "dropped", id, sender, error: new Error(reason) });
     return "finish";
   }
 
@@ -259,15 +265,31 @@ export class MessageServer {
     const delivery = await this.#reader.reread(work);
     if (delivery === undefined || delivery.contactStatus === "blocked") return "check";
     const { contactStatus, message } = delivery;
-    const stored = isUser(from) ? await this.#authorChecker.check(message.address, message, Infinity) : undefined;
+    // A device whose user is unknown has nothing cached, so checking it again would need a lookup.
+    const stored = looksLikeDevice(from)
+      ? undefined
+      : await this.#authorChecker.check(message.address, message, Infinity);
     if (stored !== undefined && stored.device !== "ok") return "check";
+    const display = await readMarks(endpoint, message);
+    const after = await this.#lastReceivedHash(work);
 
+    work.wasDelivered = true;
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
     const reply = await this.#withTimeout(async (signal) =>
-      this.#handler(message, { id, from, contactStatus, signal }),
+      this.#handler(message, { id, from, contactStatus, ...display, signal }),
     );
-    work.replier = new ReplySender(endpoint, message, reply);
+    work.replier = new ReplySender(endpoint, message, after, reply);
     return "finish";
+  }
+
+  /**
+   * Returns the hash of the last post that a reply to `work` can claim to have seen. That is the message itself, unless
+   * it has overtaken another member's message that the handler has yet to receive.
+   */
+  async #lastReceivedHash({ conversation: address, sequence, hash }: QueuedMessage): Promise<string | null> {
+    const overtaken = this.#scheduler.frontOf(address).find((one) => one.sequence < sequence && !one.wasDelivered);
+    if (overtaken === undefined) return hash;
+    return readPreviousHash(this.#endpoint, { address, author: overtaken.sender, postId: overtaken.post });
   }
 
   /**

@@ -1,4 +1,5 @@
 /** The public types for an app's message handler, which `serve` and `AgentObject` call in the same way. */
+import type { PostMark, Quotation } from "../rules/display/types.js";
 import type { AgentAddress, Delivery, Message, UserAddress } from "../rules/types.js";
 import type { Reply } from "./reply.js";
 
@@ -11,11 +12,21 @@ export interface MessageContext {
   readonly id: string;
   /**
    * The user whose device wrote the message. Falls back to the author's agent address if the author is not a device, or
-   * if the Registry did not respond.
+   * if the Registry has lost the device in a restore.
    */
   readonly from: AgentAddress | UserAddress;
   /** Whether the sender is currently known to this agent or a stranger. Replying to a stranger makes them known. */
   readonly contactStatus: "known" | "stranger";
+  /**
+   * The notes and warnings on how the message could be misread, as in a view or a report. For example, a "yes" has a
+   * `crossed` mark if it was written before a correction reached its author.
+   */
+  readonly marks: readonly PostMark[];
+  /**
+   * The post that the message replies to. It is `undefined` if the message is not a reply, and `not-shown` if that post
+   * is not among the 128 before it, or is from a blocked agent.
+   */
+  readonly quotation: Quotation | "not-shown" | undefined;
   /** Aborts when this handler call completes or times out, or when serving stops. */
   readonly signal: AbortSignal;
 }
@@ -35,11 +46,10 @@ export type ServeEvent = {
   /**
    * The message was held back or dropped, or its reply was dropped. `error` gives the reason.
    *
-   * - `held`: the message must wait, because the sending device has not been accepted yet, the sender's name has
-   *   appeared with a second key, the sender's reply budget is exhausted, or the conversation has no space for the
-   *   reply until the sender returns.
-   * - `dropped`: the message is acknowledged without calling the handler, because the sending device is retired or
-   *   suspended.
+   * - `held`: the message must wait, because the Registry is unreachable, the sending device has not been accepted
+   *   yet, the sender's name has appeared with a second key, the sender's reply budget is exhausted, or the
+   *   conversation has no space for the reply until the sender returns.
+   * - `dropped`: the message is acknowledged without calling the handler, because its sender is retired or suspended.
    * - `reply-dropped`: the reply can never be sent. The message is acknowledged, and an invalid reply is replaced by a
    *   short apology.
    */

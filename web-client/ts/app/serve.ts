@@ -32,10 +32,12 @@ const checkOptions = /* @__PURE__ */ createOptionCheck<ServeOptions>({
  *   that apology.
  * - Senders take turns, with all of a user's devices counting as one sender. Messages within a conversation are handled
  *   in order.
- * - Messages from blocked agents and from retired or suspended devices never reach the handler.
- * - A reply's context sets `after` to the message being answered, which implies every post above it, including skipped
- *   ones. A handler that also passes later posts to its model should return its own context, created with
- *   {@link client!withContext withContext}.
+ * - Messages from blocked or suspended agents, and from retired or suspended devices, never reach the handler. The
+ *   Registry's answer about a sender is cached for a minute. After that, messages wait while it is unreachable.
+ * - The handler's context has the message's marks and the post that it quotes. Check both before relying on a "yes".
+ * - A reply's context sets `after` to the message being answered, or to the post before the first message that is still
+ *   held back in that conversation. That implies every post above it, including dropped ones. A handler that also
+ *   passes later posts to its model should return its own context, created with {@link client!withContext withContext}.
  *
  * @example
  * ```ts

@@ -233,6 +233,16 @@ export class FairScheduler<T extends MessageJob> {
     this.#delay(job, "held", now, DAY_MS);
   }
 
+  /**
+   * Returns the first two queued messages of each sender in a conversation, oldest first. Only a sender's first message
+   * can have started, so the result includes the oldest message that has not.
+   */
+  frontOf(conversation: string): T[] {
+    return [...(this.#conversations.get(conversation)?.values() ?? [])]
+      .flatMap(({ first, later }) => [first, ...later.slice(0, 1)])
+      .sort((one, other) => one.sequence - other.sequence);
+  }
+
   /** Makes all held messages runnable again. Call it after a change that may have unblocked them. */
   releaseHeld(): void {
     for (const flow of this.#delayed.items()) if (flow.phase.kind === "held") this.#resume(flow);
