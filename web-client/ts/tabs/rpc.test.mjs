@@ -102,7 +102,7 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 16,
+        protocol: 17,
         values: 5,
         operations:
           `acknowledge admitAddress agents announceSends arrivals card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset
