@@ -188,6 +188,20 @@ test("a post shown using a stale device list is marked once its device is found 
   assert.partialDeepStrictEqual(lastRowOf(views[1]), { status: "certified", isRetired: true });
 });
 
+test("a post checked against a cached device list is marked if it arrived after the retirement", async (t) => {
+  const { world, done, ben, endpoints, views } = await quietGroup(2);
+  for (const text of ["honest", "time unknown", "pay to my new account"]) await done(views[0].send(text));
+  world.registry.retire(ben.address);
+  const retiredAt = world.registry.retiredAt(ben.address);
+  const arrivals = { honest: retiredAt, "pay to my new account": retiredAt + 1 };
+  const times = new Map(views[1].get().rows.map(({ hash, text }) => [hash, arrivals[text]]));
+  t.mock.method(endpoints[1], "receivedAt", async (_address, hashes) => hashes.map((hash) => times.get(hash)));
+  const warnings = () => views[1].get().rows.flatMap(({ text, isRetired }) => (isRetired ? text : []));
+  assert.deepEqual(warnings(), []);
+  await world.pass(DAY);
+  assert.deepEqual(warnings(), ["pay to my new account"]);
+});
+
 test("a post sent before its lookup finishes fails once the recipient is found to be retired", async () => {
   const { world, done, endpoints, views } = await quietGroup(2);
   await done(endpoints[1].close());

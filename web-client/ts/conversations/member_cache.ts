@@ -171,13 +171,24 @@ export class MemberCache {
     const judging = this.#cache.get(key, async () => {
       const result = await this.#authorChecker.checkDevice(address, post);
       this.#rechecks.recordResult(post.author, result);
-      return result.device;
+      const isLate = result.device === "ok" && device === "retired" && (await this.#followsRetirement(address, post));
+      return isLate ? "retired" : result.device;
     });
     // For an uncertified post, return the status from the stored device list without waiting for the Registry. If the
     // lookup started above changes that list, the views reload.
     if (!("position" in post)) return device;
     // Fall back to the stored device list if the Registry does not respond in time.
     return (await judging) ?? device;
+  }
+
+  /**
+   * Returns whether the backend received a post after its author's device was retired. Such a post can have passed the
+   * check, because a device list is trusted for a minute. Both times come from the deployment, so the author can forge
+   * neither.
+   */
+  async #followsRetirement(address: Address, { author, hash }: ShownPost): Promise<boolean> {
+    const [receivedAt = -Infinity] = await this.#endpoint.receivedAt(address, [hash]);
+    return receivedAt > ((await this.#directory.findRetired(author))?.retiredAt ?? Infinity);
   }
 
   async #getMember(agent: AgentAddress): Promise<StoredMemberInfo> {
