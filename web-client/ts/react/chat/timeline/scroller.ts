@@ -6,8 +6,8 @@
  * It implements its own scroll anchoring, because Safari has none before version 27, and no browser anchors at the very
  * top, where older posts are inserted.
  */
-import { onViewerClosed } from "../open_picture_viewers.js";
-import { INPUT_DELAY_MS } from "../rules/card_replies.js";
+import { partitionPoint } from "../../../rules/util/partition_point.js";
+import { CardClickGuard } from "./card_click_guard.js";
 
 /** The distance from the bottom within which the timeline follows new posts. */
 const END_PIXELS = 40;
@@ -44,7 +44,7 @@ export class Scroller {
   #last = { top: 0, isAtEnd: true };
   #quietUntil = 0;
   #firstPost: Element | null = null;
-  #unmark: ReturnType<typeof setTimeout> | undefined;
+  #cards: CardClickGuard | undefined;
 
   constructor(element: HTMLElement) {
     this.#element = element;
@@ -68,15 +68,12 @@ export class Scroller {
     const element = this.#element;
     const onScroll = (): void => this.#recordUserScroll();
     element.addEventListener("scroll", onScroll);
-    const sizes = new ResizeObserver(() => {
-      this.restorePosition();
-      if (this.#position.kind !== "anchor") this.#suppressCardClicks();
-    });
+    const cards = (this.#cards = new CardClickGuard(element));
+    const sizes = new ResizeObserver(() => this.restorePosition());
     for (const box of [element, ...element.children]) sizes.observe(box);
-    // An app card may have appeared or moved behind the viewer, so restart its click delay once it is visible again.
-    const unsubscribe = onViewerClosed(() => this.#suppressCardClicks());
     return () => {
-      unsubscribe();
+      cards.stop();
+      this.#cards = undefined;
       element.removeEventListener("scroll", onScroll);
       sizes.disconnect();
     };
@@ -131,6 +128,7 @@ export class Scroller {
     const lowest = top + target.offsetHeight - clientHeight;
     this.#scrollTo(block === "start" ? top : Math.min(Math.max(scrollTop, lowest), top));
     this.#position = this.#findPosition();
+    this.#cards?.check();
   }
 
   postAt(index: number): HTMLElement | undefined {
@@ -154,33 +152,6 @@ export class Scroller {
     return this.#element.scrollHeight - this.#element.clientHeight;
   }
 
-  /**
-   * Makes app cards ignore clicks for a moment, so that an author cannot slide a different button under the user's
-   * pointer. A flood of posts cannot lock the user out, because the list does not move once the user has scrolled up.
-   *
-   * The browser restyles everything inside a marked element, so this marks only the cards, and skips those in posts
-   * above the viewport.
-   */
-  #suppressCardClicks(): void {
-    const cards = [...this.#element.querySelectorAll(".conclave-card")];
-    const lastAbove = cards.findLastIndex((card) => this.#isPostAboveScreen(card));
-    for (const card of cards.slice(lastAbove + 1)) card.toggleAttribute("data-moved", true);
-    clearTimeout(this.#unmark);
-    this.#unmark = setTimeout(() => {
-      for (const card of this.#element.querySelectorAll(".conclave-card[data-moved]"))
-        card.removeAttribute("data-moved");
-    }, INPUT_DELAY_MS);
-  }
-
-  /**
-   * Returns whether the post that contains `card` is entirely above the viewport. It measures the post, because the
-   * card itself may be in a block that the browser has not laid out.
-   */
-  #isPostAboveScreen(card: Element): boolean {
-    const post = card.closest<HTMLElement>(".conclave-post");
-    return post !== null && this.#offsetOf(post) + post.offsetHeight < this.#element.scrollTop;
-  }
-
   /** Updates `#position` if the user has scrolled. */
   #recordUserScroll(): void {
     if (!this.#hasLayout) return;
@@ -192,6 +163,7 @@ export class Scroller {
     this.#scrollTo(scrollTop + (place.kind === "anchor" ? this.#anchorShift(place) : 0));
     // Only scrolling up stops following, because the distance to the end also increases when the list grows.
     if (place.kind !== "end" || moved < 0) this.#position = this.#findPosition();
+    this.#cards?.acceptPositions();
   }
 
   #restore(): void {
@@ -204,6 +176,7 @@ export class Scroller {
       this.#position =
         place.element.isConnected && !this.isAtEnd ? this.#anchorAt(place.element) : this.#findPosition();
     } else this.#scrollTo(place.kind === "stop" ? this.#offsetOf(place.element) : this.#element.scrollHeight);
+    this.#cards?.check();
   }
 
   #scrollTo(top: number): void {
@@ -232,12 +205,7 @@ export class Scroller {
     const candidates = this.#element.querySelectorAll<HTMLElement>(ANCHORS);
     const startsAbove = (index: number, edge: number): boolean =>
       index < candidates.length && this.#offsetOf(candidates.item(index)) < edge;
-    let low = 0;
-    for (let high = candidates.length; low < high; ) {
-      const middle = Math.floor((low + high) / 2);
-      if (startsAbove(middle, scrollTop)) low = middle + 1;
-      else high = middle;
-    }
+    const low = partitionPoint(candidates.length, (index) => startsAbove(index, scrollTop));
     const element = candidates[low === 0 || startsAbove(low, scrollTop + clientHeight) ? low : low - 1];
     return element === undefined ? { kind: "end" } : this.#anchorAt(element);
   }
