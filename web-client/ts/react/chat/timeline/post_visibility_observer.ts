@@ -1,7 +1,7 @@
 /**
  * Detects which posts are on screen. A page can scale, clip or hide a chat, or scroll it out of view, so only the
  * browser can tell. The class watches each post's bubble with an `IntersectionObserver`, and adds the checks that the
- * observer omits: `visibility`, `opacity`, a hidden tab, and a picture viewer covering the chat.
+ * observer omits: `visibility`, `opacity`, a hidden tab, and another element covering the post.
  */
 import { isViewerOpen } from "../open_picture_viewers.js";
 import type { PostVisibility } from "../rules/read_progress.js";
@@ -12,8 +12,8 @@ import type { PostVisibility } from "../rules/read_progress.js";
  */
 const THRESHOLD = 0.000_01;
 /**
- * How often to check whether an invisible chat has become visible. No event fires when an ancestor's `visibility` or
- * `opacity` changes.
+ * How often to check whether an invisible chat or a covered post has become visible. No event fires when an ancestor's
+ * `visibility` or `opacity` changes, or when a covering element goes away.
  */
 const POLL_MS = 200;
 
@@ -43,6 +43,19 @@ function isPainted(element: Element): boolean {
   return isVisible && (!iframe || isPainted(iframe));
 }
 
+/** The points that `isCovered` tests, as fractions of the diagonal of a post's visible area. */
+const SAMPLE_POINTS = [0.5, 0.1, 0.9];
+
+/** Returns whether something outside the timeline, such as a dialog or a sticky footer, covers an area of `frame`. */
+function isCovered(frame: Element, { left, top, width, height }: DOMRectReadOnly): boolean {
+  const root = frame.getRootNode() as Document | ShadowRoot;
+  return SAMPLE_POINTS.every((at) => {
+    // A test runner's DOM may not implement `elementFromPoint`.
+    const hit = root.elementFromPoint?.(left + at * width, top + at * height);
+    return hit !== undefined && !frame.parentElement?.contains(hit);
+  });
+}
+
 export class PostVisibilityObserver {
   readonly #frame: HTMLElement;
   readonly #listener: PostVisibilityListener;
@@ -52,6 +65,8 @@ export class PostVisibilityObserver {
   #hashes: ReadonlyMap<Element, string> = new Map();
   /** The chat's visibility: `outside` the window or a clipping ancestor, inside but `invisible`, or `shown`. */
   #state: "outside" | "invisible" | "shown" = "outside";
+  /** The bubbles that are within the viewport, but were covered by another element when last checked. */
+  readonly #covered = new Set<Element>();
   #poll: ReturnType<typeof setTimeout> | undefined;
 
   /** Starts observing `frame`, the chat's scroll container. */
@@ -72,7 +87,11 @@ export class PostVisibilityObserver {
       if (hashes.has(hash)) next.set(bubble, hash);
     }
     // A bubble whose post was replaced has a new hash, and must be reported again.
-    for (const [bubble, hash] of this.#hashes) if (next.get(bubble) !== hash) this.#observer.unobserve(bubble);
+    for (const [bubble, hash] of this.#hashes)
+      if (next.get(bubble) !== hash) {
+        this.#observer.unobserve(bubble);
+        this.#covered.delete(bubble);
+      }
     for (const [bubble, hash] of next) if (this.#hashes.get(bubble) !== hash) this.#observer.observe(bubble);
     this.#hashes = next;
   }
@@ -92,21 +111,31 @@ export class PostVisibilityObserver {
     if (ofFrame ? !intersects(ofFrame) : before === "outside") this.#state = "outside";
     else this.#state = !isTabHidden && isPainted(this.#frame) && !isViewerOpen() ? "shown" : "invisible";
 
+    const visibilities = this.#state === "shown" ? entries.flatMap((entry) => this.#toVisibility(entry) ?? []) : [];
     clearTimeout(this.#poll);
-    if (this.#state === "invisible" && !isTabHidden) this.#poll = setTimeout(this.#check, POLL_MS);
+    const mustPoll = this.#state === "shown" ? this.#covered.size > 0 : this.#state === "invisible" && !isTabHidden;
+    if (mustPoll) this.#poll = setTimeout(this.#check, POLL_MS);
     if (this.#state !== "shown") return this.#listener.onHidden();
     // Entries were discarded while the chat was hidden, and an observer never repeats them, so observe each bubble
-    // afresh.
-    if (before !== "shown")
-      for (const bubble of this.#hashes.keys()) {
+    // afresh. A poll, which has no entries, does the same for the covered bubbles.
+    for (const bubble of this.#hashes.keys())
+      if (before !== "shown" || (entries.length === 0 && this.#covered.has(bubble))) {
         this.#observer.unobserve(bubble);
         this.#observer.observe(bubble);
       }
-    this.#listener.onShown(
-      entries.flatMap((entry) => {
-        const hash = this.#hashes.get(entry.target);
-        return hash === undefined ? [] : { hash, isOnScreen: intersects(entry) };
-      }),
-    );
+    this.#listener.onShown(visibilities);
+  }
+
+  /** Returns what to report for an entry, or `undefined` if it is not for a post, or its post is still covered. */
+  #toVisibility(entry: IntersectionObserverEntry): PostVisibility | undefined {
+    const { target, intersectionRect } = entry;
+    const hash = this.#hashes.get(target);
+    const wasCovered = this.#covered.delete(target);
+    if (hash === undefined) return undefined;
+    // An app's tests may stub the observer with entries that have no `intersectionRect`.
+    if (!intersects(entry) || !intersectionRect || !isCovered(this.#frame, intersectionRect))
+      return { hash, isOnScreen: intersects(entry) };
+    this.#covered.add(target);
+    return wasCovered ? undefined : { hash, isOnScreen: false };
   }
 }
