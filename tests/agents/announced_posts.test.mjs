@@ -309,14 +309,47 @@ for (const loadsIt of [false, true])
     assert.deepEqual(marks, loadsIt ? [] : [{ kind: "crossed", isWarning: false, first: 3, last: 6 }]);
   });
 
-test("a reply still gets a note about unloaded, unread posts after the user has posted once", async (t) => {
+test("a reply is marked if an offer shown on an earlier visit was replaced, even if the view is not loaded", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  await ann.read("Hello", "certified");
+  const [offer] = await ben.announce(group, [post(OFFER)]);
+  await ann.read(OFFER, "sent");
+  await ann.close();
+  await using endpoint = await Endpoint.open(placeOf(ann.name));
+  await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }]);
+  await until("the other offer", async () => (await endpoint.history(group)).total === 2);
+  await conversation(endpoint, group).send(YES);
+  await endpoint.close();
+  await ann.open();
+  assert.deepEqual(await ann.outcome(), warned("other-posts"));
+});
+
+test("a reply from an older page gets a note about the unread posts above that page", async (t) => {
   const { group, ben, ann } = await meet(t);
   for (const text of [OFFER, LOWER_OFFER, "A clause", QUESTION]) await ben.endpoint.send(group, post(text));
   await ann.close();
   await ann.open({ rowsPerPage: 2 });
-  await ann.row(QUESTION, "certified");
+  const { key } = await ann.row(QUESTION, "certified");
+  await ann.view.markRead();
   await ann.view.send("Let me think");
   await ann.row("Let me think", "certified");
+  await ann.view.openAt(key);
+  assert.partialDeepStrictEqual(ann.view.get(), { hasNewer: true, gap: "unread" });
+  await ann.view.send(YES);
+  assert.deepEqual(await ann.outcome(), noted("crossed"));
+});
+
+test("unloaded posts stay unread after markRead(), a reply and a reload, so the next reply gets a note", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  for (const text of [OFFER, LOWER_OFFER, "A clause", QUESTION]) await ben.endpoint.send(group, post(text));
+  await ann.close();
+  await ann.open({ rowsPerPage: 2 });
+  await ann.read(QUESTION, "certified");
+  await ann.view.send("Let me think");
+  await ann.read("Let me think", "certified");
+  await ann.close();
+  await ann.open({ rowsPerPage: 2 });
+  await ann.read("Let me think", "certified");
   await ann.view.send(YES);
   assert.partialDeepStrictEqual((await ann.row(YES, "certified")).marks, [{ kind: "crossed" }]);
   assert.equal(ann.view.get().gap, "unread");

@@ -99,7 +99,9 @@ test("a view opens at a given post, pages in both directions, and jumps to the e
   await view.send("mine");
   assert.deepEqual([textsIn(view.get()).at(-1), ends()], ["mine", { hasOlder: true, hasNewer: false }]);
   await view.markRead();
-  assert.equal((await view.load()).unread, 0, "the pages before the shown rows are read too");
+  assert.equal((await view.load()).unread, 45 - 11 - view.get().rows.filter(({ mine }) => !mine).length);
+  await view.markRead(all);
+  assert.equal((await view.load()).unread, 0, "rows from `scan` need not be loaded");
 });
 
 test("a new post updates only its own view and list entry, without reading the history", async (t) => {

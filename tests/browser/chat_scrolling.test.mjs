@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
+import { checkExport } from "../../target/client-package/dist/verify.js";
 import { waitForPaint, press, send, waitForCertified } from "../support/chat_page.mjs";
 import { PICTURES } from "../support/pictures.mjs";
 import { makeProject } from "../support/project.mjs";
@@ -17,6 +18,8 @@ const appOf = (url) => `import { Chat, ConclaveProvider, useConversation, useEnd
   import { StrictMode } from "react";
   import { createPortal } from "react-dom";
   import { createRoot } from "react-dom/client";
+  import { LIMITS } from "./node_modules/@conclave/client/dist/rules/view_limits.js";
+  if (location.search === "?small-pages") LIMITS.rowsPerPage = 1;
   function Probe() {
     window.endpoint = useEndpoint();
     window.view = useConversation("agent:writer");
@@ -87,7 +90,7 @@ describe("scrolling and read tracking in an embedded chat", () => {
   before(async () => {
     site = await serveReactApp(project, { html: PAGE, jsx: appOf(suite.deployment.url) });
     writer = await Endpoint.open({ url: suite.deployment.url, name: "writer", store: ":memory:" });
-    page = await suite.browser.newPage();
+    page = await (await suite.browser.newContext()).newPage();
     page.setDefaultTimeout(DEFAULT_DEADLINE_MS);
     await page.goto(site.url);
     await waitFor("window.endpoint !== undefined && !view.isLoading");
@@ -258,6 +261,73 @@ describe("scrolling and read tracking in an embedded chat", () => {
     await page.getByRole("button", { name: "Pay 90" }).click();
   });
 
+  /** Each script moves the card `pay` while the user is scrolled up. `post` is its post, and `above` the one before. */
+  const MOVES = {
+    "a post is inserted above it": "post.before(window.added = above.cloneNode(true))",
+    "the post above it is removed": `above.style.display = "none"`,
+    "the post above it grows": `above.style.paddingBottom = "30px"`,
+    "it swaps places with another post": "post.after(above)",
+    "its own content grows": `pay.style.marginTop = "30px"`,
+    "the page moves the chat": `host.style.marginTop = "30px"`,
+  };
+  const FIND_CARD = `const pay = [...log.querySelectorAll("button")].find((one) => one.textContent === "Pay 50");
+    const post = pay.closest(".conclave-post");`;
+  /** Runs `script` and clicks the card in the same task, as if the mouse had been pressed. Returns whether it reacted. */
+  const clickAfter = (script) =>
+    inPage(`${FIND_CARD} let isPaid = false; pay.onclick = () => (isPaid = true); ${script};
+      pay.dispatchEvent(new MouseEvent("click", { bubbles: true, detail: 1 })); isPaid`);
+  async function scrollUpToCard() {
+    await act(
+      `${FIND_CARD} scrollTo(0, 0); log.scrollTop += post.getBoundingClientRect().top - log.getBoundingClientRect().top - 180`,
+    );
+    await untilClickable();
+    assert.equal(await isAtEnd(), false);
+  }
+
+  test("a card ignores a real click after a post is inserted above it while the user is scrolled up", async () => {
+    for (const content of ["First", "Second", "Third", [{ type: "data", value: 50 }]])
+      await writer.send("agent:reader", content);
+    await write(4);
+    await scrollUpToCard();
+    const pay = page.getByRole("button", { name: "Pay 50" });
+    const before = await pay.boundingBox();
+    // Hold the chat's timers, so that the test does not depend on how soon the click follows.
+    await act(`${FIND_CARD} pay.onclick = () => (window.isClicked = true);
+      window.held = { setTimeout, calls: [] };
+      window.setTimeout = (call, ms) => ms === 500 ? held.calls.push(call) * -1 : held.setTimeout.call(window, call, ms);
+      post.before(window.added = post.previousElementSibling.cloneNode(true))`);
+    const { x, y } = await pay.boundingBox();
+    await page.mouse.click(x + 5, y + 5);
+    const isClicked = await inPage("window.isClicked");
+    await act("window.setTimeout = held.setTimeout; held.calls.forEach((call) => call()); added.remove()");
+    assert.ok(y > before.y + 10);
+    assert.equal(isClicked, undefined);
+    await pay.click();
+    assert.equal(await inPage("window.isClicked"), true);
+  });
+
+  for (const [name, script] of Object.entries(MOVES))
+    test(`a card briefly ignores clicks when ${name}`, async () => {
+      await scrollUpToCard();
+      const isPaid = await clickAfter(`const above = (window.above = post.previousElementSibling); ${script}`);
+      await untilClickable();
+      const isPaidLater = await clickAfter("");
+      await act(`${FIND_CARD} added.remove(); post.before(above); above.style = pay.style = host.style.marginTop = ""`);
+      assert.deepEqual([isPaid, isPaidLater], [false, true]);
+    });
+
+  test("a card accepts clicks after the user scrolls, and while posts arrive or grow out of sight", async () => {
+    await scrollUpToCard();
+    await inPage(`window.marked = 0;
+      new MutationObserver(() => marked++).observe(log, { subtree: true, attributeFilter: ["data-moved"] })`);
+    await act("log.scrollTop -= 40");
+    await act("scrollTo(0, 40)");
+    await act(`log.querySelector(".conclave-post").style.paddingBottom = "30px"`);
+    await write(1);
+    assert.deepEqual([await clickAfter(""), await inPage("marked")], [true, 0]);
+    await act("scrollTo(0, 0); log.scrollTop = log.scrollHeight");
+  });
+
   /** Attaches a picture in `chat`, and returns a function that enlarges it. */
   async function attachPicture(chat) {
     await chat.locator("[type=file]").setInputFiles({ name: "a.gif", mimeType: "image/gif", buffer: PICTURES.gif });
@@ -349,6 +419,25 @@ describe("scrolling and read tracking in an embedded chat", () => {
     await removePicture();
   });
 
+  for (const [name, css] of [
+    ["a dialog", "inset: 0"],
+    ["a sticky footer", "inset: 150px 0 0"],
+  ])
+    test(`a post stays unread while ${name} covers it`, async () => {
+      await unmount();
+      await inPage("view.markRead()");
+      await mount("");
+      await act(`window.cover = document.body.appendChild(document.createElement("div"));
+        cover.style = "position: fixed; background: white; ${css}"`);
+      await write(1);
+      await unmount();
+      const covered = await unread();
+      await mount("");
+      await act("cover.remove()");
+      assert.deepEqual(covered, [written]);
+      await until("the post to be read", async () => (await unread()).length === 0);
+    });
+
   test("posts stay unread in a hidden iframe, even without checkVisibility (as in Safari 16)", async () => {
     await unmount();
     await inPage("view.markRead()");
@@ -366,5 +455,52 @@ describe("scrolling and read tracking in an embedded chat", () => {
       await unmount();
       assert.deepEqual(await unread(), css === "" ? [] : [written], css);
     }
+  });
+
+  /** Opens the chat with one post per page, so that it loads at most ten posts by itself, and shows them all at once. */
+  async function openWithSmallPages(tab) {
+    await tab.goto(`${site.url}?small-pages`);
+    await tab.waitForFunction("window.view?.rows.length > 0 && window.endpoint !== undefined");
+    await tab.setViewportSize({ width: 800, height: 1_400 });
+    await tab.evaluate(`host.style = "--height: 1300px"; render(true)`);
+    await tab.locator("[role=log][aria-busy=false] .conclave-post").nth(9).waitFor();
+    await waitForPaint(tab);
+  }
+  async function buryCorrection() {
+    await unmount();
+    await inPage("Array.fromAsync(view.scan()).then(view.markRead)");
+    for (const text of ["The price is now 900", ...Array(10).fill("Filler")]) await writer.send("agent:reader", text);
+    await waitFor(`view.unread === 11 && view.rows.at(-1).status === "certified"`);
+    await openWithSmallPages(page);
+    await waitFor("view.unread <= 1");
+  }
+  const olderUnread = (tab) => tab.getByText("There are older posts that you have not seen");
+
+  test("posts that the chat never loaded stay unread across replies, tabs and reloads until dismissed", async () => {
+    await buryCorrection();
+    assert.equal(await page.getByRole("button", { name: "Mark as read" }).count(), 0);
+    assert.deepEqual(await marksOf("Yes, agreed"), ["crossed"]);
+    const file = await writer.export("agent:reader");
+    const { messages } = await checkExport(file, { key: await writer.registryKey() });
+    assert.partialDeepStrictEqual(messages.at(-1).marks, [{ kind: "crossed" }]);
+
+    const second = await page.context().newPage();
+    await openWithSmallPages(second);
+    await olderUnread(second).waitFor();
+    await second.close();
+    await openWithSmallPages(page);
+    await olderUnread(page).waitFor();
+    assert.deepEqual(await marksOf("Still agreed"), ["crossed"]);
+
+    await press(page, "Mark as read");
+    await olderUnread(page).waitFor({ state: "detached" });
+    assert.deepEqual([await inPage("view.unread"), await marksOf("Moving on")], [0, []]);
+  });
+
+  test("showing the posts that the chat did not load clears the banner and the note", async () => {
+    await buryCorrection();
+    await press(page, "Show them");
+    await waitFor("view.unread === 0");
+    assert.deepEqual([await olderUnread(page).count(), await marksOf("Not at 900")], [0, []]);
   });
 });

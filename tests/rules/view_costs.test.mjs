@@ -208,7 +208,7 @@ test("a page does not retry in a loop when the store fails to save its read mark
   assert.deepEqual([view.get().unread, rejections], [1, 3]);
 });
 
-test("a page fetches 300 unread posts in five calls and acknowledges them in one", async () => {
+test("a page fetches 300 unread posts in five calls and acknowledges the loaded ones in one", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   const background = new Process(engine);
   for (let count = 0; count < 300; count++) void post(authors[0], `post ${count}`);
@@ -220,8 +220,8 @@ test("a page fetches 300 unread posts in five calls and acknowledges them in one
   await world.pass(SOON_MS);
   const { verifiedPosts, history, peekPage, acknowledge } = page.taken();
   assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 1, 5, 1]);
-  assert.equal(counts.size, 2, "the page draws no countdown");
-  assert.equal(page.list.get().conversations[0].unread, 0);
+  assert.deepEqual([...counts].filter(Boolean), [300, 250], "the page draws no countdown");
+  assert.equal(page.list.get().conversations[0].unread, 250);
 });
 
 test("another tab's write to the shown-post log updates the view without reloading the list", async (t) => {

@@ -9,7 +9,7 @@ import { commonPrefixLength } from "../rules/util/common_prefix.js";
 import { forEachYielding } from "../time/yield.js";
 import type { HistoryChange } from "./change_notifier.js";
 import { PageCache } from "./page_cache.js";
-import { findUnreadBeforeWindow } from "./rules/post_row_gaps.js";
+import { findUnloadedUnread } from "./rules/post_row_gaps.js";
 import { conversationEndError, type StoredMemberInfo } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
 import {
@@ -108,7 +108,11 @@ export class ConversationLoader {
   /** Moves the window of loaded posts as `move` specifies, and loads the conversation. Calls must not overlap. */
   async read(source: ViewDataSource, move: WindowMove): Promise<LoadedConversation> {
     const page = await this.#read(source, move, (posts, facts) => this.#buildRows(source, posts, facts));
-    return { ...page, unloadedUnread: findUnreadBeforeWindow(page) };
+    const first = findUnloadedUnread(page);
+    if (first === undefined || !page.hasNewer) return { ...page, unloadedUnread: first };
+    // The post may be on either side of the window, and a delivery does not include its position in the history.
+    const position = (await this.#services.unread.findPosition(first)) ?? Infinity;
+    return { ...page, unloadedUnread: position < (page.entries[0]?.position ?? 0) ? first : undefined };
   }
 
   /**

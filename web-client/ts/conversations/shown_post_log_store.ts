@@ -80,6 +80,12 @@ export class ShownPostLogStore {
     else this.#scheduleWrite();
   }
 
+  /** Returns whether another tab or an earlier visit has stored entries, which `recordShown` would compare. */
+  async hasStoredEntries(): Promise<boolean> {
+    const source = await this.#services.sources.waitForVerified();
+    return Boolean((await source.loadShownLog(this.#address))?.length);
+  }
+
   /** Resolves once the pending writes have finished. */
   waitForWrites(): Promise<unknown> {
     return this.#writes.whenIdle();

@@ -17,7 +17,7 @@ import { useLive } from "./use_live.js";
 export interface UseConversationOptions {
   /**
    * Whether to mark the rendered rows as read whenever the page is visible. Older unread posts are loaded first, up to
-   * 500 rows.
+   * 500 rows. Any beyond that stay unread, and `gap` stays `unread`, until you call `loadOlder`.
    */
   readonly markRead?: boolean;
 }
@@ -97,7 +97,6 @@ export function useConversation(
   const mustLoadUnread = snapshot.gap === "unread" && snapshot.rows.length < UNREAD_ROWS_MAX;
   useEffect(() => {
     if (!isDue || endpoint === undefined) return undefined;
-    // `markRead` also marks older pages as read, so their unread posts must be loaded first.
     if (mustLoadUnread) return void actions.loadOlder();
     // Logging a failure is enough, because the app still shows the rows as unread.
     const mark = (): void =>

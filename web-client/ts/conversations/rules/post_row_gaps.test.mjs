@@ -2,16 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findUnreadBeforeWindow, gapReason } from "./post_row_gaps.ts";
+import { findUnloadedUnread, gapReason } from "./post_row_gaps.ts";
 
-const gapIn = (page) => gapReason({ ...page, unloadedUnread: findUnreadBeforeWindow(page) });
+const gapIn = (page) => gapReason({ ...page, unloadedUnread: findUnloadedUnread(page) });
 const post = (hash, author = "agent:ben") => ({ hash, author });
 const PAGE = {
   rows: [{ followsGap: false }],
   entries: [post("loaded")],
   preview: [],
   hasOlder: true,
-  hasNewer: false,
   members: [],
   unread: new Set(["loaded"]),
   allDeliveries: [post("loaded")],

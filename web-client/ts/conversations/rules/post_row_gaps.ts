@@ -12,40 +12,34 @@ interface LoadedPosts<Delivery extends ReceivedPost = ReceivedPost> {
   readonly entries: readonly ReceivedPost[];
   readonly preview: readonly ReceivedPost[];
   readonly hasOlder: boolean;
-  readonly hasNewer: boolean;
   readonly members: readonly StoredMemberInfo[];
   readonly unread: ReadonlySet<string>;
   readonly allDeliveries: readonly Delivery[];
 }
 
 /**
- * Returns the first post that is unread or from an `unaccepted` device, if it is older than the
- * loaded `entries`.
+ * Returns the first post that is unread or from an `unaccepted` device, unless it is among the loaded `entries` or no
+ * older posts exist. If newer posts are not loaded either, it may be one of those, so the caller must check its
+ * position.
  */
-export function findUnreadBeforeWindow<Delivery extends ReceivedPost>(
-  loaded: LoadedPosts<Delivery>,
-  unaccepted = unacceptedDevices(loaded.members),
+export function findUnloadedUnread<Delivery extends ReceivedPost>(
+  { entries, hasOlder, members, unread, allDeliveries }: LoadedPosts<Delivery>,
+  unaccepted = unacceptedDevices(members),
 ): Delivery | undefined {
-  const { entries, hasOlder, hasNewer, unread, allDeliveries } = loaded;
   if (!hasOlder) return undefined;
   const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || unaccepted.includes(author));
-  if (first === undefined || entries.findLast(({ hash }) => hash === first.hash)) return undefined;
-  if (!hasNewer) return first;
-  // Newer posts are not loaded either, and a delivery does not include its history position. `first` is therefore known
-  // to be older than the loaded entries only if a later unread delivery is among them.
-  const hashes = new Set(entries.map(({ hash }) => hash));
-  return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
+  return first && entries.findLast(({ hash }) => hash === first.hash) ? undefined : first;
 }
 
 /**
  * Returns the cause of the gap in the rows, if they have one. `unloadedUnread` is the result of
- * `findUnreadBeforeWindow`.
+ * `findUnloadedUnread`, if that post is older than the rows.
  */
 export function gapReason(
   loaded: LoadedPosts & { readonly unloadedUnread: ReceivedPost | undefined },
 ): ConversationSnapshot["gap"] {
   if (loaded.unloadedUnread === undefined && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
-  if (findUnreadBeforeWindow(loaded, []) !== undefined) return "unread";
+  if (loaded.unloadedUnread && findUnloadedUnread(loaded, [])) return "unread";
   // A gap left by an unaccepted device's posts is not closed by waiting or by loading an older page.
   return unacceptedDevices(loaded.members).length === 0 && loaded.preview.length > 0 ? "loading" : "hidden";
 }

@@ -161,22 +161,23 @@ test("unreadHashes() excludes seen posts, the user's own posts and posts from un
   assert.deepEqual([...unread], [hashOf("a"), hashOf("b")]);
 });
 
-test("marking rows as read also acknowledges older pages, but not unshown rows or newer pages", () => {
-  const unread = new Set(["a", "b", "c", "announced"].map(hashOf));
+test("marking rows as read acknowledges neither unshown rows nor the unread posts of other pages", () => {
+  const unread = new Set(["older", "a", "b", "c", "newer", "announced"].map(hashOf));
   const loaded = rows(history(post("a"), post("b"), post("c")), [post("announced", { stage: "sent" })], { unread });
-  const marks = (read, hasNewer, more = []) => {
+  const marks = (read, more = []) => {
     const deliveries = ["older", "a", "b", "c", ...more].map((id) => ({ id, hash: hashOf(id) }));
-    const { see, acknowledge } = planMarkRead(new Set(read.map(hashOf)), { rows: loaded, hasNewer, deliveries });
+    const { see, acknowledge } = planMarkRead(new Set(read.map(hashOf)), { rows: loaded, unread, deliveries });
     return [see, acknowledge.map(({ id }) => id)];
   };
-  assert.deepEqual(marks(["a", "c"], false), [[], ["older", "a", "c"]]);
-  assert.deepEqual(marks(["announced"], false), [[hashOf("announced")], ["older"]]);
-  assert.deepEqual(marks(["a", "b"], true, ["newer"]), [[], ["older", "a", "b"]]);
+  assert.deepEqual(marks(["a", "c"], ["newer"]), [[], ["a", "c"]]);
+  assert.deepEqual(marks(["announced"]), [[hashOf("announced")], []]);
+  assert.deepEqual(marks(["older"]), [[], ["older"]]);
+  assert.deepEqual(marks(["a"], ["from the user's other device"]), [[], ["a", "from the user's other device"]]);
 });
 
 test("marking a post as read stores its hash if its delivery has not been loaded yet", () => {
   const loaded = rows(history(post("a")), [post("a", { stage: "sent" })], { unread: new Set([hashOf("a")]) });
-  const marks = planMarkRead(new Set([hashOf("a")]), { rows: loaded, hasNewer: false, deliveries: [] });
+  const marks = planMarkRead(new Set([hashOf("a")]), { rows: loaded, unread: new Set(), deliveries: [] });
   assert.deepEqual(marks, { see: [hashOf("a")], acknowledge: [] });
 });
 
@@ -239,8 +240,8 @@ test("marking rows as read after jumping to an older page does not acknowledge s
   const deliveries = ["offer", "correction", "question"].map((hash) => ({ hash }));
   const { acknowledge } = planMarkRead(new Set(["question"]), {
     rows: [{ hash: "offer" }],
-    hasNewer: true,
+    unread: new Set(["offer", "correction", "question"]),
     deliveries,
   });
-  assert.deepEqual(acknowledge, []);
+  assert.deepEqual(acknowledge, [{ hash: "question" }]);
 });

@@ -57,30 +57,26 @@ export function unreadHashes(
 /** The loaded rows, and the deliveries that were in the inbox before the history was read. */
 interface LoadedRows<Delivery> {
   readonly rows: readonly Row[];
-  readonly hasNewer: boolean;
+  /** The hashes of the unread posts, whether or not they are loaded. */
+  readonly unread: ReadonlySet<string>;
   readonly deliveries: readonly Delivery[];
 }
 
 /**
  * Returns the hashes to store as seen and the deliveries to acknowledge once the user has read the rows whose hashes
- * are in `read`. Posts before the loaded rows count as read too.
+ * are in `read`. Every other unread post stays unread, or the user's next post would claim that they had seen it.
  */
 export function planMarkRead<Delivery extends ReceivedPost>(
   read: ReadonlySet<string>,
-  { rows, hasNewer, deliveries }: LoadedRows<Delivery>,
+  { rows, unread, deliveries }: LoadedRows<Delivery>,
 ): { see: string[]; acknowledge: Delivery[] } {
   const delivered = new Set(deliveries.map(({ hash }) => hash));
   // Find the newly read posts that have no inbox delivery to acknowledge: uncertified posts, and posts that were
   // certified between loading the inbox and loading the history.
   const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
-  // Loaded posts that the user was not shown stay unread.
-  const unseen = new Set(rows.filter(({ hash }) => !read.has(hash)).map(({ hash }) => hash));
-  // `read` may include newer rows from before a jump to an older page. Those rows do not imply that the user has read
-  // the posts between the two pages.
-  const reached = new Set(rows.filter(({ hash }) => read.has(hash)).map(({ hash }) => hash));
-  const end = hasNewer ? deliveries.findLastIndex(({ hash }) => reached.has(hash)) + 1 : deliveries.length;
   return {
     see: undelivered.map(({ hash }) => hash),
-    acknowledge: deliveries.slice(0, end).filter(({ hash }) => !unseen.has(hash)),
+    // Include the deliveries that do not count as unread, such as those from the user's other devices.
+    acknowledge: deliveries.filter(({ hash }) => read.has(hash) || !unread.has(hash)),
   };
 }

@@ -83,9 +83,11 @@ function noticeButtons(
     case "storageLimitReached":
       return [[labels.raiseLimit, actions.accept]];
     case "olderUnreadPosts":
-      return [[labels.goToUnseen, actions.loadOlder]];
     case "skippedUnreadPosts": {
-      const goTo: NoticeButton = [labels.goToUnseen, actions.goToMissed];
+      const goTo: NoticeButton = [
+        labels.goToUnseen,
+        notice.kind === "olderUnreadPosts" ? actions.loadOlder : actions.goToMissed,
+      ];
       return notice.canDismiss ? [goTo, [labels.markRead, actions.dismissMissed]] : [goTo];
     }
     case "newerPostsExist":

@@ -49,7 +49,7 @@ export interface ChatState {
    * this device's posts is overdue.
    */
   readonly postsNeedingYou: number;
-  /** Set if the user has skipped past unread rows without seeing them. */
+  /** Set if the user has skipped past unread rows without seeing them, or if older pages contain unread posts. */
   readonly missed: { readonly canDismiss: boolean } | undefined;
 }
 
@@ -71,13 +71,12 @@ export type Notice =
         | "storageLimitReached"
         | "newerPostsExist"
         | "postsChanged"
-        | "olderUnreadPosts"
         | "postsNotShown"
         | "checkingPosts"
         | "offline"
         | "catchingUp";
     }
-  | { readonly kind: "skippedUnreadPosts"; readonly canDismiss: boolean }
+  | { readonly kind: "olderUnreadPosts" | "skippedUnreadPosts"; readonly canDismiss: boolean }
   | ({ readonly kind: "invitation" } & ConversationInvitation)
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
   | {
@@ -234,7 +233,7 @@ function nextPostWarnings(facts: ChatState): Notice[] {
   if (composerMode(facts) !== "open") return [];
   const { changedRows, gap } = facts.view;
   if (changedRows.length > 0) return [{ kind: "postsChanged" }];
-  if (gap === "unread") return [{ kind: "olderUnreadPosts" }];
+  if (gap === "unread") return [{ kind: "olderUnreadPosts", canDismiss: facts.missed?.canDismiss ?? false }];
   const missed: Notice[] = facts.missed ? [{ kind: "skippedUnreadPosts", ...facts.missed }] : [];
   return gap === undefined ? missed : [{ kind: "postsNotShown" }, ...missed];
 }

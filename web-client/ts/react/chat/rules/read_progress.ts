@@ -22,6 +22,13 @@ export interface PostVisibility {
 type ChatVisitPhase = "away" | "returning" | "reading";
 
 /**
+ * Returns the number of rows up to and including the user's last certified post, or 0 if there is none. The user may
+ * mark the posts above it as read without seeing them, because it already records that they were not seen.
+ */
+export const dismissibleCount = (rows: readonly Row[]): number =>
+  rows.findLastIndex(({ mine, status }) => mine && status === "certified") + 1;
+
+/**
  * How far the user has read in one conversation. It is immutable: an update returns a new instance, or the same one if
  * nothing changed.
  */
@@ -84,14 +91,9 @@ export class ReadProgress {
     return this.#offScreenRows(rows.slice(this.#countThroughLastSeen(rows))).length;
   }
 
-  /**
-   * Returns the missed rows that the user may mark as read without seeing them. These are the rows above the user's
-   * last certified post, which already records that they were not seen.
-   */
+  /** Returns the loaded rows that the user may mark as read without seeing them. See `dismissibleCount`. */
   dismissibleRows(rows: readonly Row[]): Row[] {
-    return this.#offScreenRows(
-      rows.slice(0, rows.findLastIndex(({ mine, status }) => mine && status === "certified") + 1),
-    );
+    return this.#offScreenRows(rows.slice(0, dismissibleCount(rows)));
   }
 
   /**

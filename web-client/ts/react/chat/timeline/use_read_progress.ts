@@ -9,7 +9,7 @@ import { useEndpoint } from "../../provider.js";
 import { useLayoutEffect } from "../../use_layout_effect.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 import type { ChatState } from "../rules/notice_banners.js";
-import { ReadProgress, type PostVisibility } from "../rules/read_progress.js";
+import { dismissibleCount, ReadProgress, type PostVisibility } from "../rules/read_progress.js";
 import { PostVisibilityObserver } from "./post_visibility_observer.js";
 import { Scroller } from "./scroller.js";
 
@@ -57,6 +57,18 @@ function useLoadUnreadPages(view: ConversationSnapshot & ConversationActions): b
   return isDue;
 }
 
+/** Returns the unread rows that precede the loaded ones, reading the history no further back than the oldest of them. */
+async function findOlderUnreadRows({ rows, unread, scan }: ConversationSnapshot & ConversationActions): Promise<Row[]> {
+  const start = rows[0]?.entry?.position ?? 0;
+  const count = unread - rows.filter(({ isUnread }) => isUnread).length;
+  const found: Row[] = [];
+  for await (const row of scan()) {
+    if (row.isUnread && row.entry !== undefined && row.entry.position < start) found.push(row);
+    if (found.length >= count) break;
+  }
+  return found;
+}
+
 /**
  * Reports whether the chat is on screen, and which of `rows` are visible. Both callbacks must have stable identities.
  */
@@ -98,7 +110,7 @@ function useScroller(element: HTMLElement | null, rows: readonly Row[], progress
 }
 
 export function useReadProgress(view: ConversationSnapshot & ConversationActions): ReadProgressState {
-  const { rows, unread, markRead } = view;
+  const { rows, markRead } = view;
   const isLoadingUnread = useLoadUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);
   const [progress, setProgress] = useState(new ReadProgress());
@@ -118,11 +130,9 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     if (isLoadingUnread) update(latest.current.unpinNewDivider());
   }, [isLoadingUnread, update]);
 
-  // If the conversation has unread posts but none of the loaded rows is unread, they are all in older pages.
-  const isRestAbove = unread > 0 && !progress.isUserAway && !rows.some(({ isUnread }) => isUnread);
-  const seen = useMemo(() => (isRestAbove ? rows : progress.seenRows(rows)), [isRestAbove, progress, rows]);
+  const seen = useMemo(() => progress.seenRows(rows), [progress, rows]);
   const log = useEndpoint()?.log;
-  const isDue = seen.some(({ isUnread }) => isUnread) || isRestAbove;
+  const isDue = seen.some(({ isUnread }) => isUnread);
   useEffect(() => {
     // If this fails, the rows stay unread, which the conversation list shows.
     if (isDue && !isLoadingUnread && log) markRead(seen).catch(log.failureHandler("marking posts as read"));
@@ -139,6 +149,8 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   });
   const [firstMissed] = progress.skippedRows(rows);
   const dismissible = progress.dismissibleRows(rows);
+  const hasOlderUnread = view.gap === "unread";
+  const canDismiss = hasOlderUnread ? dismissibleCount(rows) > 0 : dismissible.length > 0;
   return {
     ref,
     scroller,
@@ -147,9 +159,9 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     // If the timeline is scrolled to the end, posts can be out of view only because of the surrounding page. The "new
     // posts" button could not reveal those, so do not count them.
     unseenBelow: scroller?.isAtEnd ? 0 : progress.countUnseenBelow(rows),
-    missed: firstMissed && { canDismiss: dismissible.length > 0 },
+    missed: firstMissed || hasOlderUnread ? { canDismiss } : undefined,
     goToMissed: async () => firstMissed && scroller?.goToPost(rows.indexOf(firstMissed), "start"),
-    dismissMissed: () => markRead(dismissible),
+    dismissMissed: async () => markRead([...dismissible, ...(hasOlderUnread ? await findOlderUnreadRows(view) : [])]),
     send,
     firstNew: progress.firstNewRowKey(rows),
     onPostSent,

@@ -74,8 +74,7 @@ function startChat(endpoint) {
         "warning",
         composerWarning(snapshot, seen.takeSeenPrefix(snapshot.rows).length < snapshot.rows.length),
       );
-      // `markRead` also marks all older posts as read, so do not call it while some unread posts have not been loaded.
-      if (snapshot.unread > 0 && snapshot.gap !== "unread") talk.markRead(rows).catch(showTransientError);
+      if (snapshot.unread > 0) talk.markRead(rows).catch(showTransientError);
     });
   };
   talk.subscribe(update);
