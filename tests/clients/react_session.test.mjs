@@ -78,7 +78,7 @@ test("opening is retried automatically only after a retryable error", async (con
   assert.equal(session.get().status, "online");
 });
 
-test("an expired token makes the session go offline instead of failing", async (context) => {
+test("an expired token hides the session's endpoint until a new token resumes it", async (context) => {
   const deployment = await Deployment.start({ ...DELAYED_LINK, shards: 1, variables: WITH_USERS });
   const link = await Relay.start(deployment.url);
   const valid = await loginToken("dana");
@@ -99,11 +99,12 @@ test("an expired token makes the session go offline instead of failing", async (
   token = expired;
   link.closeConnections();
   await until("the expired token to be tried again", () => expiredUses > 2);
-  await becomes("offline");
+  await becomes("failed");
+  assert.deepEqual([session.isSignedOut, session.get().endpoint, session.lastAddress], [true, undefined, undefined]);
   token = valid;
   await becomes("online");
   assert.equal(session.get().endpoint, endpoint);
-  assert.ok(!seen.includes("failed"), seen.join());
+  assert.equal(session.isSignedOut, false);
 });
 
 test("a retired device keeps its endpoint, which is closed before its store is deleted", async (context) => {

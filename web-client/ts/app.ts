@@ -4,7 +4,8 @@
  * - Conversations: {@link conversation} returns a live view of a conversation, {@link conversations} lists them all,
  *   and {@link addressWith} finds the address for a set of members.
  * - Agents: {@link serve} replies to messages, and {@link checkAuthor} determines who a post is from.
- * - Users: {@link listDevices} and {@link retireDevice} manage a user's devices, one for each browser.
+ * - Users: {@link listDevices} and {@link retireDevice} manage a user's devices, one for each browser, and
+ *   {@link signOut} signs the user out of every tab.
  *
  * @module app
  */
@@ -13,6 +14,7 @@ export type { Live } from "./conversations/live_value.js";
 export { type JsonDifference, jsonDifferences } from "./rules/content/json_differences.js";
 export type { Reply } from "./agents/reply.js";
 export { serve } from "./app/serve.js";
+export { readMarks } from "./agents/read_marks.js";
 export type * from "./agents/types.js";
 export { addressWith } from "./app/address_with.js";
 export { conversation, conversations } from "./app/conversations.js";
@@ -28,6 +30,7 @@ export {
   watchDevices,
 } from "./app/devices.js";
 export { retireDevice } from "./app/retire_device.js";
+export { signOut, type SignOutOptions } from "./app/signing_out.js";
 export type * from "./conversations/rules/types.js";
 export type { LoadState } from "./conversations/rules/load_state.js";
 export type { Party } from "./rules/types.js";

@@ -9,7 +9,7 @@
  */
 import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { ConclaveError, hasCode, storageFullError } from "../rules/errors.js";
+import { ConclaveError, hasCode, signedOutError, storageFullError } from "../rules/errors.js";
 import type { EndpointEvent } from "../rules/events.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { typeTag } from "../rules/util/type_guards.js";
@@ -95,8 +95,8 @@ function reuseUnchangedFields(previous: UnknownRecord, next: UnknownRecord): Unk
 export interface LiveOptions<T> {
   readonly initial: T;
   /**
-   * The snapshot to fall back to if the endpoint fails to open after data was read early, while the store was still
-   * being checked. Defaults to `initial`.
+   * The snapshot to fall back to while the user is signed out, and if the endpoint fails to open after data was read
+   * early, while the store was still being checked. Defaults to `initial`.
    */
   readonly empty?: T;
   /** Produces the next snapshot. */
@@ -136,7 +136,8 @@ export function withError<T extends LoadState>(snapshot: T, thrown: unknown): T 
 
 /**
  * Implements {@link Live}. If a read or the endpoint fails, the snapshot's `error` is set and `load` rejects. The
- * snapshot keeps its data, unless that data was read early from an endpoint that then failed to open.
+ * snapshot keeps its data, unless the user is signed out or that data was read early from an endpoint that then failed
+ * to open.
  */
 export class LiveValue<T extends LoadState> implements Live<T> {
   #value: T;
@@ -160,11 +161,13 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   }
 
   get(): T {
+    // A value without a subscriber receives no events.
+    if (this.#isSignedOut) this.set(this.#value);
     return this.#value;
   }
 
   subscribe(listener: (value: T) => void): () => void {
-    const own = (): void => listener(this.#value);
+    const own = (): void => listener(this.get());
     // Call the listener before registering it, so that no subscription is left behind if it throws.
     own();
     this.#listeners.add(own);
@@ -200,10 +203,11 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     this.#reads.run().catch(() => undefined);
   }
 
-  /** Publishes a snapshot without reading the store. */
+  /** Publishes a snapshot without reading the store. While the user is signed out, publishes an empty one instead. */
   set(next: T): T {
     const previous = this.#value;
-    this.#value = reuseUnchanged(previous, next);
+    const hidden = this.#isSignedOut && withError({ ...this.#empty, error: previous.error }, signedOutError());
+    this.#value = reuseUnchanged(previous, hidden || next);
     if (this.#value !== previous) {
       // Call each listener in its own microtask, so that an exception is reported without affecting the other
       // listeners.
@@ -212,11 +216,20 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     return this.#value;
   }
 
+  get #isSignedOut(): boolean {
+    return this.#endpoint.login?.isSignedOut === true;
+  }
+
+  get #empty(): T {
+    return this.#options.empty ?? this.#options.initial;
+  }
+
   async #read(): Promise<T> {
     try {
       const next = await this.#options.read();
       // A read served entirely from caches can succeed even though the endpoint is paused or has failed.
       if (this.#endpoint.state.connection.isStorageFull) throw storageFullError();
+      if (this.#isSignedOut) throw signedOutError();
       if (this.#failure !== undefined) throw this.#failure;
       return this.set(next);
     } catch (thrown) {
@@ -225,13 +238,15 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     }
   }
 
-  /** Updates the snapshot when the endpoint pauses because storage is full, when it resumes, and when it closes. */
+  /** Updates the snapshot when the endpoint pauses (for full storage or an ended login), resumes or closes. */
   async #watchEndpointStatus(signal: AbortSignal): Promise<void> {
-    let wasFull = false;
+    let wasPaused = false;
     for await (const event of this.#endpoint.events({ signal })) {
       if (event.kind !== "connection") continue;
-      if (event.isStorageFull || wasFull) this.refresh();
-      wasFull = event.isStorageFull === true;
+      const isPaused = event.isStorageFull === true || event.isSignedOut === true;
+      if (event.isSignedOut) this.set(this.#value);
+      else if (isPaused || wasPaused) this.refresh();
+      wasPaused = isPaused;
     }
     if (signal.aborted) return;
     this.#failure = await this.#endpoint.closed;
@@ -243,8 +258,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     // If the app itself closed the endpoint, that is not an error for a value that has already loaded.
     if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRejected) return;
     const before = this.#value.error;
-    const { initial, empty = initial } = this.#options;
-    const kept = isRejected ? { ...empty, error: before } : this.#value;
+    const kept = isRejected ? { ...this.#empty, error: before } : this.#value;
     const { error } = this.set(withError(kept, this.#failure ?? thrown));
     // Log these errors because the page might not display them. Other errors are caused by the app or have already been
     // logged.

@@ -3,12 +3,13 @@
  * share one browser, and each needs a separate store.
  */
 import { callOnce, defineRpc } from "../backend/calls.js";
-import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
-import { withDeadline } from "../time/timer.js";
+import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import type { Connection } from "../backend/transport/connection.js";
+import { meansNoLogin } from "../backend/transport/credential.js";
+import { statusFromThrown } from "../backend/transport/status.js";
 import { RegistryService } from "../backend/transport/protobuf.js";
 import type { UserAddress } from "../rules/types.js";
-import { OFFLINE_AFTER_MS, toOpenError } from "./deployment.js";
+import { toOpenError } from "./deployment.js";
 import { computePrincipalId } from "../rules/users/principal.js";
 import { parseUserId } from "../rules/addresses.js";
 
@@ -35,34 +36,28 @@ export async function parseLogin(user: unknown): Promise<Login> {
   return { user: `user:${userId}`, principalId: await computePrincipalId(userId) };
 }
 
-/**
- * Asks the deployment which user is logged in. If the deployment does not respond, falls back to `user` if the app has
- * supplied it. The browser's previous user is not a safe fallback, because that user may have left.
- *
- * @throws {@link ConclaveError}, or the signal's reason.
- */
-export async function findLogin(connection: Connection, user: unknown, signal?: AbortSignal): Promise<Login> {
-  connection.treatCredentialAsLogin();
-  if (user === undefined) return fetchLogin(connection, signal);
-  const expected = await parseLogin(user);
-  const asking = withDeadline({ ms: OFFLINE_AFTER_MS }, signal, (deadline) => fetchLogin(connection, deadline));
-  const found = await asking.catch((thrown: unknown) => {
-    signal?.throwIfAborted();
-    if (thrown instanceof ConclaveError && (thrown.code === "unauthenticated" || thrown.code === "no-user"))
-      throw thrown;
-    return expected;
-  });
-  if (found.user !== expected.user)
-    throw new ConclaveError("unauthenticated", "`user` does not match the logged-in user");
-  return expected;
-}
+/** Returns whether an error from {@link fetchLogin} is an answer that the user is not logged in. */
+export const isNoLogin = (thrown: unknown): boolean => hasCode(thrown, "unauthenticated", "no-user");
 
-async function fetchLogin(connection: Connection, signal: AbortSignal | undefined): Promise<Login> {
+/**
+ * Asks the deployment which user is logged in.
+ *
+ * @throws {@link ConclaveError} `unauthenticated` or `no-user` if nobody is, or someone other than `expected`. Any other
+ *   error, or the signal's reason, means that there was no answer.
+ */
+export async function fetchLogin(connection: Connection, expected?: UserAddress, signal?: AbortSignal): Promise<Login> {
+  connection.treatCredentialAsLogin();
   const { userId, hasUsers } = await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
     signal?.throwIfAborted();
-    throw toOpenError(connection, thrown);
+    const error = toOpenError(connection, thrown);
+    if (!meansNoLogin(statusFromThrown(thrown))) throw error;
+    throw new ConclaveError("unauthenticated", error.message, { cause: thrown, retryable: error.retryable });
   });
-  if (userId !== undefined) return parseLogin(`user:${userId}`);
-  const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
-  throw new ConclaveError("no-user", `no \`name\` was given, and ${reason}`);
+  if (userId === undefined) {
+    const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
+    throw new ConclaveError("no-user", `no \`name\` was given, and ${reason}`);
+  }
+  const login = await parseLogin(`user:${userId}`);
+  if (expected === undefined || login.user === expected) return login;
+  throw new ConclaveError("unauthenticated", "`user` does not match the logged-in user");
 }

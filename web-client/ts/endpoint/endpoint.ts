@@ -40,6 +40,7 @@ import { bindMembers } from "../rules/util/proxy.js";
 import { conversationValueKeys } from "../rules/conversation_keys.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { Clock } from "../time/clock.js";
+import { nextTask } from "../time/yield.js";
 import { ConversationCache } from "./conversation_cache.js";
 import { EventDispatcher } from "./events.js";
 import { type AttachOptions, type DownloadOptions, FileTransfers } from "./files/files.js";
@@ -54,7 +55,8 @@ import { transferAgentOut, transferAgentIn } from "./opening/transfer_agent.js";
 import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./opening/open_options.js";
 import { openEndpoint } from "./opening/open_endpoint.js";
 import type { KeyedPost, StoreInspection } from "../wasm/result_types.js";
-import { SelectedStore, type StoreOptions } from "./opening/store_maintenance.js";
+import type { LoginWatcher } from "./login/login_watcher.js";
+import { removeStore, SelectedStore, type StoreOptions } from "./opening/store_maintenance.js";
 import { UserActivityWatcher } from "./user_activity_watcher.js";
 import { watchReconnectTriggers } from "./opening/reconnect_triggers.js";
 import { checkOptions } from "./option_checks.js";
@@ -73,6 +75,9 @@ import { type Values, createValues } from "./key_value_store.js";
 
 /** How long `close` waits for outgoing messages to be sent. */
 const DRAIN_MS = 3_000;
+
+/** How long `closeAndDeleteStore` waits for the other tabs to close. */
+const OTHER_TABS_MS = 10_000;
 
 /** The options of `Endpoint.open`. */
 export type OpenOptions = DeploymentOptions & EndpointOptions;
@@ -160,6 +165,8 @@ export class Endpoint {
   readonly userRegistry: UserRegistry;
   /** @internal */
   readonly pendingSends: PendingSends;
+  /** @internal Tracks the user's login. `undefined` for a named agent and a read-only endpoint. */
+  readonly login: LoginWatcher | undefined;
   /**
    * Controls which conversations are in memory. `undefined` unless the endpoint loads its conversations lazily, as in a
    * Durable Object.
@@ -178,7 +185,13 @@ export class Endpoint {
   readonly #activity: UserActivityWatcher | undefined;
   readonly #snapshots = new HistorySnapshotCache();
 
-  private constructor(host: StorageHost, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
+  private constructor(
+    host: StorageHost,
+    settings: EndpointSettings,
+    client: EndpointClient,
+    connection: Connection,
+    login?: LoginWatcher,
+  ) {
     bindMembers(this);
     this.name = settings.name;
     this.address = `agent:${settings.name}`;
@@ -205,6 +218,10 @@ export class Endpoint {
     this.#files = new FileTransfers(host, settings.store, client, connection);
     this.#activity = this.user === undefined || client.isReadOnly ? undefined : new UserActivityWatcher(client);
     if (isPlatformHost(host)) watchReconnectTriggers(client);
+    this.login = login;
+    // Close in a later task, so that the page first removes the message field, which saves its draft.
+    const closeSoon = () => nextTask().then(this.close).catch(this.log.failureHandler("closing after a sign-out"));
+    login?.onChange(() => login.state === "signed-out" && void closeSoon());
   }
 
   /**
@@ -878,6 +895,19 @@ export class Endpoint {
    * endpoint has only just opened, and an open endpoint keeps the process alive.
    */
   async close(): Promise<void> {
+    const draining = this.drain();
+    if (draining !== undefined) await draining;
+    await this.#client.close();
+  }
+
+  /** @internal Closes the endpoint and deletes its store, once the other tabs have closed theirs. Works offline. */
+  async closeAndDeleteStore(): Promise<void> {
+    await this.close();
+    await removeStore(this.#host, this.#settings.store, OTHER_TABS_MS);
+  }
+
+  /** @internal Gives the posts up to `DRAIN_MS` to be stored and sent. Returns `undefined` if none can be waiting. */
+  drain(): Promise<unknown> | undefined {
     // A script typically closes as soon as its post is certified locally, when its vote may not have been sent to the
     // other members yet.
     const isBrowser = this.#host === browser;
@@ -888,9 +918,8 @@ export class Endpoint {
       // may run in a worker that ends with this tab.
       if (publishes && (isBrowser || this.state.role === "owner")) await this.#client.call("drain", [true], signal);
     };
-    if (publishes || !this.pendingSends.isEmpty)
-      await drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.failureHandler("sending before closing"));
-    await this.#client.close();
+    if (!publishes && this.pendingSends.isEmpty) return undefined;
+    return drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.failureHandler("sending before closing"));
   }
 
   /** Closes the endpoint at the end of an `await using` block. */

@@ -47,7 +47,8 @@ export class EventDispatcher {
       }
     }, log.levels);
     void client.closed.then((failure) => {
-      if (failure === undefined || failure.code === "moved") log.info("endpoint closed", { code: failure?.code });
+      const isExpected = failure === undefined || failure.code === "moved" || this.state().connection.isSignedOut;
+      if (isExpected) log.info("endpoint closed", { code: failure?.code });
       else log.error("endpoint failed", errorFields(failure));
       stopWatching();
       this.#readers.end();

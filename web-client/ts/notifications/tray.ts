@@ -5,7 +5,7 @@
  * Browsers require a notification for every push, so a generic placeholder, the *plain* notification, is shown
  * immediately. It is closed once the posts have notifications of their own.
  */
-import { NAVIGATE_PREFIX } from "../rules/push_subscription.js";
+import { NAVIGATE_PREFIX, NOTIFICATION_TAG as TAG } from "../rules/push_subscription.js";
 import { toConversationAddresses } from "../conversations/rules/address.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { Address, AgentAddress } from "../rules/types.js";
@@ -13,9 +13,6 @@ import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import type { DescribePost, PostDescription, PushMessageEvent } from "./types.js";
 import { findWindowWithApp, scope, listWindows } from "./service_worker_scope.js";
 import type { UnseenPosts } from "./unseen_posts.js";
-
-/** The tag of the plain (placeholder) notification, and the prefix of every post notification's tag. */
-const TAG = "conclave";
 
 /**
  * The maximum length of a notification's body. Notifications display less than this anyway, and browsers limit their

@@ -3,10 +3,13 @@
  * unmounts at will, whereas an endpoint opens slowly and can fail. A session opens the endpoint, reports its connection
  * status, and reopens it with exponential backoff after a retryable failure. Start at `#run`.
  */
+import type { SignOutOptions } from "../app/signing_out.js";
+import { isNoLogin } from "../deployment/login.js";
+import { onPossibleLoginChange } from "../endpoint/login/login_record.js";
 import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { startTimer } from "../time/timer.js";
-import { ConclaveError, invalidOptionsError, storageFullError } from "../rules/errors.js";
+import { ConclaveError, invalidOptionsError, signedOutError, storageFullError } from "../rules/errors.js";
 import type { ConnectionEvent } from "../rules/events.js";
 import type { AgentAddress } from "../rules/types.js";
 import { describeError } from "../rules/util/foreign_error.js";
@@ -28,9 +31,16 @@ export type SessionState =
 
 export const OPENING: SessionState = { status: "opening" };
 
-/** The functions with which a session opens its endpoint and deletes its store. */
+/** The functions with which a session opens its endpoint, signs out and deletes its store. */
 export interface EndpointOpener {
-  open(signal: AbortSignal, onReadable: (endpoint: Endpoint) => void): Promise<Endpoint>;
+  /** Whether the endpoint belongs to a logged-in user. */
+  readonly hasLogin: boolean;
+  /** Resolves with whether any tab has recorded that the user is signed out. */
+  isRecordedAsSignedOut?(): Promise<boolean>;
+  /** Opens the endpoint. `requestedAt` is when the app last asked for that, as opposed to an automatic retry. */
+  open(signal: AbortSignal, onReadable: (endpoint: Endpoint) => void, requestedAt: number): Promise<Endpoint>;
+  /** Signs out the user of `endpoint` or, if that is `undefined`, of the endpoint that has not opened. */
+  signOut(endpoint: Endpoint | undefined, options: SignOutOptions | undefined): Promise<void>;
   /**
    * Deletes the store of `closed` or, if that is `undefined`, the store that failed to open. Absent if the app owns the
    * endpoint and closes it itself.
@@ -55,6 +65,10 @@ export class EndpointSession {
   #opened: Endpoint | undefined;
   #lastAddress: AgentAddress | undefined;
   #deletion: Promise<void> | undefined;
+  /** When the session was last started, in milliseconds since the epoch. */
+  #startedAt = 0;
+  /** Stops waiting for the login to change. Set only between a failure and the next attempt. */
+  #stopWatchingLogin: (() => void) | undefined;
 
   constructor(opener: EndpointOpener) {
     this.#opener = opener;
@@ -62,14 +76,20 @@ export class EndpointSession {
 
   /**
    * The address of the agent that was most recently open or readable. It is kept after a failure, but cleared by a
-   * reset.
+   * reset and while the user is signed out.
    */
   get lastAddress(): AgentAddress | undefined {
     return this.#lastAddress;
   }
 
+  /** Whether the session is running, and has an endpoint that is open or may resume. */
   get isStarted(): boolean {
-    return this.#cancel !== undefined;
+    return this.#cancel !== undefined && (!this.isSignedOut || this.#opened?.login?.state === "ended");
+  }
+
+  /** Whether the session has failed because its user is not signed in. */
+  get isSignedOut(): boolean {
+    return this.#opener.hasLogin && isNoLogin(this.#state.error);
   }
 
   readonly get = (): SessionState => this.#state;
@@ -84,6 +104,7 @@ export class EndpointSession {
    * the endpoint must open only once.
    */
   start(): void {
+    this.#startedAt = Date.now();
     this.#openAfter(0);
   }
 
@@ -110,6 +131,14 @@ export class EndpointSession {
     if (this.#state.status !== "failed") return;
     this.#setState(OPENING);
     this.start();
+  };
+
+  /** Signs the user out of every tab, whatever the state of the endpoint. */
+  readonly signOut = async (options?: SignOutOptions): Promise<void> => {
+    const { endpoint } = this.#state;
+    await this.#opener.signOut(endpoint, options);
+    if (this.#cancel !== undefined && this.#state.status === "opening")
+      this.#setState({ status: "failed", error: signedOutError() });
   };
 
   /**
@@ -142,16 +171,27 @@ export class EndpointSession {
     const cancelTimer = startTimer(() => void this.#run(attempt.signal), delayMs);
     this.#cancel = () => {
       cancelTimer();
+      this.#stopWatchingLogin?.();
       attempt.abort();
     };
   }
 
   async #run(signal: AbortSignal): Promise<void> {
+    this.#stopWatchingLogin?.();
     const failure = await this.#openAndTrack(signal).catch((thrown: unknown) => thrown);
     if (signal.aborted) return;
     this.#setState({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
-    if (!(this.#opener.deleteStore && failure instanceof ConclaveError && failure.retryable)) return;
-    this.#openAfter(backoffMs(RETRY_MS, ++this.#failures));
+    if (this.#opener.deleteStore === undefined) return;
+    if (failure instanceof ConclaveError && failure.retryable) this.#openAfter(backoffMs(RETRY_MS, ++this.#failures));
+    if (this.#opener.hasLogin) this.#stopWatchingLogin = onPossibleLoginChange(() => void this.#followLogin());
+  }
+
+  /** Tries to open again if the user may have signed in or, after any other failure, has signed out. */
+  async #followLogin(): Promise<void> {
+    const failed = this.#state;
+    // Expected: `invalid-options` for a malformed `user`, which the session already reports.
+    const isDue = this.isSignedOut || (await this.#opener.isRecordedAsSignedOut?.().catch(() => false));
+    if (isDue && this.#state === failed) this.#openAfter(0);
   }
 
   /**
@@ -160,16 +200,22 @@ export class EndpointSession {
    */
   async #openAndTrack(signal: AbortSignal): Promise<unknown> {
     this.#opened = undefined;
-    const endpoint = await this.#opener.open(signal, (early) => {
+    const showEarly = (early: Endpoint): void => {
       if (signal.aborted) return;
       this.#opened = early;
       // During an automatic retry, keep showing the previous error, because this attempt may fail too.
       if (this.#state.status === "opening") this.#setState({ status: "opening", early });
-    });
+    };
+    const endpoint = await this.#opener.open(signal, showEarly, this.#startedAt);
     if (!signal.aborted) this.#opened = endpoint;
     this.#failures = 0;
     for await (const _ of endpoint.events({ signal })) {
-      const { state, isRetired, isStorageFull } = endpoint.state.connection;
+      const { state, isRetired, isStorageFull, isSignedOut } = endpoint.state.connection;
+      if (isSignedOut) {
+        // The endpoint stays open, because it resumes by itself, but the app must not show anything from it.
+        if (!signal.aborted && !this.isSignedOut) this.#setState({ status: "failed", error: signedOutError() });
+        continue;
+      }
       const hasError = isRetired === true || isStorageFull === true;
       const isShown =
         (isRetired ? "retired" : state) === this.#state.status && hasError === (this.#state.error !== undefined);
@@ -188,6 +234,7 @@ export class EndpointSession {
   #setState(state: SessionState): void {
     this.#state = state;
     this.#lastAddress = (state.status === "opening" ? state.early : state.endpoint)?.address ?? this.#lastAddress;
+    if (this.isSignedOut) this.#lastAddress = undefined;
     for (const listener of [...this.#listeners]) listener();
   }
 }

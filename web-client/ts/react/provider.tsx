@@ -6,8 +6,9 @@ import { invalidOptionsError } from "../rules/errors.js";
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
+import { signOut, type SignOutOptions } from "../app/signing_out.js";
 import { createEndpointOpener } from "./endpoint_opener.js";
-import { OPENING, EndpointSession, type SessionState } from "./endpoint_session.js";
+import { OPENING, type EndpointOpener, EndpointSession, type SessionState } from "./endpoint_session.js";
 
 /**
  * The props of `ConclaveProvider`: either the options of `Endpoint.open`, or an `endpoint` that the app opens and
@@ -18,8 +19,8 @@ export type ConclaveProviderProps = (OpenOptions | { readonly endpoint: Endpoint
 /** The result of {@link useConnection}. */
 export interface ConnectionState {
   /**
-   * The connection status. It is `opening` until there is an endpoint, and `failed` if opening failed or the endpoint
-   * has ended. A `retired` device can only read its history.
+   * The connection status. It is `opening` until there is an endpoint, and `failed` if opening failed, the endpoint
+   * has ended or the user is signed out. A `retired` device can only read its history.
    */
   readonly status: "opening" | "connecting" | "online" | "offline" | "retired" | "failed";
   /**
@@ -31,6 +32,14 @@ export interface ConnectionState {
   readonly address: AgentAddress | undefined;
   /** This agent's user, if it has one. */
   readonly user: UserAddress | undefined;
+  /**
+   * Whether the user has signed out in any tab, their login has ended, or another user has signed in. Show your sign-in
+   * form instead of anything that belongs to the user. The status is then `failed`, and all hooks are empty. It becomes
+   * false once the same user has signed in again; if that happens without a page load, call `retry`.
+   */
+  readonly isSignedOut: boolean;
+  /** Signs the user out of every tab, like {@link app!signOut signOut}, even if the endpoint is not open. */
+  signOut(options?: SignOutOptions): Promise<void>;
   /** Reopens the endpoint after a failure. */
   retry(): void;
   /**
@@ -39,6 +48,13 @@ export interface ConnectionState {
    */
   deleteStoreAndReopen(): Promise<void>;
 }
+
+/** Returns the opener for an endpoint that the app opens and closes itself. */
+const openerFor = (endpoint: Endpoint): EndpointOpener => ({
+  hasLogin: endpoint.login !== undefined,
+  open: async () => endpoint,
+  signOut: (_, options) => signOut(endpoint, options),
+});
 
 const SessionContext = /* @__PURE__ */ createContext<EndpointSession | undefined>(undefined);
 
@@ -50,8 +66,8 @@ const SessionContext = /* @__PURE__ */ createContext<EndpointSession | undefined
  * `storageName` or `readOnly`. The latest `credential` is always used. When another user logs in, change `user` or the
  * provider's `key`.
  *
- * It works in `StrictMode` and across hot reloads. If the login expires, the status becomes `offline` and the provider
- * keeps retrying.
+ * It works in `StrictMode` and across hot reloads. If the login ends, the provider hides the user's data until they have
+ * signed in again; see {@link ConnectionState.isSignedOut}.
  *
  * @example
  * ```tsx
@@ -69,7 +85,7 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   const session = useMemo(
     () =>
       new EndpointSession(
-        endpoint ? { open: async () => endpoint } : createEndpointOpener(options, () => latest.current as OpenOptions),
+        endpoint ? openerFor(endpoint) : createEndpointOpener(options, () => latest.current as OpenOptions),
       ),
     [endpoint, String(url), backend, name, user, String(store), storageName, readOnly, credential === undefined],
   );
@@ -112,11 +128,14 @@ export function useReadableEndpoint(): Endpoint | undefined {
   return useSession((state) => (state.status === "opening" ? state.early : state.endpoint))[0];
 }
 
-/** Returns the endpoint's connection status and identity, with functions to retry or to delete its store. */
+/** Returns the endpoint's connection status and identity, with functions to retry, sign out or delete its store. */
 export function useConnection(): ConnectionState {
-  const [state, { retry, deleteStoreAndReopen }] = useSession((whole) => whole);
+  const [state, session] = useSession((whole) => whole);
   return useMemo(() => {
     const { status, error, endpoint } = state;
-    return { status, error, address: endpoint?.address, user: endpoint?.user, retry, deleteStoreAndReopen };
-  }, [state, retry, deleteStoreAndReopen]);
+    const { retry, deleteStoreAndReopen } = session;
+    const identity = { address: endpoint?.address, user: endpoint?.user };
+    const isSignedOut = status === "failed" && session.isSignedOut;
+    return { status, error, ...identity, isSignedOut, signOut: session.signOut, retry, deleteStoreAndReopen };
+  }, [state, session]);
 }

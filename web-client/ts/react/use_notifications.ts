@@ -43,10 +43,7 @@ export interface NotificationsState {
    *   the service worker does not start, or any error of `Endpoint.enablePush`.
    */
   enable(): Promise<void>;
-  /**
-   * Waits for the endpoint to open, then turns notifications off. Also call it before logging out, or the browser will
-   * keep showing notifications to whoever uses it next.
-   */
+  /** Waits for the endpoint to open, then turns notifications off. Signing out with `signOut` does this too. */
   disable(): Promise<void>;
 }
 

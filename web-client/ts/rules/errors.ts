@@ -74,6 +74,10 @@ export const invalidOptionsError = (message: string): ConclaveError => new Concl
 export const storageFullError = (cause?: unknown): ConclaveError =>
   new ConclaveError("quota-exceeded", "the browser's storage for this site is full", { cause, retryable: true });
 
+/** Creates the error for a device whose user has signed out, or whose login has ended. */
+export const signedOutError = (options?: ConclaveErrorOptions): ConclaveError =>
+  new ConclaveError("unauthenticated", "this device's user is signed out: sign in again as the same user", options);
+
 /** Returns whether `thrown` is a {@link ConclaveError} with one of the given codes. */
 export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is ConclaveError {
   return thrown instanceof ConclaveError && codes.includes(thrown.code);

@@ -54,6 +54,12 @@ export interface ConnectionEvent {
    * fail with `quota-exceeded`. It retries at `nextAttemptAt` and resumes automatically once there is space.
    */
   readonly isStorageFull?: true;
+  /**
+   * Present while this device's user is known to be signed out. The endpoint is then offline, and views hide their
+   * content and reject new posts, as does a browser's endpoint. It resumes when the same user has signed in again,
+   * unless `signOut` has closed it.
+   */
+  readonly isSignedOut?: true;
 }
 
 /** Reports that the endpoint has learned of a conversation, or that a conversation's state has changed. */

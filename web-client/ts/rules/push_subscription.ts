@@ -10,6 +10,9 @@
  */
 export const IS_APP_OPEN = "conclave: is the app open?";
 
+/** The tag of the plain (placeholder) notification, and the first word of every post notification's tag. */
+export const NOTIFICATION_TAG = "conclave";
+
 /**
  * The prefix of the message that a service worker sends to a page when the user clicks a post's notification. The page
  * navigates to the URL that follows the prefix.

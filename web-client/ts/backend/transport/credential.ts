@@ -10,9 +10,20 @@ import { CallFailure, type CallStatus, localStatus } from "./status.js";
  * until a request fails with `unauthenticated`, and then the function is called again.
  *
  * On a user's device, the function is called before every request, because a different user may have signed in. It
- * should therefore return a cached token.
+ * should therefore return a cached token, or `null` if nobody is signed in, which hides the user's conversations. An
+ * exception counts as a network failure, and hides nothing.
  */
-export type Credential = string | (() => string | Promise<string>);
+export type Credential = string | (() => string | null | Promise<string | null>);
+
+/** Thrown for a `credential` function that returned `null`. */
+class NoTokenError extends TypeError {}
+
+/**
+ * Returns whether a call failed because the deployment or a proxy rejected the login, or because the app says that
+ * there is none. A `credential` function that throws may merely have failed to reach its issuer.
+ */
+export const meansNoLogin = ({ code, isFromServer, awaitsCredential, cause }: CallStatus): boolean =>
+  code === "unauthenticated" && (isFromServer || !awaitsCredential || cause instanceof NoTokenError);
 
 /** The credentials that identify the sender of a request. */
 export interface CallerIdentity {
@@ -34,7 +45,8 @@ export function identityHeaders({ token, proof }: CallerIdentity): Record<string
  * from `fetch` would quote the token, which could then end up in a log.
  */
 export function checkToken(token: unknown): string {
-  if (typeof token !== "string") throw new TypeError(`expected a string, got ${token === null ? null : typeof token}`);
+  if (token === null) throw new NoTokenError("expected a string, got null");
+  if (typeof token !== "string") throw new TypeError(`expected a string, got ${typeof token}`);
   try {
     new Headers(identityHeaders({ token }));
     return token;

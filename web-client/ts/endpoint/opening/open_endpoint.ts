@@ -5,7 +5,7 @@
 import { whenSettled } from "../../rules/util/when_settled.js";
 import { createLog } from "../log.js";
 import { loadCore } from "../../wasm/core.js";
-import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
+import { ConclaveError, invalidOptionsError, signedOutError } from "../../rules/errors.js";
 import { browser } from "../../hosts/browser/browser.js";
 import type { StorageHost } from "../../hosts/host.js";
 import { isPlatformHost, selectHost } from "../../hosts/select_host.js";
@@ -20,7 +20,7 @@ import { cleartextProblem } from "../../backend/transport/cleartext.js";
 import { Connection, CONNECTION } from "../../backend/transport/connection.js";
 import type { OpeningOptions } from "./open_options.js";
 import type { OpeningProgress } from "../../rules/types.js";
-import { abortable } from "../../rules/util/abort.js";
+import { abortable, linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { unwrapProxy } from "../../rules/util/proxy.js";
 import { prepareWorkerStarter } from "./worker_choice.js";
@@ -31,7 +31,10 @@ import {
   type StoreChoice,
   normalizeDeploymentUrl,
 } from "../../deployment/deployment.js";
-import { findLogin } from "../../deployment/login.js";
+import { parseLogin } from "../../deployment/login.js";
+import { admitLogin } from "../login/admit_login.js";
+import { LoginClient } from "../login/login_client.js";
+import { LoginWatcher } from "../login/login_watcher.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
 import { EarlyReadClient } from "./early_read_client.js";
 import type { UserRegistry } from "../user_registry.js";
@@ -54,6 +57,7 @@ type EndpointFactory<Opened> = (
   settings: EndpointSettings,
   client: EndpointClient,
   connection: Connection,
+  login?: LoginWatcher,
 ) => Opened;
 
 /**
@@ -69,14 +73,14 @@ export async function openEndpoint<Opened extends OpenedEndpoint>(
   if (typeof readOnly !== "boolean") throw invalidOptionsError("`readOnly` is not a boolean");
   if (readOnly)
     return attachOrOwnStoreAndCleanUp(
-      await readOnlyOptions(options, resolveConnection(options).url),
+      { ...(await readOnlyOptions(options, resolveConnection(options).url)), readOnly },
       (host, settings, client, connection) => create(host, settings, new ReadOnlyClient(client), connection),
     );
   if (typeof credential !== "function") return attachOrOwnStoreAndCleanUp(options, create);
   // Capture the error thrown by `credential`. Otherwise it would reach the caller only as text, after passing through
   // the wasm module and possibly a worker.
   let cause: unknown;
-  const captureCredentialError = async (): Promise<string> => {
+  const captureCredentialError = async (): Promise<string | null> => {
     try {
       return await credential();
     } catch (thrown) {
@@ -107,7 +111,9 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   create: EndpointFactory<Opened>,
   openingEnded: AbortSignal,
 ): Promise<Opened> {
-  const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
+  const { name, user, logOut, newDevices = "accept", admissionToken, storageName, share, wasm } = options;
+  const attempt = linkedController(options.signal, openingEnded);
+  const { signal } = attempt;
   // The log is labelled with the agent's name or the user further down, because a device learns its user only from the
   // login.
   let log = createLog(options.logger);
@@ -133,11 +139,13 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   if (name !== undefined && user !== undefined) throw invalidOptionsError("pass either `name` or `user`, not both");
   const { verifyAll = false, onReadable } = options;
   if (typeof verifyAll !== "boolean") throw invalidOptionsError("`verifyAll` is not a boolean");
-  if (typeof onReadable !== "function" && onReadable !== undefined)
-    throw invalidOptionsError("`onReadable` is not a function");
+  for (const [option, value] of Object.entries({ onReadable, logOut })) {
+    if (typeof value !== "function" && value !== undefined)
+      throw invalidOptionsError(`\`${option}\` is not a function`);
+  }
   if (newDevices !== "accept" && newDevices !== "ask")
     throw invalidOptionsError('`newDevices` must be "accept" or "ask"');
-  signal?.throwIfAborted();
+  signal.throwIfAborted();
   const [host, named] = selectHost(options);
   if (host !== browser && options.worker)
     throw invalidOptionsError(
@@ -149,13 +157,16 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   // Preload the wasm module, which is also needed if this tab takes over the store later. A load failure is reported
   // when the module is needed.
   if (startWorker === undefined && isPlatformHost(host)) void whenSettled(loadCore(wasm));
-  const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;
+  const findLogin = () => (options.readOnly ? parseLogin(user) : admitLogin(beforeLogin, options));
+  const login = name === undefined ? await findLogin() : undefined;
   log = log.child(login?.user ?? String(name));
   const connection = beforeLogin.withLog(log);
   // The user or named agent that the store belongs to, not to be confused with the owning tab, which runs the engine.
   const owner = login?.principalId ?? String(name);
   const choice: StoreChoice =
-    named === undefined ? await abortable(chooseStore(host, connection, owner, signal), signal) : { store: named };
+    named === undefined
+      ? await abortable(chooseStore(host, connection, owner, options.signal), signal)
+      : { store: named };
   const { store } = choice;
   const settings: EndpointSettings = {
     url,
@@ -175,7 +186,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
     wasm,
   };
   onOpening({ phase: "waiting-for-store" });
-  const client = TabClient.join({
+  const tab = TabClient.join({
     ...inProcessTabOptions(host, settings, connection, onOpening),
     startWorker:
       startWorker &&
@@ -183,9 +194,12 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
         startWorker(engineSettingsFor(settings, isTakeover), { pagePort, log, signal })),
     waitsForRoom: host === browser,
   });
-  const opened = client.waitUntilOpen(signal);
+  const watcher = login && !options.readOnly ? new LoginWatcher(connection, login, logOut) : undefined;
+  watcher?.onChange(() => attempt.abort(signedOutError({ retryable: watcher.state === "ended" })));
+  const client: EndpointClient = watcher ? new LoginClient(tab, watcher, host === browser) : tab;
+  const opened = tab.waitUntilOpen(signal);
   const createEndpoint = (registered: string, through: EndpointClient): Opened =>
-    create(host, { ...settings, name: registered }, through, connection);
+    create(host, { ...settings, name: registered }, through, connection, watcher);
 
   const finish = async (early?: Opened): Promise<Opened> => {
     await opened;
@@ -205,6 +219,8 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
       await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
       await choice.recordDeployment?.();
       applyInvitationOptions(client, endpoint.userRegistry, options);
+      // The login may have ended during a step that does not observe the signal.
+      if (watcher?.isSignedOut) signal.throwIfAborted();
       log.info("endpoint opened", { agent: endpoint.address });
       return endpoint;
     } catch (thrown) {
@@ -218,7 +234,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   const earlyClient = new EarlyReadClient(client, offer);
   const early = createEndpoint(offer.name, earlyClient);
   // Run the callback in its own microtask, so that an exception from the app is reported without aborting the opening.
-  queueMicrotask(() => signal?.aborted || onReadable?.(early));
+  queueMicrotask(() => signal.aborted || onReadable?.(early));
   await finish(early).catch((thrown: unknown) => {
     earlyClient.markFailed(thrown);
     throw thrown;

@@ -20,7 +20,8 @@ export type DeploymentOptions =
       /**
        * A bearer token, or a function that returns one, if the deployment requires authentication. The function is
        * called before the first request, and again when the token is rejected. On a user's device, it is called before
-       * every request. If it throws or returns no token, the request fails with `credential-failed`.
+       * every request. If it throws or returns no token, the request fails with `credential-failed`. Return `null` if
+       * nobody is signed in.
        */
       readonly credential?: Credential;
       readonly backend?: never;
@@ -57,9 +58,16 @@ export interface SetupOptions extends InvitationOptions {
   readonly name?: string;
   /**
    * The user that the app expects to be logged in. Cannot be combined with `name`. With this option, a login as anyone
-   * else is rejected, and an existing device can be opened offline.
+   * else is rejected, and an existing device can be opened offline, unless the user is known to be signed out.
    */
   readonly user?: UserAddress | undefined;
+  /**
+   * Ends the app's own session, as the last step of `signOut`. It must reject if that fails, and must not navigate.
+   *
+   * Until it has succeeded, the user stays signed out in this browser although their session is valid, and each attempt
+   * to open their device calls it again. Without this option, a reload before your logout has succeeded signs them in.
+   */
+  readonly logOut?: (() => unknown) | undefined;
   /**
    * Opens a read-only snapshot of an existing store, for a user who has signed out or whose device is retired or
    * suspended. Requires `user` or `name`. **The login is not checked,** so offer this only where everyone who uses the
@@ -209,6 +217,7 @@ export interface InvitationOptions {
 const OPEN: OptionNames<OpeningOptions> = {
   name: true,
   user: true,
+  logOut: true,
   readOnly: true,
   newDevices: true,
   url: true,

@@ -16,7 +16,7 @@ import { normalizeBaseUrl } from "../../backend/transport/base_url.js";
 import type { Credential } from "../../backend/transport/credential.js";
 import type { HttpOptions } from "../../backend/transport/http_options.js";
 import { connectTo, fetchIdentifier, resolveIdentifier, normalizeDeploymentUrl } from "../../deployment/deployment.js";
-import { findLogin, parseLogin } from "../../deployment/login.js";
+import { fetchLogin, parseLogin } from "../../deployment/login.js";
 import type { StoreInspection } from "../../wasm/result_types.js";
 import type { UserAddress } from "../../rules/types.js";
 
@@ -55,6 +55,15 @@ export interface StoreMaintenance {
   recreateTransferFile(passphrase: string): Promise<Blob>;
 }
 
+/** Deletes a store with its backup, cached files and key, waiting up to `waitMs` for other tabs to release it. */
+export function removeStore(host: StorageHost, name: string, waitMs?: number): Promise<void> {
+  const remove = async (): Promise<void> => {
+    for (const database of storeDatabases(name)) await host.remove(database);
+    await host.vault(name).destroy();
+  };
+  return host.withLock(name, remove, waitMs);
+}
+
 /**
  * The store selected by a caller's options. Each method locates the store again, which may require a request to the
  * deployment.
@@ -86,10 +95,7 @@ export class SelectedStore implements StoreMaintenance {
     // deleting the wrong store's key cannot be undone.
     const [host, name] = await this.#locateStore((_, connection) => fetchIdentifier(connection));
     await this.#requireKnownAddress(host, name);
-    await host.withLock(name, async () => {
-      for (const database of storeDatabases(name)) await host.remove(database);
-      await host.vault(name).destroy();
-    });
+    await removeStore(host, name);
   }
 
   async recreateTransferFile(passphrase: string): Promise<Blob> {
@@ -130,7 +136,7 @@ export class SelectedStore implements StoreMaintenance {
       throw invalidOptionsError("pass a `storageName`, or a `url` with at most one of `name` and `user`");
     const connection = connectTo(url, name === undefined ? credential : undefined, http);
     // An explicitly given user need not be logged in, because an app may delete the store after signing out.
-    const owner = name ?? (await (user === undefined ? findLogin(connection, user) : parseLogin(user))).principalId;
+    const owner = name ?? (await (user === undefined ? fetchLogin(connection) : parseLogin(user))).principalId;
     return [host, await host.defaultStore(await getIdentifier(host, connection), connection.url, owner)];
   }
 }

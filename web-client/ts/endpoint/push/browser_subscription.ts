@@ -10,6 +10,7 @@ import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/type_guards.js";
 import type { PushTarget } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import { notePushScope } from "./browser_cleanup.js";
 
 type BrowserTarget = Extract<PushTarget, { kind: "browser" }>;
 type PushSettings = Pick<BrowserTarget, "title" | "navigate" | "requests">;
@@ -64,6 +65,7 @@ export class BrowserSubscription {
   async #compareWithStore(facts: AgentPushStatus) {
     const { target: any, isGone } = await this.#client.call("pushTarget", []);
     const target = any?.kind === "browser" && any.scope === this.#registration.scope ? any : undefined;
+    if (target !== undefined) notePushScope(target.scope);
     const current = await this.#registration.pushManager.getSubscription().catch(throwSubscribeError);
     const step = decideSubscriptionAction({ ...facts, stored: target?.url, current: current?.endpoint, isGone });
     return { step, target, current };
@@ -85,6 +87,7 @@ export class BrowserSubscription {
     const p256dh = encodeKey(made.getKey("p256dh"));
     const auth = encodeKey(made.getKey("auth"));
     const target: PushTarget = { kind: "browser", scope, url, p256dh, auth, title, navigate, requests };
+    notePushScope(scope);
     await this.#client.call("choosePush", [JSON.stringify(target)]);
   }
 }

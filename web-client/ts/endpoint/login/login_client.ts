@@ -1,0 +1,83 @@
+/**
+ * Applies the state of the login to an endpoint's calls and events. While the user is signed out, the endpoint reports
+ * itself as offline with `isSignedOut`, and a browser rejects what the next person might do in the user's name.
+ */
+import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
+import type { EventWatcher } from "../../owner/raw_events.js";
+import { signedOutError } from "../../rules/errors.js";
+import type { ConnectionEvent } from "../../rules/events.js";
+import type { Level } from "../../rules/log/logger.js";
+import { abortable } from "../../rules/util/abort.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import type { LoginWatcher } from "./login_watcher.js";
+
+/** The operations that sign or decide something for the user. */
+const USER_ACTIONS: readonly Operation[] = ["send", "sendOnce", "choose", "forget", "signHead"];
+
+export class LoginClient implements EndpointClient {
+  readonly log: EndpointClient["log"];
+  readonly closed: EndpointClient["closed"];
+  readonly subscribe: EndpointClient["subscribe"];
+  readonly close: EndpointClient["close"];
+  readonly #client: EndpointClient;
+  readonly #login: LoginWatcher;
+  readonly #guardsActions: boolean;
+  readonly #watchers = new Set<EventWatcher>();
+  /** The engine's latest report, which applies again once the user has signed in. */
+  #reported: ConnectionEvent = { kind: "connection", state: "connecting", since: 0, detail: null, nextAttemptAt: null };
+  /** The event that replaces the engine's reports while the user is signed out. */
+  #signedOut: ConnectionEvent | undefined;
+
+  /** `guardsActions` is false outside a browser, where no other person takes over a running program. */
+  constructor(client: EndpointClient, login: LoginWatcher, guardsActions: boolean) {
+    this.#client = client;
+    this.#login = login;
+    this.#guardsActions = guardsActions;
+    this.log = client.log;
+    this.subscribe = (takesOver) => client.subscribe(takesOver);
+    this.close = () => client.close();
+    this.closed = client.closed.then((failure) => {
+      // The engine stops with this code when its calls carry another user's login.
+      if (failure?.code === "unauthenticated") login.setState("ended");
+      login.stop();
+      return login.state === "signed-out" ? signedOutError() : failure;
+    });
+    login.onChange(() => this.#onLoginChange());
+  }
+
+  call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
+    if (!this.#guardsActions || !USER_ACTIONS.includes(operation)) return this.#client.call(operation, args, signal);
+    const callIfSignedIn = () =>
+      this.#login.isSignedOut ? Promise.reject(signedOutError()) : this.#client.call(operation, args, signal);
+    // Whoever has just returned to the tab could otherwise act before the deployment has answered.
+    const { checking, isSignedOut } = this.#login;
+    return checking === undefined || isSignedOut ? callIfSignedIn() : abortable(checking, signal).then(callIfSignedIn);
+  }
+
+  watch(watcher: EventWatcher, logLevels?: readonly Level[]): () => void {
+    this.#watchers.add(watcher);
+    const stop = this.#client.watch((events) => {
+      for (const event of events) {
+        if (event.kind === "connection") this.#login.onConnection((this.#reported = event));
+      }
+      if (this.#signedOut === undefined) return watcher(events);
+      const others = events.filter(({ kind }) => kind !== "connection");
+      watcher(events.some(({ kind }) => kind === "begin") ? [...others, this.#signedOut] : others);
+    }, logLevels);
+    return () => {
+      this.#watchers.delete(watcher);
+      stop();
+    };
+  }
+
+  #onLoginChange(): void {
+    const { isSignedOut } = this.#login;
+    if (isSignedOut === (this.#signedOut !== undefined)) return;
+    const detail = "unauthenticated: the user is signed out";
+    this.#signedOut = isSignedOut
+      ? { kind: "connection", state: "offline", since: Date.now(), detail, nextAttemptAt: null, isSignedOut }
+      : undefined;
+    for (const watcher of this.#watchers) watcher([this.#signedOut ?? this.#reported]);
+    if (!isSignedOut) this.#client.call("wake", []).catch(this.log.failureHandler("waking the endpoint"));
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Short strings that all pages of an origin share through `localStorage`. Unlike IndexedDB, it can be read
+ * synchronously, so a page that returns from the back/forward cache can react before it is painted. Outside a page,
+ * nothing is stored.
+ */
+const PREFIX = "conclave ";
+
+const listeners = new Set<() => void>();
+
+/** Runs `use` on the page's storage. Returns `undefined` outside a page, and if the browser refuses. */
+function withStorage<T>(use: (storage: Storage) => T): T | undefined {
+  try {
+    return "document" in globalThis ? use(localStorage) : undefined;
+  } catch {
+    // Expected: a SecurityError if storage is blocked, or a QuotaExceededError if it is full.
+    return undefined;
+  }
+}
+
+/** Returns a note, `null` if there is none, or `undefined` if notes cannot be stored. */
+export const readNote = (name: string): string | null | undefined =>
+  withStorage((storage) => storage.getItem(PREFIX + name));
+
+/** Stores a note, or deletes it if `text` is `null`. Returns whether that succeeded. */
+export function writeNote(name: string, text: string | null): boolean {
+  if (readNote(name) === text) return true;
+  const isWritten = withStorage((storage) => {
+    if (text === null) storage.removeItem(PREFIX + name);
+    else storage.setItem(PREFIX + name, text);
+    return true;
+  });
+  // A page receives no `storage` event for its own writes.
+  if (isWritten) for (const listener of listeners) queueMicrotask(() => listeners.has(listener) && listener());
+  return isWritten === true;
+}
+
+/** Calls `listener` whenever any page changes a note. Returns a function that unregisters it. */
+export function onNoteChange(listener: () => void): () => void {
+  const onStorage = ({ key }: StorageEvent): void => void (key?.startsWith(PREFIX) && listener());
+  listeners.add(listener);
+  globalThis.addEventListener?.("storage", onStorage);
+  return () => {
+    listeners.delete(listener);
+    globalThis.removeEventListener?.("storage", onStorage);
+  };
+}
