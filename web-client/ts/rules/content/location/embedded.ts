@@ -1,7 +1,7 @@
 /**
  * Finds metadata by its signatures, wherever it is. A phone's JPEG can also contain a thumbnail, a gain map, a depth
  * map, an unedited original and a video, each with its own position, and every maker indexes them differently. Each
- * signature has at least 60 bits, so compressed pixels do not match one by chance.
+ * signature has at least 56 bits, so compressed pixels do not match one by chance.
  */
 import { eraseExifPosition } from "./exif.js";
 import { eraseMoviePosition } from "./movie.js";
@@ -16,6 +16,7 @@ const START = {
   bigEndianTiff: 0x4d4d002a,
   rdf: 0x3c726466, // "<rdf"
   movie: 0x6d6f6f76, // "moov"
+  thermalSegment: 0x464c4952, // "FLIR"
   latitude: 0x4c617469, // "Lati"
   lowerCaseLatitude: 0x6c617469,
   upperCaseLatitude: 0x4c415449,
@@ -111,6 +112,10 @@ function visit(data: Region, at: number, start: number, found: XmpSegments): num
     case START.movie:
       if (/mvhd|trak|udta|meta|iods/.test(data.text(at + 8, 4)))
         eraseMoviePosition(data.part(at - 4, data.uint(at - 4, 4) || undefined));
+      return 0;
+    case START.thermalSegment:
+      // FLIR's thermal cameras keep a position in their own binary records.
+      expect(data.uint(at + 4, 1) !== 0 || !segmentAt(data, at));
       return 0;
     default:
       // A position in a form that is not understood here, such as a maker's JSON or signed content credentials.

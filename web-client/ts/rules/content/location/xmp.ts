@@ -4,10 +4,14 @@
  */
 import { bytesOf, expect, type Region } from "./region.js";
 
-/** Matches the name of a property that is a coordinate. DJI's drones write "Longtitude" and "LRFTargetLat". */
-const COORDINATE = /(?<![Ss]peed)[Ll]atitude|[Ll]ongt?itude|GPS(?:Coordinates|Position)|(?:L|\bl)(?:at|ong?|ng)$/;
+/**
+ * Matches the name of a property that gives a position. DJI's drones write "Longtitude" and "LRFTargetLat", and some
+ * phones identify the nearest cell tower.
+ */
+const COORDINATE =
+  /(?<![Ss]peed)[Ll]atitude|[Ll]ongt?itude|GPS(?:Coordinates|Position)|(?:L|\bl)(?:at|ong?|ng)$|^cell:(?:cgi|lac|cellid)$/;
 /** Matches the name of a property that is erased together with the coordinates. */
-const RELATED = /\bgps(?!time|date|version)[^:]*$|altitude/i;
+const RELATED = /(?:^|:)gps(?!time|date|version|:)|altitude/i;
 /** Matches the start of an element, or an attribute up to its opening quote. */
 const PROPERTY = /<([\w.:-]+)|\s(?!xmlns)([\w.:-]+)\s*=\s*(["'])/g;
 /** Matches a JPEG in Base64, such as a thumbnail or the original of a portrait with a blurred background. */
