@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isLossless, parseMarkdown } from "../../apps/cli/init/templates/assistant/src/markdown_tokens.ts";
-import { punctuatedUrls } from "../support/punctuated_urls.mjs";
+import { AMBIGUOUS_URLS, punctuatedUrls } from "../support/punctuated_urls.mjs";
 
 /**
  * Returns the targets of the links rendered for `text`, and asserts that their opening and closing tokens are balanced.
@@ -25,8 +25,18 @@ test("a link excludes the closing emphasis markers that follow its URL", () => {
   const url = "https://example.org/offer";
   for (const mark of ["*", "**", "_", "__", "~~"])
     for (const after of ["", ": a gift", "。谢谢", "\nNext"])
-      assert.deepEqual(linksOf(`${mark}See ${url}${mark}${after}`), [url], mark + after);
+      for (const inner of [`See (${url})`, ...(mark.includes("_") ? [] : [url])])
+        assert.deepEqual(linksOf(`${mark}${inner}${mark}${after}`), [url], mark + inner + after);
+  assert.deepEqual(linksOf("**See https://example.org**"), ["https://example.org"]);
   assert.deepEqual(linksOf(`**${url}**を`), [url]);
+});
+
+test("a URL is not linked if ending the link early could change its address", () => {
+  const others = ["https://example.org/a**", "https://example.org/_(a)_", "_https://example.org/Rust_(language)_"];
+  for (const text of [...AMBIGUOUS_URLS, ...others]) assert.deepEqual(linksOf(text), [], text);
+  const url = "https://example.org/a";
+  for (const text of [`_See <${url}>_`, `**See [this](${url})**`, `~~**${url}**~~`, `**${url}**'s`, `| ${url} |\n|-|`])
+    assert.deepEqual(linksOf(text), [url], text);
 });
 
 test("underscores and tildes that are part of a URL stay in its link", () => {

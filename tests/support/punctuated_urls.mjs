@@ -17,6 +17,23 @@ const ENDINGS = [":", ".", ",", ";", "!", "?", "::", ":.", ".:", ".,", "...", "?
 export function* punctuatedUrls(extraUrl) {
   for (const url of [...URLS, extraUrl])
     for (const end of ENDINGS)
-      for (const text of [`Source ${url}${end} page 2`, `${url}${end}`, `_See ${url}${end}_`, `**${url}${end}** Two`])
+      for (const text of [`Source ${url}${end} page 2`, `${url}${end}`, `*${url}${end}*`, `**${url}${end}** Two`])
         yield { text, url };
 }
+
+/** Texts whose URL could end in two places, because the characters in between are valid in a URL and in prose. */
+export const AMBIGUOUS_URLS = [
+  ...["_", "__", "*", "**", "~~"].flatMap((mark) => [
+    `${mark}id https://example.org/a${mark}`,
+    `${mark}id https://example.org/?q=a.${mark} or not`,
+    `${mark}id https://example.org#a${mark}, or not`,
+  ]),
+  "_id *https://example.org/a_*",
+  "_https://example.org/wiki/Up_(映画)_",
+  "https://example.org/a(b",
+  "https://example.org/a[b=1",
+  "https://example.org/?a={b",
+  "https://example.org/a)b",
+  "https://example.org/a]/b",
+  "https://example.org/a'/b",
+];

@@ -5,6 +5,8 @@
  */
 
 const MARK_OR_NEWLINE = /([*_~|])\1*|\n/g;
+/** Matches the delimiters at the end of a text. The lookbehind keeps the search linear. */
+const ADJACENT_MARKS = /(?<![*_~|])[*_~|]+$/;
 /**
  * Captures a run of emphasis delimiters inside a URL. `__init__` and a glob's double star are matched but not captured,
  * so they never close emphasis.
@@ -69,9 +71,16 @@ function cutAtClosingDelimiter(word: string, mark: string): string {
 }
 
 /**
- * Truncates `word` at its first backtick, and at any delimiter that closes emphasis opened in `before`, the text that
- * precedes the word.
+ * Truncates `word` at its first backtick, and at the delimiters that close emphasis opened in `before`, the text that
+ * precedes the word. A delimiter that directly precedes the word certainly opens emphasis, but one further away may
+ * not, as in `_id https://example.org/a_`. So `shortest` is cut for all of them, and `longest` only for the former.
  */
-export function trimClosingEmphasis(word: string, before: string): string {
-  return unclosedDelimiters(before).reduce(cutAtClosingDelimiter, word.replace(/`.*/, ""));
+export function trimClosingEmphasis(word: string, before: string): { shortest: string; longest: string } {
+  const code = word.replace(/`.*/, "");
+  const open = unclosedDelimiters(before);
+  const adjacent: string[] = ADJACENT_MARKS.exec(before)?.[0].match(MARK_OR_NEWLINE) ?? [];
+  return {
+    shortest: open.reduceRight(cutAtClosingDelimiter, code),
+    longest: open.filter((mark) => adjacent.includes(mark)).reduceRight(cutAtClosingDelimiter, code),
+  };
 }

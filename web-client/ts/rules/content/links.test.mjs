@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { punctuatedUrls } from "../../../../tests/support/punctuated_urls.mjs";
+import { AMBIGUOUS_URLS, punctuatedUrls } from "../../../../tests/support/punctuated_urls.mjs";
 import { splitIntoBlocks } from "./text_blocks.ts";
 import { markHidden } from "./hidden_text.ts";
 import { splitIntoLinkedBlocks, LINKS_MAX } from "./links.ts";
@@ -41,29 +41,30 @@ test("a link excludes the Markdown delimiters that close an emphasis or code spa
       const closing = [...opening].reverse().join("");
       for (const text of [
         `${opening}${url}${closing}`,
-        `(${opening}See ${url}${closing}), or not`,
-        `${opening}Go to ${url}.${closing}`,
+        `(${opening}${url}${closing}), or not`,
+        `${opening}${url}.${closing}`,
+        `${opening}See [this](${url})${closing}`,
         `${opening}This${closing} is ${opening}${url}${closing}'s page`,
         `见${opening}${url}${closing}。谢谢`,
       ])
         assert.deepEqual(linksOf(text), [url], text);
     }
   const urls = ["https://a.example/1", "https://b.example/2"];
-  assert.deepEqual(linksOf(`**${urls[0]}**を *or **${urls[1]}***`), urls);
+  assert.deepEqual(linksOf(`**${urls[0]}**を *or **${urls[1]}** too*`), urls);
 });
 
 test("a link excludes closing delimiters when emphasis touches adjacent words or spans lines", () => {
   const url = "https://example.org/offer";
-  for (const text of [
-    `URL=\`${url}\``,
-    `Link**${url}**`,
-    `Link:_${url}_`,
-    `**See\n${url}**`,
-    `*${url}*を見て`,
-    `请看*这里${url}*`,
-    `**🎉 ${url}**`,
-  ])
+  const host = "https://example.org";
+  for (const text of [`**See\n${host}**`, `请看*这里${host}*`, `**🎉 ${host}**`, `_See ${host}._`])
+    assert.deepEqual(linksOf(text), [host], text);
+  for (const text of [`URL=\`${url}\``, `Link**${url}**`, `Link:_${url}_`, `*${url}*を見て`])
     assert.deepEqual(linksOf(text), [url], text);
+});
+
+test("a URL is not linked if ending the link early could change its address", () => {
+  const others = ["~5 https://example.org/a~", "|a https://example.org/a|b|", "**See\nhttps://example.org/a**"];
+  for (const text of [...AMBIGUOUS_URLS, ...others]) assert.deepEqual(linksOf(text), [], text);
 });
 
 test("an unmatched Markdown delimiter before a URL does not shorten the link", () => {

@@ -46,6 +46,13 @@ const CANDIDATE = /* @__PURE__ */ new RegExp(String.raw`(?<![a-z\d])https?://(?:
 const CLEAR_END =
   /^[*_~|`.:;!?]*[,"'<>—…！？：；\p{Ps}\p{Pe}\p{Pi}\p{Pf}\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}]/u;
 /**
+ * Matches text after a link that could be the rest of its path or query: an opening bracket, or a closing bracket or
+ * an apostrophe that is followed by more of a URL.
+ */
+const MORE_OF_PATH = /^[.,:;!?]*[*_]?(?:[([{]|(?:[)\]}]|'(?!s\b))(?!\(http)[!-~]*?[a-z\d/%&=#])/i;
+/** Matches a URL that continues after its host. A host name cannot end in a bracket or an emphasis marker. */
+const HAS_PATH = /\/\/.*[/?#]/;
+/**
  * Matches a URL with a user name that can pose as the host, as in "https://bank.example@evil.example", or with "⟨",
  * which starts the placeholder for a hidden character.
  */
@@ -80,9 +87,13 @@ function findLinks(text: string, limit: number): Span[] {
   return candidates.flatMap(({ 0: candidate, index }) => {
     if (candidate.length > URL_LENGTH_MAX || SPOOFED_HOST.test(candidate)) return [];
     const before = text.slice(Math.max(index - LOOKBEHIND_LENGTH_MAX, 0), index);
-    const url = leadingUrl(trimClosingEmphasis(candidate, before));
+    const { shortest, longest } = trimClosingEmphasis(candidate, before);
+    const url = leadingUrl(shortest);
     if (url === undefined || MISREAD.test(url) || !isHostParsedAsWritten(url)) return [];
-    if (continuesUrl(candidate.slice(url.length))) return [];
+    const rest = candidate.slice(url.length);
+    if (continuesUrl(rest)) return [];
+    // A link that ends too early opens another page, so a URL whose end is in doubt stays text.
+    if (HAS_PATH.test(url) && (MORE_OF_PATH.test(rest) || leadingUrl(longest) !== url)) return [];
     return [{ start: index, end: index + url.length }];
   });
 }

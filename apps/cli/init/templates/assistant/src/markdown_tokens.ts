@@ -37,6 +37,16 @@ const CLEAR_END =
  * space, for example, is not visible.
  */
 const MORE_OF_URL = /^[^ \t\xa0\u3000]*[\p{L}\p{N}]/u;
+/**
+ * Matches text after a link that could be the rest of its path or query: an emphasis marker, an opening bracket, or a
+ * closing bracket or an apostrophe that is followed by more of a URL.
+ */
+const MORE_OF_PATH = /^[.,:;!?]*(?:[*_~([{]|(?:[)\]}]|'(?!s\b))(?!\(http)[!-~]*?[a-z\d/%&=#])/i;
+/** Matches a URL that continues after its host. A host name cannot end in a bracket or an emphasis marker. */
+const HAS_PATH = /\/\/.*[/?#]/;
+const EMPHASIS_TAGS = ["em", "strong", "s"];
+/** How many tokens on each side of a link are examined to decide where it ends. */
+const NEARBY_TOKENS_MAX = 16;
 
 // markdown-it detects URLs in two passes: before parsing emphasis, and afterwards in the remaining text. The first pass
 // would swallow the closing marker of `_https://example.org/offer_`, so ambiguous URLs are left to the second.
@@ -80,7 +90,8 @@ export function parseMarkdown(text: string): Token[] {
     // Do not render a link whose URL runs straight into the following text. A link to `https://bank.ex` followed by
     // `ample/login` would look like a link to a longer URL.
     const showsUrl = /^https?:\/\//i.test(tokens.slice(opening, index).map(tokenText).join(""));
-    if (showsUrl && continuesWord(tokens, index + 1)) tokens[opening].hidden = token.hidden = true;
+    if (showsUrl && (continuesWord(tokens, index + 1) || mayBeCut(tokens, opening, index)))
+      tokens[opening].hidden = token.hidden = true;
   }
   return addDetailTokens(tokens);
 }
@@ -133,4 +144,23 @@ function continuesWord(tokens: Token[], start: number) {
     if (MORE_OF_URL.test(tokenText(token))) break;
   }
   return MORE_OF_URL.test(rest) && !CLEAR_END.test(rest);
+}
+
+/**
+ * Returns whether the automatic link between two tokens could have lost the end of its address, as in
+ * `_id https://example.org/a_`. Only emphasis that opens directly before a URL certainly closes after it.
+ */
+function mayBeCut(tokens: Token[], opening: number, closing: number) {
+  if (tokens[opening].markup !== "linkify" || !HAS_PATH.test(linkTarget(tokens[opening]))) return false;
+  const isEmphasis = ({ tag }: Token) => EMPHASIS_TAGS.includes(tag);
+  const isVisible = (token: Token) => token.type !== "text" || tokenText(token) !== "";
+  const before = tokens.slice(Math.max(opening - NEARBY_TOKENS_MAX, 0), opening).filter(isVisible);
+  let rest = "";
+  for (const token of tokens.slice(closing + 1, closing + NEARBY_TOKENS_MAX)) {
+    if (token.block || token.tag === "br") break;
+    const adjacent = before.at(-1);
+    if (token.nesting < 0 && adjacent?.nesting === 1 && adjacent.tag === token.tag) before.pop();
+    else rest += isEmphasis(token) ? token.markup : tokenText(token);
+  }
+  return MORE_OF_PATH.test(rest);
 }
