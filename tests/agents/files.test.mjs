@@ -214,6 +214,17 @@ test("`FileCache` evicts the least recently used file when it exceeds its size o
   assert.equal(await listed(), "cde");
 });
 
+test("in `FileCache`, downloaded pictures evict only each other", async (t) => {
+  t.after(() => memory.remove("memory:sections files"));
+  const cache = new FileCache(memory, "memory:sections", new Log({}), { bytes: 2, files: 3 });
+  const names = ["contract", "first", "second", "third"];
+  const { signal } = new AbortController();
+  for (const name of names)
+    await cache.write(name, new Uint8Array(1), signal, name === "contract" ? undefined : "pictures");
+  const cached = await Promise.all(names.map(async (name) => (await cache.read(name, 1)) !== undefined));
+  assert.deepEqual(cached, [true, false, true, true]);
+});
+
 test("`FileCache.delete` rejects if the cache fails, whereas a read is only skipped", async () => {
   const broken = { existing: () => Promise.reject(new Error("the disk is gone")) };
   const cache = new FileCache(broken, "memory:broken", new Log({}));

@@ -15,8 +15,8 @@ import type { Bytes } from "../../rules/util/bytes.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
 
 /**
- * The limits on the cache's total size and number of files. When either is exceeded, the least recently used files are
- * evicted.
+ * The limits on the total size and number of files in each of the cache's two sections. When either is exceeded, the
+ * section's least recently used files are evicted.
  */
 export const CACHE_MAX = { bytes: 256 << 20, files: 1_000 };
 
@@ -30,7 +30,14 @@ const INDEX_KEY: RowKey = ["index"];
 const filePrefix = (digest: string): RowKey => [digest];
 const pieceKey = (digest: string, number: number): RowKey => [digest, number];
 
+/**
+ * A section of the cache. Downloaded pictures have their own, because a chat loads them without being asked, and they
+ * must not evict files that the deployment may have deleted since. All other files have no named section.
+ */
+type Section = "pictures" | undefined;
+
 interface CachedFile {
+  readonly section: Section;
   readonly digest: string;
   readonly bytes: number;
 }
@@ -42,7 +49,7 @@ interface OperationOptions {
 }
 
 /** The cache's index in its stored JSON form. */
-type StoredIndex = readonly (readonly [digest: string, bytes: number])[];
+type StoredIndex = readonly (readonly [digest: string, bytes: number, section?: Section])[];
 
 const pieceCount = (bytes: number): number => Math.ceil(bytes / PIECE_BYTES);
 
@@ -50,11 +57,13 @@ function readIndex([row]: readonly TableRow[] = []): CachedFile[] {
   if (row === undefined) return [];
   const [, json] = row;
   const stored = JSON.parse(new TextDecoder().decode(json as Bytes)) as StoredIndex;
-  return stored.map(([digest, bytes]) => ({ digest, bytes }));
+  return stored.map(([digest, bytes, section]) => ({ digest, bytes, section }));
 }
 
 function indexWriteChange(files: readonly CachedFile[]): RowChange {
-  const stored: StoredIndex = files.map(({ digest, bytes }) => [digest, bytes]);
+  const stored: StoredIndex = files.map(({ digest, bytes, section }) =>
+    section ? [digest, bytes, section] : [digest, bytes],
+  );
   return [TABLE, INDEX_KEY, new TextEncoder().encode(JSON.stringify(stored))];
 }
 
@@ -106,15 +115,18 @@ export class FileCache {
   }
 
   /** Caches a ciphertext, unless the signal aborts before the write starts. */
-  async write(digest: string, sealed: Bytes, signal: AbortSignal): Promise<void> {
+  async write(digest: string, sealed: Bytes, signal: AbortSignal, section?: Section): Promise<void> {
     // Expected: `usage` rejects with a TypeError in an origin without its own storage. The quota is then treated as
     // unlimited.
     const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
     // The store shares this quota and cannot work without free space, so never fill more than half of it.
     if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;
     const decide: TransactionCallback = ([index]) => {
-      const files = readIndex(index).filter((cached) => cached.digest !== digest);
-      files.push({ digest, bytes: sealed.length });
+      const others = readIndex(index).filter((cached) => cached.digest !== digest);
+      const files = [
+        ...others.filter((cached) => cached.section === section),
+        { digest, bytes: sealed.length, section },
+      ];
       const changes = pieceWriteChanges(digest, sealed);
       let total = files.reduce((sum, { bytes }) => sum + bytes, 0);
       while (total > this.#max.bytes || files.length > this.#max.files) {
@@ -122,7 +134,7 @@ export class FileCache {
         changes.push(...pieceDeleteChanges(oldest));
         total -= oldest.bytes;
       }
-      return [...changes, indexWriteChange(files)];
+      return [...changes, indexWriteChange([...others.filter((cached) => cached.section !== section), ...files])];
     };
     await this.#withDatabase({ creates: true, signal }, (database) =>
       database.transact(true, [TABLE], [rowAt(TABLE, INDEX_KEY)], decide),

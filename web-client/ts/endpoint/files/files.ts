@@ -9,7 +9,7 @@
 import { FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
-import { readBlobBytes, fileMetadata, UNKNOWN_TYPE } from "../../rules/content/file_metadata.js";
+import { readBlobBytes, fileMetadata, isLabelledAsPicture, UNKNOWN_TYPE } from "../../rules/content/file_metadata.js";
 import { waitForCloseError } from "../close_error.js";
 import { browser } from "../../hosts/browser/browser.js";
 import type { StorageHost } from "../../hosts/host.js";
@@ -140,7 +140,8 @@ export class FileTransfers {
       // same file.
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
         throw new ConclaveError("invalid-file", "the author uploaded a file that does not match the post");
-      if (cached === undefined) await this.#cache.write(digest, sealed, transfer.signal);
+      if (cached === undefined)
+        await this.#cache.write(digest, sealed, transfer.signal, isLabelledAsPicture(file) ? "pictures" : undefined);
       return new Blob([plain], { type: safeBlobType(type) });
     });
   }

@@ -22,6 +22,11 @@ export function fileMetadata(
   return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
 }
 
+/** Returns whether a file's name or type claims that it is a picture in a format that the chat can show. */
+export function isLabelledAsPicture({ name, type }: Pick<FilePart, "name" | "type">): boolean {
+  return /^image\/(?:gif|jpeg|png|webp)$/.test(type) || /\.(?:gif|jpe?g|png|webp)$/i.test(name);
+}
+
 /**
  * Reads a file into memory.
  *

@@ -4,6 +4,7 @@
  * I/O.
  */
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import { isLabelledAsPicture } from "../../../rules/content/file_metadata.js";
 import { PICTURE_MAX } from "../../../rules/content/picture.js";
 import type { FilePart } from "../../../rules/content/read.js";
 import type { AgentAddress, Contact } from "../../../rules/types.js";
@@ -12,9 +13,8 @@ import type { AgentAddress, Contact } from "../../../rules/types.js";
  * Returns whether a file's name, type and size suggest a picture that is worth downloading. These are only the author's
  * claims, so the bytes decide whether it is shown.
  */
-export function looksLikePicture({ name, type, size }: Pick<FilePart, "name" | "type" | "size">): boolean {
-  const isLabelled = /^image\/(?:gif|jpeg|png|webp)$/.test(type) || /\.(?:gif|jpe?g|png|webp)$/i.test(name);
-  return isLabelled && size <= PICTURE_MAX.bytes;
+export function looksLikePicture(file: Pick<FilePart, "name" | "type" | "size">): boolean {
+  return isLabelledAsPicture(file) && file.size <= PICTURE_MAX.bytes;
 }
 
 export const likelyPictures = ({ parts }: Row): FilePart[] =>
