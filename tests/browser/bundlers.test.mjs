@@ -9,17 +9,23 @@ import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { loadOldest } from "../oldest/load.mjs";
 import { collectErrors } from "../support/browser.mjs";
+import { LOCATED } from "../support/located_pictures.mjs";
 import { makeProject, serve } from "../support/project.mjs";
 import { oldestVersion, contentSecurityPolicy, VITE_LINE } from "../support/readme.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
 
-/** Opens two agents, sends a post from one to the other, and writes the received text into the page. */
+/**
+ * Opens two agents, sends a post from one to the other, and writes the received text into the page. The post has a
+ * photo, because the code that removes its location is imported dynamically.
+ */
 const APP = `
-import { Endpoint } from "@conclave/client";
+import { Endpoint, readFiles } from "@conclave/client";
+import { conversation } from "@conclave/client/app";
 
 const parameters = new URLSearchParams(location.search);
 const output = document.querySelector("output");
+const photo = new Blob([Uint8Array.of(${LOCATED.jpeg.join()})]);
 async function main() {
   const open = (role) => Endpoint.open({ url: parameters.get("backend"), name: parameters.get("app") + "-" + role });
   const [writer, reader] = await Promise.all(["writer", "reader"].map(open));
@@ -27,10 +33,12 @@ async function main() {
   const heard = (async () => {
     for await (const { message, acknowledge } of reader.messages()) {
       await acknowledge();
+      const received = await reader.download(readFiles(message.content)[0]);
+      if ((await received.text()) === (await photo.text())) throw new Error("the photo was not cleaned");
       return message.sender + ": " + message.content[0].text;
     }
   })();
-  await writer.send(reader.address, "hello");
+  await conversation(writer, reader.address).send("hello", { files: [photo] });
   output.textContent = await heard;
   await Promise.all([writer.close(), reader.close()]);
 }
@@ -108,7 +116,7 @@ const BUNDLERS = {
 };
 
 describe("an app that uses the packed package", () => {
-  const suite = inBrowser();
+  const suite = inBrowser({ variables: { CONCLAVE_FILES_ENABLED: "true" } });
   const projects = [];
 
   after(() => {
@@ -198,10 +206,9 @@ describe("an app that uses the packed package", () => {
   test("the package works without a bundler, under the README's Content Security Policy", async () => {
     // Cover both ways of loading the WebAssembly module: one worker fetches it itself, and the other receives it from
     // the page.
-    const app = APP.replace('"@conclave/client"', '"./node_modules/@conclave/client/dist/index.js"').replace(
-      "Endpoint.open({",
-      'Endpoint.open({ worker: role === "reader" ? "dedicated" : undefined,',
-    );
+    const app = APP.replace('"@conclave/client"', '"./node_modules/@conclave/client/dist/index.js"')
+      .replace('"@conclave/client/app"', '"./node_modules/@conclave/client/dist/app.js"')
+      .replace("Endpoint.open({", 'Endpoint.open({ worker: role === "reader" ? "dedicated" : undefined,');
     const { path: folder } = project({ "app.js": app, "index.html": page("app.js") });
     await served(folder, "plain", { "content-security-policy": contentSecurityPolicy(suite.deployment.url) });
   });

@@ -9,6 +9,7 @@ import { compile } from "tailwindcss";
 import { Endpoint, FILE_BYTES_MAX } from "../../target/client-package/dist/node.js";
 import { collectErrors } from "../support/browser.mjs";
 import { press, waitForCertified } from "../support/chat_page.mjs";
+import { LOCATED } from "../support/located_pictures.mjs";
 import { PICTURES } from "../support/pictures.mjs";
 import { makeProject } from "../support/project.mjs";
 import { serveReactApp } from "../support/react_app.mjs";
@@ -305,15 +306,15 @@ describe("a chat embedded in an app's page", () => {
     await hasAttached("image.png");
   });
 
-  check("an attached picture shows a thumbnail and a note that its location data is sent too", async () => {
+  check("an attached picture shows a thumbnail and the choice to keep its location", async () => {
     await page.locator("[type=file]").setInputFiles([
       { name: "offer.txt", mimeType: "text/plain", buffer: Buffer.from("5 million") },
-      { name: "phone.heic", mimeType: "image/heic", buffer: Buffer.from("no format that the chat draws") },
+      { name: "phone.heic", mimeType: "image/heic", buffer: LOCATED.heic },
       { name: "red.gif", mimeType: "image/gif", buffer: PICTURES.gif },
       { name: "black.jpg", mimeType: "image/jpeg", buffer: PICTURES.jpeg },
     ]);
     const cards = page.locator(".conclave-tray > .conclave-attachment");
-    const note = page.getByText("sent unchanged, including any location");
+    const note = page.getByRole("checkbox", { name: "Include the location" });
     await note.waitFor();
     // The note must be outside the attachment tray, where it could be scrolled out of view.
     assert.equal(await note.evaluate((one) => one.closest(".conclave-tray")), null);

@@ -198,14 +198,14 @@ describe("the demo", () => {
     assert.equal(download.suggestedFilename(), "alone.txt");
   });
 
-  test("a file post that fails offline stays separate from the next draft, and a retry sends it once", async () => {
+  test("a file post that waits offline stays separate from the next draft, and is then sent once", async () => {
     const { page } = alice;
     const file = { name: "offline.txt", mimeType: "text/plain", buffer: Buffer.from("offline") };
     await page.context().setOffline(true);
     await page.locator(".conclave-field [type=file]").setInputFiles(file);
     await alice.say("with a file");
     await alice.field.fill("the next draft");
-    assert.match(await alice.alert(), /^Not sent\. The server cannot be reached/);
+    await page.getByText("This will be sent when you are back online").waitFor();
     assert.match(await page.locator(".conclave-unsent").textContent(), /^with a fileoffline\.txt/);
     await assertAccessibleInBothThemes(page);
 
@@ -213,7 +213,6 @@ describe("the demo", () => {
     await page.evaluate(() => void setTimeout(() => location.reload()));
     await (await question).dismiss();
     await page.context().setOffline(false);
-    await page.getByRole("button", { name: "Try again" }).dblclick();
     await alice.holds(grownBy("with a file"));
     await alice.field.press("Enter");
     await bob.holds(grownBy("the next draft"));

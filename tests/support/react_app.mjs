@@ -9,9 +9,9 @@ const SCRIPT = "node_modules/@conclave/client/dist/page.js";
 
 /**
  * @param {ReturnType<typeof import("./project.mjs").makeProject>} project
- * @param {{ html: string, jsx: string, headers?: Record<string, string> }} app
+ * @param {{ html: string, jsx: string, headers?: Record<string, string>, splitting?: boolean }} app
  */
-export async function serveReactApp(project, { html, jsx, headers }) {
+export async function serveReactApp(project, { html, jsx, headers, splitting = false }) {
   project.write("index.html", `<!doctype html>${html}<script type="module" src="${SCRIPT}"></script>`);
   await build({
     stdin: { contents: jsx, loader: "jsx", resolveDir: project.path },
@@ -19,7 +19,9 @@ export async function serveReactApp(project, { html, jsx, headers }) {
     jsx: "automatic",
     bundle: true,
     format: "esm",
-    outfile: path.join(project.path, SCRIPT),
+    splitting,
+    outdir: path.join(project.path, path.dirname(SCRIPT)),
+    entryNames: path.basename(SCRIPT, ".js"),
   });
   return serve(project.path, headers);
 }

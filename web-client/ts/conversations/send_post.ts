@@ -4,29 +4,34 @@
  * survives a crash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import type { AttachOptions, FileProgress } from "../endpoint/files/files.js";
+import type { FileProgress } from "../endpoint/files/files.js";
 import { withContext } from "../rules/content/post_context.js";
 import { parseContent } from "../rules/content/parse.js";
 import { withoutContext } from "../rules/content/read.js";
 import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import type { Address, Content, ContentPart, HistoryEntry, SentPost } from "../rules/types.js";
-import { abortable } from "../rules/util/abort.js";
+import { abortable, linkedController } from "../rules/util/abort.js";
 import { isBlob } from "../rules/util/type_guards.js";
 import { createOptionCheck } from "../rules/util/options.js";
 import type { ShownPostDiscrepancies } from "./rules/shown_post_log.js";
 import { buildPostContext, type PostContextInputs } from "./rules/post_context.js";
 import type { Row } from "./rules/types.js";
-import type { ConversationSendOptions } from "./types.js";
+import { removeLocations } from "./remove_locations.js";
+import { retryWhenOnline } from "./retry_when_online.js";
+import type { ConversationSendOptions, LocationChoice } from "./types.js";
 
 const checkOptions = /* @__PURE__ */ createOptionCheck<ConversationSendOptions>({
   files: true,
+  location: true,
   replyTo: true,
   shown: true,
   reachedUpTo: true,
-  storeAfter: true,
+  beforeStoring: true,
   signal: true,
   onProgress: true,
 });
+
+const LOCATION_CHOICES: readonly LocationChoice[] = ["remove", "remove-if-possible", "keep"];
 
 /** Returns the content parts that the app passed, minus any context part, because the view writes its own. */
 function parseBody(content: string | Content, hasFiles: boolean): Content {
@@ -36,20 +41,27 @@ function parseBody(content: string | Content, hasFiles: boolean): Content {
   throw new ConclaveError("content-invalid", "a post needs at least one part or file");
 }
 
-/** Uploads a post's files concurrently, and reports their combined progress. */
-function attachAll(endpoint: Endpoint, files: readonly Blob[], options: AttachOptions): Promise<ContentPart[]> {
-  const { signal, onProgress } = options;
-  // `attach` rejects an `onProgress` that is not a function.
-  if (typeof onProgress !== "function") return Promise.all(files.map((file) => endpoint.attach(file, options)));
+/** Removes the locations from a post's files, uploads them concurrently, and reports their combined progress. */
+async function attachAll(
+  endpoint: Endpoint,
+  originals: readonly Blob[],
+  { location = "remove", onProgress }: ConversationSendOptions,
+  signal: AbortSignal,
+): Promise<ContentPart[]> {
+  const files = await abortable(removeLocations(endpoint, originals, location, signal), signal);
   let bytes = 0;
   const uploads = files.map((file) => {
     let fileBytes = 0;
     const onFileProgress = (progress: FileProgress): void => {
+      // A retry starts again from 0.
+      if (progress.bytes < fileBytes) return;
       bytes += progress.bytes - fileBytes;
       fileBytes = progress.bytes;
-      onProgress({ bytes, total: files.reduce((total, { size }) => total + size, 0) });
+      onProgress?.({ bytes, total: files.reduce((total, { size }) => total + size, 0) });
     };
-    return endpoint.attach(file, { signal, onProgress: onFileProgress });
+    // `attach` rejects an `onProgress` that is not a function.
+    const options = { signal, onProgress: typeof onProgress === "function" ? onFileProgress : onProgress };
+    return retryWhenOnline(endpoint, signal, () => endpoint.attach(file, options));
   });
   return Promise.all(uploads);
 }
@@ -89,10 +101,12 @@ export function sendPost(
 ): Promise<SentPost> {
   return endpoint.pendingSends.runWithPreparation(async (waitForTurn) => {
     checkOptions(options);
-    const { shown = lastShown, reachedUpTo, storeAfter, replyTo, signal, onProgress } = options;
+    const { shown = lastShown, reachedUpTo, beforeStoring, replyTo, location, signal } = options;
     if (isBlob(options.files)) throw invalidOptionsError("`files` must be an array, such as `[file]`");
     if (!Array.isArray(shown)) throw invalidOptionsError("`shown` must be an array of rows");
     if (replyTo && replyTo.hash === undefined) throw invalidOptionsError("`replyTo` must be a row, not its hash");
+    if (location !== undefined && !LOCATION_CHOICES.includes(location))
+      throw invalidOptionsError(`\`location\` must be one of: ${LOCATION_CHOICES.join(", ")}`);
     const files = Array.from(options.files ?? []);
     const body = [...parseBody(content, files.length > 0)];
     const rows = { own: endpoint.address, reached: [...shown], reachedUpTo, present: lastShown, earlier };
@@ -101,15 +115,20 @@ export function sendPost(
     const recalling = loadShownState(lastShown);
     // Expected: the same error is thrown below, where `recalling` is awaited.
     recalling.catch(() => undefined);
-    // Upload before joining the conversation's send queue, so that only this post waits for its files. Without files,
-    // nothing is awaited here, so posts stay in call order.
+    // Upload before joining the conversation's send queue, because a post without files can be stored offline and must
+    // not wait in memory behind this one. Posts with files stay in call order through a queue of their own.
     if (files.length > 0) {
-      await abortable(checkCanPost(), signal);
-      body.push(...(await attachAll(endpoint, files, { signal, onProgress })));
+      const uploading = linkedController(signal);
+      const upload = async (): Promise<void> => {
+        await abortable(checkCanPost(), signal);
+        body.push(...(await attachAll(endpoint, files, options, uploading.signal)));
+      };
+      // If one file fails, stop retrying the others.
+      await Promise.all([waitForTurn(`${address} files`, signal), upload()]).finally(() => uploading.abort());
     }
     await waitForTurn(address, signal);
     await abortable(checkCanPost(), signal);
-    if (storeAfter) await abortable(storeAfter, signal);
+    if (beforeStoring) await abortable(beforeStoring(), signal);
     const recalled = await abortable(recalling, signal);
     const context = buildPostContext({ ...rows, ...recalled });
     const at = await endpoint.checkedNow();

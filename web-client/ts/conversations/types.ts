@@ -10,12 +10,31 @@ import type { PostRef } from "./rules/post_context.js";
 import type { ConversationAddresses, ConversationSnapshot, Row } from "./rules/types.js";
 
 /**
+ * What a view does with the location that a camera stores in a photo or video.
+ * @inline
+ */
+export type LocationChoice = "remove" | "remove-if-possible" | "keep";
+
+/**
  * Options for sending a post from a view. `onProgress` reports the combined progress of all the files. If `signal`
  * aborts the call, nothing is stored.
  */
 export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
   /** Files to upload and attach, up to 25 MiB each. A `File` is attached under its own name. */
   readonly files?: Iterable<Blob> | ArrayLike<Blob> | undefined;
+  /**
+   * What to do with the location that a camera may have stored in the files.
+   *
+   * - `remove`, the default, removes it from JPEG, HEIC, PNG, WebP and AVIF pictures, without changing their pixels,
+   *   orientation or time. For a video, or a picture that cannot be cleaned, the call fails with
+   *   `location-not-removed`.
+   * - `remove-if-possible` sends such files unchanged instead. Pass it once the user has confirmed that.
+   * - `keep` sends every file unchanged.
+   *
+   * The post proves the copy that was sent, not the original. To save that copy, pass one of the row's `files` to
+   * `Endpoint.download`.
+   */
+  readonly location?: LocationChoice | undefined;
   /** The row that this post replies to. */
   readonly replyTo?: Row | undefined;
   /**
@@ -28,8 +47,8 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
    *   Later rows in `shown` are ignored. See `PostContextInputs.reachedUpTo`.
    */
   readonly reachedUpTo?: PostRef | undefined;
-  /** @internal A promise that must resolve before the post is stored. If it rejects, so does the send. */
-  readonly storeAfter?: Promise<void> | undefined;
+  /** @internal Called and awaited just before the post is stored. If it rejects, so does the send. */
+  readonly beforeStoring?: (() => Promise<void>) | undefined;
 }
 
 /** Options for listing conversations. */
@@ -59,15 +78,16 @@ export interface ConversationActions {
    * sends do not wait for a lookup, so a post can be stored for a device that has since been retired. If that
    * retirement has ended the conversation, the post's row becomes `failed`.
    *
-   * A post with files is stored once they are uploaded. Until then it has no row, and later posts do not wait for it.
-   * Reloading the page loses any post that is not yet stored, so the browser asks the user to confirm first.
+   * A post with files is stored once they are uploaded. While offline, the call waits for the network to return, unless
+   * `signal` aborts it. Until then the post has no row, and only later posts with files wait for it. Reloading the page
+   * loses any post that is not yet stored, so the browser asks the user to confirm first.
    *
    * In a script, call `Endpoint.settled` before closing the endpoint, so that the posts are actually sent.
    *
-   * @throws the errors of `Endpoint.send` and `Endpoint.attach`, `not-a-member` and `user-not-in-group`. If the
-   *   conversation has ended, the code is `certification-unavailable` or `device-retired`. The code is also
-   *   `certification-unavailable` while `invitation.isWaiting` is set, so call `accept` first. Nothing is stored when
-   *   the call fails, so keep the text in the input field.
+   * @throws the errors of `Endpoint.send` and `Endpoint.attach`, `location-not-removed`, `module-unavailable`,
+   *   `not-a-member` and `user-not-in-group`. If the conversation has ended, the code is `certification-unavailable` or
+   *   `device-retired`. The code is also `certification-unavailable` while `invitation.isWaiting` is set, so call
+   *   `accept` first. Nothing is stored when the call fails, so keep the text in the input field.
    */
   send(content: string | Content, options?: ConversationSendOptions): Promise<SentPost>;
   /**

@@ -191,8 +191,20 @@ export interface ChatLabels {
   readonly remove: string;
   /** The label of the button that saves a file attached to a post. */
   readonly download: string;
-  /** The hint shown below the attached files if one is a photo or video, because the chat does not strip metadata. */
-  readonly metadataWarning: string;
+  /** The label of the checkbox that sends the attached photos and videos unchanged. */
+  readonly keepLocation: string;
+  /** The hint below that checkbox while it is checked. */
+  readonly locationKept: string;
+  /** The hint below that checkbox while it is not checked. */
+  readonly locationRemoved: string;
+  /** Returns the warning that the named videos or pictures may contain a location that the chat cannot remove. */
+  readonly locationNotRemoved: (files: string) => string;
+  /** The label of the button that sends those files despite the warning. */
+  readonly sendAnyway: string;
+  /** The status of a post whose files cannot be uploaded until the device is back online. */
+  readonly waitingToUpload: string;
+  /** Returns the reason shown for a post whose page was closed before the named files were uploaded. */
+  readonly uploadInterrupted: (files: string) => string;
   /**
    * Returns the line below a picture's file name. It tells the reader that the picture and its name are not the post's
    * text.
@@ -334,6 +346,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   "network-unavailable": "The server cannot be reached. Try again when you are online.",
   "quota-exceeded": "This browser’s storage is full. Free up some space to continue.",
   "too-large": "The file is too large.",
+  "module-unavailable": "Part of this page could not be loaded. Try again, or reload the page.",
   "newer-schema": "This page is out of date. Reload it.",
   unauthenticated: "Your login is no longer valid. Reload the page and sign in again.",
 };
@@ -471,7 +484,13 @@ export const CHAT_LABELS: ChatLabels = {
   maybeSent: "This may have been sent. Look for it above before you send it again.",
   remove: "Remove",
   download: "Download",
-  metadataWarning: "Photos and videos are sent unchanged, including any location stored in them.",
+  keepLocation: "Include the location stored in photos and videos",
+  locationKept: "Everyone in this conversation may see where they were taken.",
+  locationRemoved: "Photos are sent without it. You can download that copy from your post.",
+  locationNotRemoved: (files) => `${files} may contain a location that cannot be removed.`,
+  sendAnyway: "Send anyway",
+  waitingToUpload: "This will be sent when you are back online. Keep this page open.",
+  uploadInterrupted: (files) => `The page was closed before the upload finished. Attach ${files} again.`,
   pictureSize: (size) => `Picture · ${size}`,
   enlarge: "Enlarge",
   enlargedPictureNote: "Others may see this picture at a different size, which can hide or reveal details.",

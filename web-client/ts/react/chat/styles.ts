@@ -335,10 +335,13 @@ const COMPOSER = `
 .conclave-tray { flex-shrink: 1000; max-height: min(30dvh, 12.5rem); margin-top: 0.5rem; overflow-y: auto; }
 .conclave-tray:has(> :not([data-state="sending"])) { min-height: 2.5rem; }
 .conclave-tray > *, .conclave-composer > p { margin-block: 0 0.375rem; }
+.conclave-location { display: grid; font-size: 0.8125rem; }
+.conclave-location > label { display: flex; align-items: center; gap: 0.375rem; width: fit-content; min-height: 1.5rem; margin: 0; font: inherit; cursor: pointer; }
+.conclave-location input { flex: none; width: 1rem; height: 1rem; margin: 0; accent-color: var(--_accent); }
 .conclave-unsent { display: grid; gap: 0.375rem; padding: 0.5rem 0.625rem; overflow: hidden; border: 1px dashed var(--_edge); border-radius: calc(1.5 * var(--_radius)); }
 .conclave-unsent > p { max-height: 2.9em; line-height: 1.45; overflow: hidden; white-space: pre-wrap; }
 .conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }
-.conclave-unsent[data-state="failed"] { border-color: var(--_danger); }
+.conclave-unsent:not([data-state="sending"]) { border-color: var(--_danger); }
 /* Most posts reach the timeline within milliseconds, so look like a timeline row at first, without buttons. */
 .conclave-unsent[data-state="sending"] { animation: conclave-like-row 0s 0.4s backwards; }
 .conclave-unsent[data-state="sending"] > .conclave-buttons { animation: conclave-late 0s 0.4s backwards; }

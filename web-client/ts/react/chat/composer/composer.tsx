@@ -16,14 +16,9 @@ import {
 import { Icon } from "../icon.js";
 import type { ChatPresenter } from "../presenter.js";
 import { Attachments } from "./attachments.js";
+import { LocationCheckbox } from "./location_choice.js";
 import { RejectedFiles } from "./rejected_files.js";
-import {
-  addFiles,
-  isTextPaste,
-  mayHaveLocationMetadata,
-  type AttachmentCandidate,
-  type RejectedFilesByReason,
-} from "../rules/attachments.js";
+import { addFiles, isTextPaste, type AttachmentCandidate, type RejectedFilesByReason } from "../rules/attachments.js";
 import { isSendKey } from "../rules/enter_key.js";
 import { Alert } from "../async_action.js";
 import { UnsentPostItem } from "./unsent_post.js";
@@ -109,7 +104,11 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
             key={post.id}
             post={post}
             onCancel={withFieldFocus(() => store.cancel(post.id))}
-            onRetry={writing === "open" ? withFieldFocus(() => store.retry(post.id, send)) : undefined}
+            onRetry={
+              writing === "open"
+                ? (location) => withFieldFocus(() => store.retry(post.id, send, location))()
+                : undefined
+            }
             onEdit={withFieldFocus(() => store.restoreUnsentToDraft(post.id))}
             presenter={presenter}
           />
@@ -119,7 +118,14 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
       {/* These hints are outside the scrolling list of unsent posts and attachments, where they could scroll out of
           view. */}
       {draft.files.length > 1 && <p className="conclave-hint">{labels.attached(draft.files.length)}</p>}
-      {draft.files.some(mayHaveLocationMetadata) && <p className="conclave-hint">{labels.metadataWarning}</p>}
+      {draft.files.length > 0 && (
+        <LocationCheckbox
+          files={draft.files}
+          isKept={draft.keepsLocation}
+          onChange={(isKept) => store.edit({ location: isKept ? "keep" : undefined }, getShown())}
+          presenter={presenter}
+        />
+      )}
       {rejections && <RejectedFiles rejections={rejections} presenter={presenter} />}
       {draft.isTooLong && <Alert text={labels.tooLong} />}
       <div className="conclave-field">

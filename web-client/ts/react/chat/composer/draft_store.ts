@@ -7,8 +7,9 @@ import type { Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
 import type { Address } from "../../../rules/types.js";
-import { type CardReply, Draft, type UnsentPost } from "../rules/draft.js";
+import { type CardReply, Draft, toSavedPost, type UnsentPost } from "../rules/draft.js";
 import { DraftSync } from "./draft_sync.js";
+import { UnsentPostBackup } from "./unsent_post_backup.js";
 
 type SendPostFn = ConversationActions["send"];
 
@@ -24,6 +25,8 @@ export class DraftStore {
   /** The abort controller of each send in flight, by the id of its unsent post. */
   readonly #sending = new Map<number, AbortController>();
   readonly #sync: DraftSync;
+  readonly #backup: UnsentPostBackup;
+  #log: Endpoint["log"] | undefined;
   readonly #isInUse: () => boolean;
   readonly #onLeaving = (event: Event): void => {
     this.#sync.saveNow();
@@ -37,6 +40,7 @@ export class DraftStore {
    */
   constructor(address: Address, isInUse: () => boolean) {
     this.#isInUse = isInUse;
+    this.#backup = new UnsentPostBackup(address);
     this.#sync = new DraftSync(address, {
       get: () => this.#draft.savedDraft,
       restore: (saved) => this.#set(this.#draft.restore(saved)),
@@ -49,11 +53,22 @@ export class DraftStore {
    * endpoint's own `beforeunload` prompt.
    */
   get #hasUnsavedWork(): boolean {
-    return this.#draft.files.length > 0 || this.#draft.hasFailed || !this.#sync.isSaved;
+    const hasFailed = this.#draft.unsent.some(({ state }) => state.kind === "failed");
+    return this.#draft.files.length > 0 || hasFailed || !this.#sync.isSaved;
   }
 
-  /** Restores the saved text and keeps it in sync with the endpoint's store. See `DraftSync.syncWith`. */
+  /**
+   * Restores the saved text and keeps it in sync with the endpoint's store (see `DraftSync.syncWith`). Also lists the
+   * posts that a closed page has left unsent.
+   */
   syncWith(endpoint: Endpoint): () => void {
+    this.#log = endpoint.log;
+    const recovering = this.#backup.recover(endpoint, (saved) => {
+      const { draft, post } = this.#draft.addInterrupted(saved);
+      this.#set(draft);
+      return post.id;
+    });
+    this.#inBackground(recovering);
     return this.#sync.syncWith(endpoint);
   }
 
@@ -80,8 +95,8 @@ export class DraftStore {
     if (next !== undefined) void this.#send(next, send);
   }
 
-  retry(id: number, send: SendPostFn): void {
-    const next = this.#draft.retry(id);
+  retry(id: number, send: SendPostFn, location?: UnsentPost["location"]): void {
+    const next = this.#draft.retry(id, location);
     if (next !== undefined) void this.#send(next, send);
   }
 
@@ -95,10 +110,15 @@ export class DraftStore {
 
   restoreUnsentToDraft(id: number): void {
     this.#set(this.#draft.restoreUnsentToDraft(id));
+    this.#inBackground(this.#backup.delete(id));
+  }
+
+  #inBackground(backingUp: Promise<void>): void {
+    backingUp.catch(this.#log?.failureHandler("backing up an unsent post"));
   }
 
   async #send({ draft, post }: { draft: Draft; post: UnsentPost }, send: SendPostFn): Promise<void> {
-    const { id, text, files, shown, reachedUpTo, reply } = post;
+    const { id, text, files, location, shown, reachedUpTo, reply } = post;
     const sending = new AbortController();
     this.#sending.set(id, sending);
     this.#set(draft);
@@ -107,17 +127,22 @@ export class DraftStore {
       if (this.#sending.get(id) !== sending) return;
       this.#set(this.#draft.setPostState(id, { kind: "sending", uploaded: bytes / Math.max(total, 1) }));
     };
-    const storeAfter = this.#sync.flush();
-    const options = { files, shown, reachedUpTo, storeAfter, replyTo: reply?.to, onProgress, signal: sending.signal };
-    const failure = await send(reply?.body ?? text, options).then(
+    const hasFiles = files.length > 0;
+    if (hasFiles) this.#inBackground(this.#backup.save(id, toSavedPost(post)));
+    const flushing = this.#sync.flush();
+    // Expected: the same error fails the send, which awaits it in `beforeStoring`.
+    flushing.catch(() => undefined);
+    const beforeStoring = hasFiles ? () => flushing.then(() => this.#backup.delete(id)) : () => flushing;
+    const options = { files, location, shown, reachedUpTo, beforeStoring, replyTo: reply?.to, onProgress };
+    const failure = await send(reply?.body ?? text, { ...options, signal: sending.signal }).then(
       () => undefined,
       (error: unknown) => ({ kind: "failed", error }) as const,
     );
     const isCancelled = sending.signal.aborted;
     this.#sending.delete(id);
     sending.abort();
-    const next = failure === undefined ? this.#draft.markStored(id) : this.#draft.setPostState(id, failure);
-    this.#set(isCancelled ? next.restoreUnsentToDraft(id) : next);
+    this.#set(failure === undefined ? this.#draft.markStored(id) : this.#draft.setPostState(id, failure));
+    if (failure && isCancelled) this.restoreUnsentToDraft(id);
   }
 
   #set(draft: Draft): void {

@@ -3,7 +3,9 @@
  * actions available to the user.
  */
 import type { ReactNode } from "react";
+import { safeFileName } from "../../../rules/content/file_name.js";
 import { hasCode } from "../../../rules/errors.js";
+import { useConnection } from "../../provider.js";
 import { FileCard } from "../post/files.js";
 import type { ChatPresenter } from "../presenter.js";
 import type { UnsentPost } from "../rules/draft.js";
@@ -12,27 +14,55 @@ import { Alert, Button } from "../async_action.js";
 interface UnsentPostItemProps {
   readonly post: UnsentPost;
   readonly onCancel: () => void;
-  /** The handler for the retry button, or `undefined` while sending is not possible. */
-  readonly onRetry: (() => void) | undefined;
+  /** The handler for the buttons that send the post again, or `undefined` while sending is not possible. */
+  readonly onRetry: ((location?: UnsentPost["location"]) => void) | undefined;
   readonly onEdit: () => void;
   readonly presenter: ChatPresenter;
 }
 
 function UnsentPostControls({
-  post: { state, reply },
+  post: { state, reply, text, files },
   onCancel,
   onRetry,
   onEdit,
-  presenter: { labels },
+  presenter,
 }: UnsentPostItemProps): ReactNode {
+  const { labels } = presenter;
+  const isOffline = useConnection().status === "offline";
   if (state.kind === "sending")
     return (
       <>
-        <progress aria-label={labels.sending} value={state.uploaded} />
+        {isOffline && files.length > 0 ? (
+          <p className="conclave-hint" role="status">
+            {labels.waitingToUpload}
+          </p>
+        ) : (
+          <progress aria-label={labels.sending} value={state.uploaded} />
+        )}
         <Button label={labels.cancel} onPress={onCancel} />
       </>
     );
-  const takeBack = <Button label={reply ? labels.remove : labels.edit} onPress={onEdit} />;
+  const takeBack = (
+    <Button label={reply || (text === "" && files.length === 0) ? labels.remove : labels.edit} onPress={onEdit} />
+  );
+  const listOf = (names: readonly string[]): string => presenter.formatShortList(names, (name) => safeFileName(name));
+  if (state.kind === "interrupted")
+    return (
+      <>
+        <Alert text={`${labels.notSent} ${labels.uploadInterrupted(listOf(state.fileNames))}`} />
+        {takeBack}
+      </>
+    );
+  if (hasCode(state.error, "location-not-removed")) {
+    const names = (state.error.cause as File[]).map(({ name }) => name);
+    return (
+      <>
+        <Alert text={`${labels.notSent} ${labels.locationNotRemoved(listOf(names))}`} />
+        {onRetry && <Button label={labels.sendAnyway} onPress={() => onRetry("remove-if-possible")} />}
+        {takeBack}
+      </>
+    );
+  }
   // The endpoint closed in the middle of the call. A retry could duplicate the post, so the user must first check
   // whether it was sent.
   if (hasCode(state.error, "delivery-pending"))
@@ -45,7 +75,7 @@ function UnsentPostControls({
   return (
     <>
       <Alert text={`${labels.notSent} ${labels.error(state.error)}`} />
-      {onRetry && <Button label={labels.retry} onPress={onRetry} />}
+      {onRetry && <Button label={labels.retry} onPress={() => onRetry()} />}
       {takeBack}
     </>
   );

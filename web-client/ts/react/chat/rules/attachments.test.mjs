@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FILE_BYTES_MAX } from "../../../rules/content/field_validators.ts";
-import { addFiles, ATTACHMENTS_MAX, isTextPaste, mayHaveLocationMetadata } from "./attachments.ts";
+import { addFiles, ATTACHMENTS_MAX, isTextPaste } from "./attachments.ts";
 
 test("addFiles() enforces the draft's limits, and rejected files do not count towards them", () => {
   const attached = Array(ATTACHMENTS_MAX - 1).fill({ size: 1 });
@@ -19,10 +19,4 @@ test("isTextPaste() is true for text with a picture from an office app, but not 
   assert.equal(isTextPaste("", [picture]), false);
   assert.equal(isTextPaste("/home/ann/image.png\n", [picture]), false);
   assert.equal(isTextPaste("offer", [{ name: "offer.pdf", type: "application/pdf" }]), false);
-});
-
-test("mayHaveLocationMetadata() is true for photos and videos, including HEIC, but not for documents", () => {
-  const mayHave = (name, type = "") => mayHaveLocationMetadata({ name, type });
-  assert.ok(mayHave("a", "image/jpeg") && mayHave("a", "video/quicktime") && mayHave("IMG_1.HEIC"));
-  assert.ok(!mayHave("a.jpg.pdf", "application/pdf") && !mayHave("notes"));
 });

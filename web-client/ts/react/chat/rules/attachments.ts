@@ -50,18 +50,6 @@ export function addFiles(
 }
 
 /**
- * Returns whether a file is a photo or video, in which a camera may have recorded the location. This includes formats
- * that the chat cannot display. The metadata is not parsed, because a parser that missed a location would suggest that
- * there is none.
- */
-export function mayHaveLocationMetadata({ name, type }: Pick<File, "name" | "type">): boolean {
-  // Check the extension too, because browsers report no type for a format that the operating system does not recognise.
-  return (
-    /^(?:image|video)\//.test(type) || /\.(?:arw|avif|cr[23]|dng|hei[cf]|jpe?g|mov|mp4|nef|png|tiff?|webp)$/i.test(name)
-  );
-}
-
-/**
  * Returns whether a paste should be treated as text rather than files. The clipboard can contain both: office apps add
  * a picture of the copied text, and file managers add the path of the copied file.
  */

@@ -8,7 +8,7 @@ import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
 import type { Content } from "../../../rules/types.js";
 import { type PostRef, lastCertifiedBeforeGap } from "../../../conversations/rules/post_context.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import type { SavedDraft } from "./saved_draft.js";
+import type { SavedDraft, SavedPost } from "./saved_draft.js";
 
 /**
  * The bytes reserved in a post for JSON framing and for its context (the part that records which posts the author had
@@ -36,6 +36,8 @@ export interface UnsentPost {
   readonly id: number;
   readonly text: string;
   readonly files: readonly File[];
+  /** What the author has chosen to do with any location in the files. By default, it is removed. */
+  readonly location?: "remove-if-possible" | "keep" | undefined;
   /** The reply from an app card. If present, its body is sent, and `text` only describes it. */
   readonly reply?: CardReply;
   /** The rows that the author had seen when they started writing. */
@@ -44,14 +46,16 @@ export interface UnsentPost {
   readonly reachedUpTo?: PostRef | undefined;
   readonly state:
     | { readonly kind: "sending" /** The upload's progress, from 0 to 1. */; readonly uploaded?: number }
-    | { readonly kind: "failed"; readonly error: unknown };
+    | { readonly kind: "failed"; readonly error: unknown }
+    /** The page closed before the files were uploaded, so the user must attach them again. */
+    | { readonly kind: "interrupted"; readonly fileNames: readonly string[] };
 }
 
 /**
  * The contents of the message field. `shown` is `undefined` until the user starts writing in a conversation that has
  * loaded.
  */
-type MessageFieldContents = Pick<UnsentPost, "text" | "files" | "reachedUpTo"> & {
+type MessageFieldContents = Pick<UnsentPost, "text" | "files" | "location" | "reachedUpTo"> & {
   readonly shown: readonly Row[] | undefined;
 };
 
@@ -62,6 +66,13 @@ const isBlank = ({ text, files }: MessageFieldContents): boolean => text.trim() 
 /** Returns the last certified post that had reached the author when they started writing. */
 const lastReceivedPostRef = ({ shown = [], reachedUpTo }: MessageFieldContents): PostRef =>
   reachedUpTo ?? lastCertifiedBeforeGap(shown);
+
+/** Returns the part of an unsent post to persist while its files are uploaded. */
+export const toSavedPost = (post: UnsentPost): SavedPost => ({
+  text: post.text,
+  reachedUpTo: lastReceivedPostRef(post),
+  fileNames: post.files.map(({ name }) => name),
+});
 
 /** Returns whether the user had received fewer posts when starting the text in `field` than when starting `post`. */
 function wasStartedEarlier(field: MessageFieldContents, post: UnsentPost): boolean {
@@ -99,13 +110,18 @@ export class Draft {
     return this.#field.files;
   }
 
+  /** Whether the user has chosen to send the attached files with their location. */
+  get keepsLocation(): boolean {
+    return this.#field.location === "keep";
+  }
+
   /** Whether the message field is blank and there are no unsent posts. */
   get isEmpty(): boolean {
     return isBlank(this.#field) && this.unsent.length === 0;
   }
 
   get hasFailed(): boolean {
-    return this.unsent.some(({ state }) => state.kind === "failed");
+    return this.unsent.some(({ state }) => state.kind !== "sending");
   }
 
   /**
@@ -127,11 +143,17 @@ export class Draft {
 
   /**
    * Returns a draft with the field's text or files changed. The rows in `seen` are recorded only on the first edit,
-   * because a "yes" does not answer a post that arrives an instant before Enter is pressed.
+   * because a "yes" does not answer a post that arrives an instant before Enter is pressed. The choice to keep
+   * the location is reset when a file is added, because the user made it for the others.
    */
-  edit(change: Partial<Pick<MessageFieldContents, "text" | "files">>, seen: readonly Row[] | undefined): Draft {
+  edit(
+    change: Partial<Pick<MessageFieldContents, "text" | "files" | "location">>,
+    seen: readonly Row[] | undefined,
+  ): Draft {
     const field = isBlank(this.#field) ? { ...EMPTY, text: this.text } : this.#field;
-    return new Draft({ ...field, ...change, shown: field.shown ?? seen }, this.unsent, this.#nextId, this.#replied);
+    const location = change.files?.some((file) => !this.files.includes(file)) ? undefined : field.location;
+    const edited = { ...field, location, ...change, shown: field.shown ?? seen };
+    return new Draft(edited, this.unsent, this.#nextId, this.#replied);
   }
 
   /**
@@ -146,8 +168,8 @@ export class Draft {
   submit(seen: readonly Row[]): { draft: Draft; post: UnsentPost } | undefined {
     if (!this.canSubmit) return undefined;
     const text = this.text.trim() === "" ? "" : this.text;
-    const { files, shown = seen, reachedUpTo } = this.#field;
-    const post: UnsentPost = { text, files, shown, reachedUpTo, id: this.#nextId, state: { kind: "sending" } };
+    const { shown = seen } = this.#field;
+    const post: UnsentPost = { ...this.#field, text, shown, id: this.#nextId, state: { kind: "sending" } };
     return { draft: new Draft(EMPTY, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
   }
 
@@ -168,10 +190,21 @@ export class Draft {
 
   /**
    * Marks a failed post as sending again and returns it. Returns `undefined` if the post is not in the failed state.
+   * `location` replaces the post's choice, for this attempt and later ones.
    */
-  retry(id: number): { draft: Draft; post: UnsentPost } | undefined {
-    const post = this.#find(id);
-    return post?.state.kind === "failed" ? { draft: this.setPostState(id, { kind: "sending" }), post } : undefined;
+  retry(id: number, location?: UnsentPost["location"]): { draft: Draft; post: UnsentPost } | undefined {
+    const failed = this.#find(id);
+    if (failed?.state.kind !== "failed") return undefined;
+    const post: UnsentPost = { ...failed, location: location ?? failed.location, state: { kind: "sending" } };
+    const unsent = this.unsent.map((other) => (other === failed ? post : other));
+    return { draft: new Draft(this.#field, unsent, this.#nextId, this.#replied), post };
+  }
+
+  /** Adds a post that a closed page has left unsent, and returns it. */
+  addInterrupted({ text, reachedUpTo, fileNames }: SavedPost): { draft: Draft; post: UnsentPost } {
+    const state = { kind: "interrupted", fileNames } as const;
+    const post: UnsentPost = { text, files: [], shown: [], reachedUpTo, id: this.#nextId, state };
+    return { draft: new Draft(this.#field, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
   }
 
   setPostState(id: number, state: UnsentPost["state"]): Draft {
@@ -186,18 +219,26 @@ export class Draft {
   }
 
   /**
-   * Moves a failed post back into the field, in front of the current text. An app card's reply is discarded instead, so
-   * that the card accepts a new one.
+   * Moves a failed or interrupted post back into the field, in front of the current text. An app card's reply is
+   * discarded instead, so that the card accepts a new one.
    */
   restoreUnsentToDraft(id: number): Draft {
     const post = this.#find(id);
-    if (post?.state.kind !== "failed") return this;
+    if (post === undefined || post.state.kind === "sending") return this;
     if (post.reply) return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
     const text = [post.text, this.text].filter((part) => part !== "").join("\n");
     // Keep the older of the two records of what the user had seen, so that the merged text does not claim to answer a
     // post that arrived after either half was started.
     const { shown, reachedUpTo } = wasStartedEarlier(this.#field, post) ? this.#field : post;
-    const field = { text, files: [...post.files, ...this.files], shown, reachedUpTo };
+    const field: MessageFieldContents = {
+      text,
+      files: [...post.files, ...this.files],
+      // A choice to keep the location must not spread to files for which it was not made.
+      location: post.location === "keep" && (this.files.length === 0 || this.keepsLocation) ? "keep" : undefined,
+      // An interrupted post has no rows. As for a restored draft, they are recorded at the next edit.
+      shown: shown === post.shown && post.state.kind === "interrupted" ? undefined : shown,
+      reachedUpTo,
+    };
     return new Draft(field, this.#without(id), this.#nextId, this.#replied);
   }
 

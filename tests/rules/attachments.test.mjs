@@ -1,0 +1,227 @@
+// @ts-nocheck
+// Tests what a view and the chat's draft do with a post's files: removing the location from pictures, and waiting for
+// the network. It uses the `World` of the year-long simulation, with a fake `Endpoint.attach`.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { conversation } from "../../web-client/ts/app.ts";
+import { DraftStore } from "../../web-client/ts/react/chat/composer/draft_store.ts";
+import { FILE_BYTES_MAX } from "../../web-client/ts/rules/content/field_validators.ts";
+import { ConclaveError } from "../../web-client/ts/rules/errors.ts";
+import { hasPosition, LOCATED, UNCLEANABLE, VIDEO } from "../support/located_pictures.mjs";
+import { PICTURES } from "../support/pictures.mjs";
+import { SOON_MS } from "../support/year/checkers.mjs";
+import { Engine } from "../support/year/engine.mjs";
+import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
+import { Process } from "../support/year/process.mjs";
+import { MINUTE } from "../support/year/scheduler.mjs";
+import { World } from "../support/year/world.mjs";
+
+const networkError = () => new ConclaveError("network-unavailable", "no network", { retryable: true });
+const document = (name) => new File(["%PDF"], name);
+const photo = () => new File([LOCATED.jpeg], "photo.jpg", { type: "image/jpeg" });
+const video = () => new File([VIDEO], "clip.mov");
+
+/** Sets up Ann's view of a conversation with one post. `uploads` lists the files that have been uploaded. */
+async function annsView() {
+  const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
+  seedCrypto((bound) => world.time.draw(bound));
+  const ben = new Process(new Engine(world, createIdentity("ben"))).endpoint;
+  const engine = new Engine(world, createIdentity("ann"));
+  const process = new Process(engine);
+  const { endpoint } = process;
+  const view = conversation(endpoint, ben.address);
+  view.subscribe(() => undefined);
+  const uploads = [];
+  const server = { attempts: 0, beforeUpload: () => undefined };
+  endpoint.attach = async (file, options) => {
+    server.attempts++;
+    if (!engine.reachesDeployment) throw networkError();
+    await server.beforeUpload(file, options);
+    uploads.push(file);
+    return { type: "data", value: { file: file.name } };
+  };
+  /** Advances the simulated time until `isDone` holds. Reading a file and taking a Web Lock need the real event loop. */
+  async function passUntil(isDone) {
+    for (let steps = 0; !isDone(); steps++) {
+      assert.ok(steps < 20_000, "the condition never held");
+      await world.pass(1);
+      await new Promise(setImmediate);
+    }
+  }
+  /** Starts a send. The result's `outcome` becomes "stored" or the error's code. */
+  function start(text, options) {
+    const sending = { outcome: undefined };
+    view.send(text, options).then(
+      () => (sending.outcome = "stored"),
+      (error) => Object.assign(sending, { error, outcome: error instanceof ConclaveError ? error.code : error.name }),
+    );
+    return sending;
+  }
+  async function send(text, options) {
+    const sending = start(text, options);
+    await passUntil(() => sending.outcome);
+    await world.pass(SOON_MS);
+    return sending;
+  }
+  /** Starts a send with one file, and waits for its first upload attempt. */
+  async function attempt(text, options) {
+    const { attempts } = server;
+    const sending = start(text, { files: [document(text)], ...options });
+    await passUntil(() => server.attempts > attempts);
+    await world.pass(1);
+    return sending;
+  }
+  await send("hello");
+  const texts = () =>
+    view
+      .get()
+      .rows.map(({ content }) => content[0].text)
+      .slice(1);
+  return { world, engine, process, endpoint, view, uploads, server, passUntil, start, send, attempt, texts };
+}
+
+const bytesOf = async (file) => Buffer.from(await file.arrayBuffer());
+const positionsIn = (files) => Promise.all(files.map(async (file) => hasPosition(await bytesOf(file))));
+
+// This test must run first, because the code that cleans pictures is loaded once per process.
+test("the first photo waits for the network, and is then sent without its location", async () => {
+  const { world, engine, uploads, server, start, passUntil } = await annsView();
+  engine.setNetwork(false);
+  const sending = start("", { files: [photo()] });
+  await world.pass(60 * MINUTE);
+  assert.deepEqual([sending.outcome, server.attempts], [undefined, 0]);
+  engine.setNetwork(true);
+  await passUntil(() => sending.outcome);
+  assert.deepEqual([sending.outcome, await positionsIn(uploads)], ["stored", [false]]);
+});
+
+test("a view removes the location from pictures, whatever their names and types, which it keeps", async () => {
+  const { uploads, send } = await annsView();
+  const files = Object.entries(LOCATED).map(([name, bytes]) => new File([bytes], name, { type: "text/plain" }));
+  await send("", { files });
+  assert.deepEqual(await positionsIn(uploads), Array(5).fill(false));
+  const labels = ({ name, type }) => [name, type];
+  assert.deepEqual(uploads.map(labels), files.map(labels));
+});
+
+test("a document, a picture without a location and an oversized file reach `attach` unchanged", async () => {
+  const { uploads, send } = await annsView();
+  const huge = new File([VIDEO, new Uint8Array(FILE_BYTES_MAX)], "huge.mov");
+  const files = [document("a.jpg"), new File([PICTURES.png], "b.png"), huge];
+  await send("", { files });
+  assert.ok(files.every((file, index) => uploads[index] === file));
+});
+
+test("a video or a picture that cannot be cleaned is sent only if the caller says so", async () => {
+  const { uploads, send, texts } = await annsView();
+  const damaged = new File([LOCATED.jpeg.subarray(0, 40)], "cut.jpg");
+  const files = [photo(), video(), new File([UNCLEANABLE], "scan.tif"), damaged];
+  const { outcome, error } = await send("look", { files });
+  assert.deepEqual([outcome, uploads, texts()], ["location-not-removed", [], []]);
+  assert.deepEqual(
+    error.cause.map(({ name }) => name),
+    ["clip.mov", "scan.tif", "cut.jpg"],
+  );
+  await send("look", { files, location: "remove-if-possible" });
+  assert.deepEqual(
+    uploads.map((file, index) => file === files[index]),
+    [false, true, true, true],
+  );
+  assert.deepEqual(await positionsIn([uploads[0]]), [false]);
+});
+
+test('`location: "keep"` sends every file unchanged, and an unknown choice is rejected', async () => {
+  const { uploads, send } = await annsView();
+  const files = [photo(), video()];
+  assert.equal((await send("", { files, location: true })).outcome, "invalid-options");
+  await send("", { files, location: "keep" });
+  assert.deepEqual(
+    uploads.map((file) => files.indexOf(file)),
+    [0, 1],
+  );
+});
+
+test("posts with files that are sent offline are stored once each and in order when the network returns", async () => {
+  const { world, engine, endpoint, uploads, server, attempt, send, texts } = await annsView();
+  engine.setNetwork(false);
+  const waiting = [await attempt("slow"), await attempt("fast")];
+  assert.equal((await send("no file")).outcome, "stored");
+  await world.pass(600 * MINUTE);
+  assert.deepEqual([waiting.map(({ outcome }) => outcome), server.attempts], [[undefined, undefined], 2]);
+  server.beforeUpload = ({ name }) => name === "slow" && endpoint.clock.sleepOrThrow(1_000);
+  engine.setNetwork(true);
+  await world.pass(MINUTE);
+  assert.deepEqual(
+    [uploads.map(({ name }) => name), texts()],
+    [
+      ["fast", "slow"],
+      ["no file", "slow", "fast"],
+    ],
+  );
+});
+
+test("an upload that fails before the endpoint has noticed that it is offline is also retried", async () => {
+  const { world, engine, server, attempt, texts } = await annsView();
+  server.beforeUpload = () => Promise.reject(networkError());
+  await attempt("late");
+  await world.pass(1.5 * MINUTE);
+  engine.setNetwork(false);
+  await world.pass(60 * MINUTE);
+  server.beforeUpload = () => undefined;
+  engine.setNetwork(true);
+  await world.pass(MINUTE);
+  assert.deepEqual(texts(), ["late"]);
+});
+
+test("an upload that keeps failing while online is given up, and its progress never decreases", async () => {
+  const { world, server, attempt } = await annsView();
+  const reports = [];
+  server.beforeUpload = (_, { onProgress }) => {
+    for (const bytes of [1, 2]) onProgress({ bytes, total: 4 });
+    throw networkError();
+  };
+  const sending = await attempt("refused", { onProgress: ({ bytes }) => reports.push(bytes) });
+  await world.pass(2 * MINUTE);
+  assert.deepEqual([sending.outcome, server.attempts, reports], ["network-unavailable", 3, [1, 2, 2, 2]]);
+});
+
+test("if one file is rejected, the send fails at once and the others are not retried", async () => {
+  const { world, server, send } = await annsView();
+  server.beforeUpload = ({ name }) =>
+    Promise.reject(name === "a" ? networkError() : new ConclaveError("too-large", ""));
+  const { outcome } = await send("", { files: [document("a"), document("b")] });
+  await world.pass(2 * MINUTE);
+  assert.deepEqual([outcome, server.attempts], ["too-large", 2]);
+});
+
+test("a send that waits for the network ends when it is cancelled or its endpoint closes", async () => {
+  const { world, engine, process, attempt } = await annsView();
+  engine.setNetwork(false);
+  const cancel = new AbortController();
+  const cancelled = await attempt("a", { signal: cancel.signal });
+  const closed = await attempt("b");
+  cancel.abort();
+  await world.pass(SOON_MS);
+  assert.deepEqual([cancelled.outcome, closed.outcome], ["AbortError", undefined]);
+  void process.close();
+  await world.pass(SOON_MS);
+  assert.equal(closed.outcome, "closed");
+});
+
+test("the chat's choice to keep the location applies only to the files for which it was made", async () => {
+  const { view, endpoint, uploads, passUntil } = await annsView();
+  globalThis.addEventListener = globalThis.removeEventListener = () => undefined;
+  const store = new DraftStore(view.address, () => true);
+  store.syncWith(endpoint);
+  async function sendAfter(...edits) {
+    for (const edit of edits) store.edit(edit, []);
+    store.submit(view.send, []);
+    await passUntil(() => store.get().isEmpty);
+    return positionsIn(uploads.splice(0));
+  }
+  const files = [photo(), photo()];
+  assert.deepEqual(await sendAfter({ files }, { location: "keep" }, { files: files.slice(1) }), [true]);
+  assert.deepEqual(await sendAfter({ files }), [false, false]);
+  assert.deepEqual(await sendAfter({ files: files.slice(1) }, { location: "keep" }, { files }), [false, false]);
+});

@@ -1,0 +1,78 @@
+/**
+ * Records the posts that are waiting for their files to be uploaded, so that none is lost unnoticed if the page closes.
+ * Offline, the wait can last hours, and a phone discards a page without asking. Only a post's text and the names of its
+ * files are stored.
+ *
+ * A tab holds a Web Lock for each of its records. A record whose lock is free has been abandoned, and the next tab that
+ * shows the conversation takes it over.
+ */
+import { conversationValueKey } from "../../../conversations/rules/conversation_key.js";
+import type { Endpoint } from "../../../endpoint/endpoint.js";
+import { UNSENT_PREFIX } from "../../../rules/conversation_keys.js";
+import type { Address } from "../../../rules/types.js";
+import { parseSavedPosts, type SavedPost } from "../rules/saved_draft.js";
+
+type PostRecord = SavedPost & { readonly lock: string };
+
+/** Acquires a lock if it is free, and returns the function that releases it. */
+function tryLock(name: string): Promise<(() => void) | undefined> {
+  return new Promise((resolve, reject) => {
+    const hold = (lock: Lock | null) => (lock ? new Promise<void>((release) => resolve(release)) : resolve(undefined));
+    navigator.locks.request(name, { ifAvailable: true }, hold).catch(reject);
+  });
+}
+
+export class UnsentPostBackup {
+  readonly #key: string;
+  /** The lock of each of this tab's records, by the id of its unsent post. */
+  readonly #held = new Map<number, { readonly name: string; readonly release: () => void }>();
+  #endpoint: Endpoint | undefined;
+
+  constructor(address: Address) {
+    this.#key = conversationValueKey(UNSENT_PREFIX, address);
+  }
+
+  /** Takes over the abandoned records. `restore` must add a record's post to the draft, and return its id there. */
+  async recover(endpoint: Endpoint, restore: (post: SavedPost) => number): Promise<void> {
+    // A test runner's DOM may not implement Web Locks.
+    if (globalThis.navigator?.locks === undefined) return;
+    this.#endpoint = endpoint;
+    await this.#update(async (records) => {
+      for (const record of records) {
+        const release = await tryLock(record.lock);
+        if (release) this.#held.set(restore(record), { name: record.lock, release });
+      }
+      return records;
+    });
+  }
+
+  /** Records a post, unless it already has a record. */
+  save(id: number, post: SavedPost): Promise<void> {
+    return this.#update(async (records) => {
+      const name = `conclave unsent ${crypto.randomUUID()}`;
+      const release = this.#held.has(id) ? undefined : await tryLock(name);
+      if (release === undefined) return records;
+      this.#held.set(id, { name, release });
+      return [...records, { ...post, lock: name }];
+    });
+  }
+
+  /** Deletes a post's record. This must finish before the post is stored, or a crash could restore a sent post. */
+  async delete(id: number): Promise<void> {
+    await this.#update(async (records) => records.filter(({ lock }) => lock !== this.#held.get(id)?.name));
+    this.#held.get(id)?.release();
+    this.#held.delete(id);
+  }
+
+  /** Adds or removes records. Updates run in call order, and one at a time across all tabs. */
+  async #update(change: (records: PostRecord[]) => Promise<PostRecord[]>): Promise<void> {
+    if (this.#endpoint === undefined) return;
+    const { address, values } = this.#endpoint;
+    await navigator.locks.request(`conclave ${address} ${this.#key}`, async () => {
+      const before = parseSavedPosts(await values.get(this.#key));
+      const after = await change(before);
+      if (after.length === before.length) return;
+      await (after.length === 0 ? values.delete(this.#key) : values.put(this.#key, after));
+    });
+  }
+}
