@@ -91,13 +91,12 @@ export interface ConversationActions {
    */
   send(content: string | Content, options?: ConversationSendOptions): Promise<SentPost>;
   /**
-   * Marks the `shown` rows and all earlier pages as read, in every tab. `shown` defaults to the rows of the latest
-   * snapshot from `get`, `load` or `subscribe`. The posts' deliveries are acknowledged, so `Endpoint.messages` no
-   * longer returns them. If a post is being certified, the call waits for it for up to a second, although this tab
-   * shows it as read immediately.
+   * Marks the `shown` rows as read, in every tab. `shown` defaults to the rows of the latest snapshot from `get`,
+   * `load` or `subscribe`. The posts' deliveries are acknowledged, so `Endpoint.messages` no longer returns them. If a
+   * post is being certified, the call waits for it for up to a second, although this tab shows it as read immediately.
    *
-   * A post that is marked as read counts as having been shown to the user, so while `gap` is `unread`, load the older
-   * pages first.
+   * A post that is marked as read counts as having been shown to the user. Unread posts in pages that are not loaded
+   * stay unread, so while `gap` is `unread`, offer `loadOlder`.
    */
   markRead(shown?: readonly Row[]): Promise<void>;
   /** Loads up to 50 older rows, if `hasOlder` is set. */

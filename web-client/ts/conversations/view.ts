@@ -284,11 +284,13 @@ export class LiveConversationView implements ConversationView {
   async #loadShownState(shown: readonly Row[]): Promise<ShownPostState> {
     // The user may be replying to rows that were loaded while the store was still being verified. Reload those, because
     // they have not yet been compared with the record of posts shown earlier.
-    if (this.#loaded) await this.#reloadUnverifiedRows();
+    // A view that has loaded nothing makes the same comparison if an earlier visit has left such a record.
+    const hasRows = this.#loaded !== undefined;
+    if (hasRows || (await this.#shownLog.hasStoredEntries())) await this.#reloadUnverifiedRows();
     if (this.#shownLog.current.awaitsFirstPost) await this.#waitForFirstPost();
     const loaded = this.#loaded;
     const { current } = this.#shownLog;
-    const rows = loaded?.rows ?? [];
+    const rows = (hasRows && loaded?.rows) || [];
     // The user may have read the other members' first post in an invitation's preview. If it has not been shown as a
     // row yet, it counts as absent, so that the context still lists it.
     const first = loaded?.hasOlder ? undefined : rows.find(({ mine }) => !mine);

@@ -327,7 +327,7 @@ export interface ChatLabels {
   readonly olderUnreadPosts: string;
   /** The banner shown when the user has skipped past unread posts that were never on screen. */
   readonly skippedUnreadPosts: string;
-  /** The label of the button that marks skipped posts as read without viewing them. */
+  /** The label of the button that marks skipped or unloaded posts as read without viewing them. */
   readonly markRead: string;
   /**
    * The label of the button that scrolls to the unseen posts reported by the `olderUnreadPosts` or `skippedUnreadPosts`
