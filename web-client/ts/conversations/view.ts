@@ -4,7 +4,7 @@
  * documented in `types.ts`. Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/export_conversation.js";
-import { ConclaveError } from "../rules/errors.js";
+import { ConclaveError, signedOutError } from "../rules/errors.js";
 import type { PendingMembers } from "../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { Deferred } from "../rules/util/deferred.js";
@@ -256,11 +256,13 @@ export class LiveConversationView implements ConversationView {
   }
 
   /**
-   * Checks that the roster allows posting, and that no invitation is waiting. An invitation's preview is not a row, so
-   * a reply's context could not list it, and the stranger could replace it without causing a warning.
+   * Checks that the user is signed in, that the roster allows posting, and that no invitation is waiting. An
+   * invitation's preview is not a row, so a reply's context could not list it, and the stranger could replace it
+   * without causing a warning.
    */
   async #checkCanPost(): Promise<void> {
     const { endpoint } = this.#services;
+    if (endpoint.state.connection.isSignedOut) throw signedOutError();
     await this.#roster.checkCanPost();
     const isWaiting = (invitation: Pick<Invitation, "address" | "isWaiting">): boolean =>
       invitation.isWaiting && invitation.address === this.address;
