@@ -206,7 +206,7 @@ describe("the demo", () => {
     await alice.say("with a file");
     await alice.field.fill("the next draft");
     await page.getByText("This will be sent when you are back online").waitFor();
-    assert.match(await page.locator(".conclave-unsent").textContent(), /^with a fileoffline\.txt/);
+    assert.match(await page.locator(".conclave-unsent").textContent(), /^with a file.*offline\.txt/);
     await assertAccessibleInBothThemes(page);
 
     const question = page.waitForEvent("dialog");

@@ -91,12 +91,13 @@ export function UnsentPostItem(props: UnsentPostItemProps): ReactNode {
         </p>
       )}
       {text !== "" && <p dir="auto">{text}</p>}
-      {files.map((file, index) => (
-        <FileCard key={index} file={file} presenter={props.presenter} />
-      ))}
+      {/* Above the files, because a long list would push a question out of view. */}
       <div className="conclave-buttons">
         <UnsentPostControls {...props} />
       </div>
+      {files.map((file, index) => (
+        <FileCard key={index} file={file} presenter={props.presenter} />
+      ))}
     </div>
   );
 }
