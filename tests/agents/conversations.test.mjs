@@ -226,7 +226,8 @@ test("an export includes a blocked member's posts and does not wait for that mem
 });
 
 test("a block outlives `forget()`, and can still be lifted and set again", async () => {
-  const [host, pest] = [await open("host"), await open("pest")];
+  const host = await open("host");
+  const pest = await open("pest");
   const statuses = async () => (await host.contacts()).map(({ agent, contactStatus }) => [agent, contactStatus]);
   await pest.send(host.address, "hello");
   await host.block(pest.address);
