@@ -159,6 +159,7 @@ test("each post is acknowledged once even if `markRead()` is called on every sna
   const acknowledged = [];
   eve.acknowledge = (ids) => (acknowledged.push(...ids), acknowledge(ids));
   const view = conversation(eve, "agent:fred");
+  while ((await view.load()).hasOlder) await view.loadOlder();
   const marks = [];
   t.after(view.subscribe(() => marks.push(view.markRead(), view.markRead())));
   await until("the end of the marking", () => acknowledged.length >= posts && view.get().unread === 0);
@@ -195,7 +196,7 @@ test("the user's next post is not marked crossed once the earlier unread posts a
   const view = conversation(ida, "agent:jon");
   await view.load();
   await view.send("first");
-  await view.markRead((await view.load()).rows);
+  await view.markRead(await Array.fromAsync(view.scan()));
   assert.equal((await view.load()).gap, undefined);
   await view.send("second");
   const own = (await view.load()).rows.filter(({ mine }) => mine);
