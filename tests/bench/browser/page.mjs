@@ -43,7 +43,8 @@ function subscribe(endpoint) {
   const view = conversation(endpoint, address);
   view.subscribe((snapshot) => {
     updateSeen({ view: snapshot });
-    if (snapshot.unread > 0) view.markRead().catch(fail);
+    if (snapshot.gap === "unread") void view.loadOlder();
+    else if (snapshot.unread > 0) view.markRead().catch(fail);
   });
 }
 
