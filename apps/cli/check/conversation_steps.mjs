@@ -148,11 +148,15 @@ export class ConversationSteps {
 const fallBackOnErrorCode = (code, next) => (error) => (Object(error).code === code ? next() : Promise.reject(error));
 
 function retireTestDevice(/** @type {Endpoint} */ device, /** @type {DeploymentConnection} */ connection) {
-  return withTimeout(CLEAN_UP_SECONDS, (signal) => retireDevice(device, device.address, { signal })).then(
-    () => `the retired device ${device.name}`,
-    (error) => {
-      connection.failureLogger("retiring a device")(error);
-      return `the device ${device.name}, which is still active: retire it in the app`;
-    },
-  );
+  // If a step has failed, its post may be uncertified. The first call then waits for it, and fails with a warning.
+  const retire = () => withTimeout(2 * CLEAN_UP_SECONDS, (signal) => retireDevice(device, device.address, { signal }));
+  return retire()
+    .catch(fallBackOnErrorCode("delivery-pending", retire))
+    .then(
+      () => `the retired device ${device.name}`,
+      (error) => {
+        connection.failureLogger("retiring a device")(error);
+        return `the device ${device.name}, which is still active: retire it in the app`;
+      },
+    );
 }

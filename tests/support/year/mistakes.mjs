@@ -198,9 +198,9 @@ export const MISTAKES = {
   },
   "sign-out-does-not-wait-for-unsent-posts": {
     file: "web-client/ts/app/retirement_guard.ts",
-    right: "const ended = new Set",
-    wrong: "return; const ended = new Set",
-    foundBy: "signing out leaves no post unsent",
+    right: "const late = () =>",
+    wrong: "return; const late = () =>",
+    foundBy: "signing out strands no post",
     seed: 10,
   },
   "quota-event-applies-to-every-conversation": {

@@ -60,15 +60,18 @@ export const TALK_CHECKERS = {
       }
     },
 
-  "signing out leaves no post unsent": (world) =>
+  "signing out strands no post": (world) =>
     function* () {
       for (const { engine, calledAt, at } of world.signOuts.splice(0))
         for (const { name, side, hash, at: sentAt } of world.posts.filter((post) => post.at < calledAt)) {
           const hasEnded = side.others.some((member) => world.registry.retiredAt(member) <= at);
           // Exempt the post if an earlier sign-out warned the user that it would be lost.
           const wasReported = sentAt <= engine.warnedAt;
-          if (side.engine === engine && !hasEnded && !wasReported && side.unsent.some((post) => post.hash === hash))
-            yield `"${name}" has not left`;
+          if (side.engine !== engine || hasEnded || wasReported) continue;
+          if (side.unsent.some((post) => post.hash === hash)) yield `"${name}" has not left`;
+          // In the simulation, a post needs the vote of every member.
+          const published = side.topic.published.find((post) => post.hash === hash);
+          if (published && !published.storedBy.includes(engine.address)) yield `"${name}" lacks its author's vote`;
         }
     },
 
@@ -111,9 +114,7 @@ export function isJustifiedRejection(world, { error, engine, side, parties, isFi
     case "forgotten":
       return engine.forgotten.has(side.address);
     case "delivery-pending":
-      return (
-        wasCutOff || engine.sides.values().some(({ unsent, verdict }) => unsent.length > 0 || verdict === "blocked")
-      );
+      return wasCutOff || engine.sides.values().some((side) => side.unfinished.size > 0 || side.verdict === "blocked");
     case "quota-exceeded":
       return engine === world.shop.engine && world.recoveredAt(["full"]) >= calledAt;
     case "unknown-agent":

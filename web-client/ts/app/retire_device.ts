@@ -12,12 +12,12 @@ import { RetirementGuard } from "./retirement_guard.js";
  * Permanently revokes one of the current user's devices, by default this one. Idempotent. The device keeps its history
  * until `Endpoint.deleteStore` is called on it.
  *
- * - Before retiring itself, this device publishes the posts from all earlier sends in all its tabs. If a post is still
- *   unpublished after 10 to 20 seconds, the call fails with `delivery-pending` and the device is not retired. A post
- *   that has been published but not yet certified may never be certified.
- * - If a stored post cannot be published even though the device is online, for example because it is waiting for an
- *   absent member, that error is not `retryable`. Warn the user, because later calls ignore the post, even after a
- *   restart, and it is then never sent.
+ * - Before retiring itself, this device waits until the other members can certify all of its posts without it,
+ *   including those from earlier sends in all its tabs. If a post still needs the device after 10 to 20 seconds, the
+ *   call fails with `delivery-pending` and the device is not retired.
+ * - If that happens even though the device is online, for example because a member is absent or a limit holds back the
+ *   device's vote, the error is not `retryable`. Warn the user, because later calls ignore the post, even after a
+ *   restart, and it is then never certified.
  * - The call also fails with `delivery-pending`, once, if a send in this tab fails while the call is waiting.
  * - A post sent during the call is either published too, or rejected with `certification-unavailable`.
  * - A retired device can still be opened. Its `state.connection.isRetired` is set, and sending fails with

@@ -1,34 +1,36 @@
 /**
- * Flushes unsent posts before a sign-out. Signing out *retires* (permanently revokes) this device, and the deployment
- * rejects all calls from a retired device, so any post that has not been published by then is lost.
+ * Keeps a device from stranding its posts when it *retires* (permanently revokes) itself. The deployment rejects all
+ * calls from a retired device, so a post that still needs the device to publish, sign or vote can never be certified.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
+import type { PostEvent } from "../rules/events.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import {
+  cannotCertifyError,
   cannotSendError,
-  newestUnsentPostIds,
-  stillSendingError,
+  isUnsent,
   REPORTED_BY_SIGN_OUT,
-  conversationsWithUnsent,
+  stillSendingError,
 } from "../rules/unsent_posts.js";
 import { findEndReason } from "../conversations/membership_checker.js";
 import { membersOf } from "../conversations/rules/address.js";
 import type { StoredMemberInfo } from "../conversations/rules/membership.js";
+import { needsAuthorToCertify } from "../conversations/rules/posts_needing_author.js";
 import type { DeviceDirectory } from "../users/device_directory.js";
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
+const HOW_TO_CONFIRM = "if you sign out now; sign out again to confirm";
 
-/** Waits for this device's unsent posts to be published before `retireDevice` retires it. */
+/** Waits until no post needs this device any more before `retireDevice` retires it. Create one for each attempt. */
 export class RetirementGuard {
   readonly #endpoint: Endpoint;
   readonly #directory: DeviceDirectory;
-  /**
-   * The ids of the unsent posts that an earlier sign-out attempt has already warned about. Loaded lazily, only if there
-   * is an unsent post.
-   */
-  #reportedPostIds: readonly string[] | undefined;
+  /** The members of each conversation in which this device has an uncertified post. Loaded on demand. */
+  readonly #members = new Map<Address, readonly StoredMemberInfo[] | "ended">();
+  /** The post ids and obstacles that an earlier attempt has warned about. Loaded on demand. */
+  #reported: readonly string[] | undefined;
 
   constructor(endpoint: Endpoint, directory: DeviceDirectory) {
     this.#endpoint = endpoint;
@@ -36,23 +38,26 @@ export class RetirementGuard {
   }
 
   /**
-   * Waits until all of this agent's posts have been published, and then calls `retire`. Ignores posts in conversations
-   * that have ended, and posts that an earlier sign-out attempt has warned about.
+   * Waits until the other members can certify all of this agent's posts without it, and then calls `retire`. Ignores
+   * posts in conversations that have ended, and anything that an earlier attempt has warned about.
    *
    * It waits twice: first while new sends are still allowed, and then with sends rejected in every tab. Sends stay
-   * blocked afterwards, unless the sign-out fails.
+   * blocked afterwards, unless the attempt fails.
    *
-   * @throws `delivery-pending` if either of the two waits times out after 10 seconds or a send fails; otherwise the
-   *   error from `retire`, or the signal's reason.
+   * @throws `delivery-pending` if either of the two waits times out after 10 seconds, a send fails or the engine holds
+   *   messages back; otherwise the error from `retire`, or the signal's reason.
    */
   async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
     const { pendingSends } = this.#endpoint;
     const earlierFailure = pendingSends.lastFailure;
-    // The first wait does not block new sends, so a sign-out that fails here leaves the app undisturbed.
-    await this.#waitUntilPublished((late) => pendingSends.waitUntilEmpty(late), signal);
+    // The first wait does not block new sends, so an attempt that fails here leaves the app undisturbed.
+    await this.#waitForPosts((late) => pendingSends.waitUntilEmpty(late), signal);
     const hold = new AbortController();
     try {
-      await this.#waitUntilPublished((late) => pendingSends.blockAndDrainAllTabs(hold.signal, late), signal);
+      const isHeldBack = await this.#waitForPosts(
+        (late) => pendingSends.blockAndDrainAllTabs(hold.signal, late),
+        signal,
+      );
       // A retired device cannot retry a failed send, so tell the user about the failure before retiring.
       const cause = pendingSends.lastFailure;
       if (cause !== undefined && cause !== earlierFailure)
@@ -60,6 +65,11 @@ export class RetirementGuard {
           cause,
           retryable: true,
         });
+      // A post can be certified on this device while the other members still lack its vote.
+      if (isHeldBack) {
+        const reported = await this.#loadReported();
+        if (this.#obstacles().some((obstacle) => !reported.includes(obstacle))) throw await this.#warn([]);
+      }
       await retire();
     } catch (thrown) {
       hold.abort();
@@ -68,58 +78,92 @@ export class RetirementGuard {
   }
 
   /**
-   * Waits for `stored` to resolve, and then for all stored posts to be published. Throws `delivery-pending` after
-   * `WAIT_MS`.
+   * Calls `flush`, waits until no post needs this device, and returns the result of the last `flush`. Throws
+   * `delivery-pending` after `WAIT_MS`.
    */
-  async #waitUntilPublished(
-    stored: (signal: AbortSignal) => Promise<void>,
-    outer: AbortSignal | undefined,
-  ): Promise<void> {
+  async #waitForPosts<T>(flush: (signal: AbortSignal) => Promise<T>, outer: AbortSignal | undefined): Promise<T> {
     const endpoint = this.#endpoint;
-    const ended = new Set<Address>();
-    const unsent = () =>
-      conversationsWithUnsent(endpoint.state, endpoint.address, this.#reportedPostIds).filter(
-        (address) => !ended.has(address),
-      );
-    const late = () => stillSendingError(unsent());
-    await endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
-      await stored(signal);
+    const late = () => stillSendingError(this.#unreportedPosts().map(({ address }) => address));
+    return endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
+      const flushed = await flush(signal);
+      let hasWaited = false;
       try {
-        for (let [address] = unsent(); address !== undefined; [address] = unsent()) {
-          if (await this.#hasEnded(address)) ended.add(address);
-          else if (this.#reportedPostIds === undefined)
-            this.#reportedPostIds = (await endpoint.exemptValues.get<string[]>(REPORTED_BY_SIGN_OUT)) ?? [];
-          else await endpoint.clock.sleepOrThrow(POLL_MS, signal);
-        }
+        for (; await this.#isNeeded(); hasWaited = true) await endpoint.clock.sleepOrThrow(POLL_MS, signal);
       } catch (thrown) {
-        // Give up on the unsent posts only while online. An offline device cannot be retired anyway, and its posts may
-        // be published as soon as it reconnects.
+        // Give up on the posts only while online. An offline device cannot be retired anyway, and its posts may be
+        // certified as soon as it reconnects.
         if (!hasCode(thrown, "delivery-pending") || endpoint.state.connection.state !== "online") throw thrown;
-        if (unsent().length > 0) throw await this.#warnAboutUnsent(unsent());
+        const posts = this.#unreportedPosts();
+        if (posts.length > 0) throw await this.#warn(posts);
       }
+      // A post's progress includes this device's vote before that vote has been published.
+      return hasWaited ? flush(signal) : flushed;
     });
   }
 
-  /**
-   * Persists the ids of the unsent posts so that the next sign-out attempt ignores them, and returns the error that
-   * warns the user about this.
-   */
-  async #warnAboutUnsent(addresses: readonly Address[]): Promise<ConclaveError> {
-    const { address, exemptValues, state } = this.#endpoint;
-    await exemptValues.put(REPORTED_BY_SIGN_OUT, [...newestUnsentPostIds(state, address).values()]);
-    return cannotSendError(addresses, "will never be sent if you sign out now; sign out again to confirm");
+  /** Returns whether any unreported post needs this device, after loading the facts that decide it. */
+  async #isNeeded(): Promise<boolean> {
+    for (const { address } of this.#unreportedPosts()) {
+      await this.#loadReported();
+      if (!this.#members.has(address)) this.#members.set(address, await this.#loadMembers(address));
+    }
+    return this.#unreportedPosts().length > 0;
   }
 
   /**
-   * Returns whether a conversation has ended because members were retired. Uses only the stored device lists, without
-   * querying the Registry.
+   * Returns the newest post that needs this device in each conversation. Posts are certified in order, so it represents
+   * the earlier ones too. Until a conversation's members are loaded, its uncertified posts all count.
    */
-  async #hasEnded(address: Address): Promise<boolean> {
+  #neededPosts(): PostEvent[] {
+    const { state, address: own } = this.#endpoint;
+    const needed = state.posts.filter((post) => {
+      const members = this.#members.get(post.address);
+      if (post.author !== own || members === "ended") return false;
+      return members === undefined || isUnsent(state, own, post) || needsAuthorToCertify(post, members);
+    });
+    return [...new Map(needed.map((post) => [post.address, post])).values()];
+  }
+
+  #unreportedPosts(): PostEvent[] {
+    return this.#neededPosts().filter(({ postId }) => !this.#reported?.includes(postId));
+  }
+
+  /** Returns a name for each current limit or recovery, since either can hold messages back. */
+  #obstacles(): string[] {
+    const { limits, conversations } = this.#endpoint.state;
+    return [...limits.map(({ category }) => category), ...(conversations.length > 0 ? ["recovery"] : [])];
+  }
+
+  async #loadReported(): Promise<readonly string[]> {
+    return (this.#reported ??= (await this.#endpoint.exemptValues.get<string[]>(REPORTED_BY_SIGN_OUT)) ?? []);
+  }
+
+  /**
+   * Persists the current posts and obstacles so that the next attempt ignores them, and returns the warning about
+   * `posts`, or about the messages that are held back if there are no posts.
+   */
+  async #warn(posts: readonly PostEvent[]): Promise<ConclaveError> {
+    const { address: own, exemptValues, state } = this.#endpoint;
+    await exemptValues.put(REPORTED_BY_SIGN_OUT, [
+      ...this.#neededPosts().map(({ postId }) => postId),
+      ...this.#obstacles(),
+    ]);
+    const addresses = posts.map(({ address }) => address);
+    return posts.length > 0 && posts.every((post) => isUnsent(state, own, post))
+      ? cannotSendError(addresses, `will never be sent ${HOW_TO_CONFIRM}`)
+      : cannotCertifyError(addresses, `may never be certified ${HOW_TO_CONFIRM}`);
+  }
+
+  /**
+   * Returns a conversation's members, or `ended` if too many of them are retired. Uses only the stored device lists,
+   * without querying the Registry.
+   */
+  async #loadMembers(address: Address): Promise<StoredMemberInfo[] | "ended"> {
     const memberOf = async (agent: AgentAddress): Promise<StoredMemberInfo> => {
       const retired = await this.#directory.findRetired(agent);
       return { agent, user: retired?.user, device: retired ? "retired" : "ok" };
     };
     const members = await Promise.all(membersOf(address, this.#endpoint.address).map(memberOf));
-    return (await findEndReason(this.#endpoint, address, members)) !== undefined;
+    return (await findEndReason(this.#endpoint, address, members)) === undefined ? members : "ended";
   }
 }

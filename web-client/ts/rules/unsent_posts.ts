@@ -29,7 +29,7 @@ const isRecovering = ({ conversations }: EndpointState, post: PostEvent): boolea
  * its own posts in a recovering conversation, even if they were already proposed, because only the author can propose
  * them again after a re-anchor.
  */
-const isUnsent = (state: EndpointState, own: AgentAddress, post: PostEvent): boolean =>
+export const isUnsent = (state: EndpointState, own: AgentAddress, post: PostEvent): boolean =>
   post.author === own && (post.stage === "recorded" || post.isSigning || isRecovering(state, post));
 
 /**
@@ -72,9 +72,17 @@ function describeAddresses(addresses: readonly Address[]): string {
  * stored yet.
  */
 export function stillSendingError(addresses: readonly Address[]): ConclaveError {
-  return new ConclaveError("delivery-pending", `${describeAddresses(addresses)} has not left this device yet`, {
+  return new ConclaveError("delivery-pending", `${describeAddresses(addresses)} is still waiting for this device`, {
     retryable: true,
   });
+}
+
+/** Creates the one-time warning about a published post that the other members cannot certify without this device. */
+export function cannotCertifyError(addresses: readonly Address[], consequence: string): ConclaveError {
+  return new ConclaveError(
+    "delivery-pending",
+    `${describeAddresses(addresses)} still needs this device, and ${consequence}`,
+  );
 }
 
 /**

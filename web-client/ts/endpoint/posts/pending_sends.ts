@@ -93,13 +93,13 @@ export class PendingSends {
 
   /**
    * Prepares for a sign-out. Resolves when the sends of all tabs are stored and the engine has published everything
-   * that it can. New sends are rejected until `hold` aborts.
+   * that it can, with whether the engine still holds any messages back. New sends are rejected until `hold` aborts.
    */
-  async blockAndDrainAllTabs(hold: AbortSignal, signal: AbortSignal): Promise<void> {
+  async blockAndDrainAllTabs(hold: AbortSignal, signal: AbortSignal): Promise<boolean> {
     // Expected: the call rejects when `hold` aborts, which is how it normally ends, or when the endpoint shuts down,
     // which the `drain` call below also reports.
     this.#client.call("holdSends", [], hold).catch(() => undefined);
-    await this.#client.call("drain", [false], signal);
+    return this.#client.call("drain", [false], signal);
   }
 
   async #run<T>(send: PendingSend, work: () => Promise<T>): Promise<T> {
