@@ -69,4 +69,20 @@ describe("leaving a page", () => {
     // The next post in the queue could wait for days, so it must not trigger the prompt.
     assert.equal(await asksBeforeLeaving(page), false);
   });
+
+  test("close() publishes a post that has only just been stored", async () => {
+    const reader = await program("eve");
+    const [page] = await tabs(1, "fay");
+    await send(page, reader.address, "first");
+    await page.evaluate(async (to) => {
+      await window.endpoint.send(to, "goodbye", { until: "stored" });
+      await window.endpoint.close();
+    }, reader.address);
+    // The reader can store the post only with its author's signature, which takes two round trips to publish.
+    const isSigned = ({ stage }) => stage === "stored";
+    await until(
+      "the author's signature",
+      async () => reader.state.posts.some(isSigned) || (await reader.history("agent:fay")).entries.length === 2,
+    );
+  });
 });
