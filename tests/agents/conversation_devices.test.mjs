@@ -258,22 +258,6 @@ test("a view opened offline checks for retired members before its first post aft
   await assert.rejects(view.send("still there?"), { code: "certification-unavailable" });
 });
 
-test("`retireDevice` first sends the stored posts, which the other member then sees as failed", async () => {
-  let unsent;
-  const watchingFetch = (url, init) => {
-    if (url.endsWith("/RetireDevice")) unsent = leaver.state.posts.filter(({ stage }) => stage === "recorded");
-    return fetch(url, init);
-  };
-  const leaver = await device("xia", "pc", { fetch: watchingFetch });
-  const first = await device("yan", "pc");
-  await leaver.send(first.address, "hello");
-  await first.close();
-  await Promise.all([conversation(leaver, first.address).send("goodbye"), retireDevice(leaver)]);
-  assert.deepEqual(unsent, []);
-  const reader = watchView(conversation(await device("yan", "pc"), leaver.address));
-  await reader.when("the last post", ({ rows }) => rows[1]?.text === "goodbye" && rows[1].status === "failed");
-});
-
 test("a reply is marked as crossed if an unaccepted device's hidden post precedes the loaded page", async () => {
   const fund = await open("fund", { newDevices: "ask" });
   Object.defineProperty(fund, "limits", { value: { ...fund.limits, rowsPerPage: 2 } });

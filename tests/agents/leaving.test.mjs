@@ -9,6 +9,7 @@ import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { loginToken, WITH_USERS } from "../support/users.mjs";
+import { watchView } from "../support/views.mjs";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
@@ -72,6 +73,26 @@ describe("signing out with a pending post", { concurrency: true }, () => {
     await devices[index].close();
 
     await assertLeavesAfterWarning(deployment, users[index], group);
+  });
+
+  test("sign-out sends a post to an offline member and warns once, and the member then sees it as failed", async (t) => {
+    const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
+    t.after(() => deployment.stop());
+    await using author = await device(deployment, "kim");
+    const away = await device(deployment, "lev");
+    await author.send(away.address, "hello");
+    await away.close();
+    const sending = conversation(author, away.address).send("I cancel my order");
+    const warning = { code: "delivery-pending", retryable: false, message: /never be certified/ };
+    await Promise.all([sending, assert.rejects(retireDevice(author), warning)]);
+    await retireDevice(author);
+
+    await using reader = await device(deployment, "lev");
+    const view = watchView(conversation(reader, author.address));
+    await view.when(
+      "the last post",
+      ({ rows }) => rows[1]?.text === "I cancel my order" && rows[1].status === "failed",
+    );
   });
 
   for (const when of ["before", "after"])

@@ -399,12 +399,10 @@ test("a first post that is only stored locally is still delivered when the devic
 
 test("signing out waits for another tab's pending send() and rejects a send() that starts too late", async () => {
   const network = intercepted();
-  const store = machine.file("last-reader.db");
-  const away = await program("last-reader", { store });
-  await away.close();
+  await using reader = await program("last-reader");
   await using leaver = await open("zoe", { fetch: network.fetch });
   await using tab = await open("zoe");
-  const send = (text) => tab.send(away.address, text, { until: "stored" });
+  const send = (text) => tab.send(reader.address, text, { until: "stored" });
   const lookup = Promise.withResolvers();
   let late;
   network.answer = async (url) => {
@@ -420,7 +418,6 @@ test("signing out waits for another tab's pending send() and rejects a send() th
   await Promise.all([sending, retiring]);
   assert.equal(late, "certification-unavailable");
   await Promise.all([tab.close(), leaver.close()]);
-  await using reader = await program("last-reader", { store });
   await until("the post", async () => (await rowTexts(reader, leaver)).join() === "goodbye");
 });
 
