@@ -5,6 +5,7 @@
 import { useEffect, useState } from "react";
 import type { Address, Party } from "../rules/types.js";
 import { addressWith } from "../app/address_with.js";
+import type { EndpointSession } from "./endpoint_session.js";
 import { useProvidedSession } from "./provider.js";
 
 /** The result of {@link useSelectedConversation}. Its functions do not use `this`, so they can be destructured. */
@@ -34,8 +35,26 @@ function select(address: Address | undefined): void {
 }
 
 /**
+ * Records in the current history entry which user selected its conversation, and removes the selection once that user
+ * has signed out or another has signed in. Otherwise the Back button would show the next user whom the previous one
+ * wrote to. A link that no user has opened yet is kept, so that it survives signing in.
+ */
+function restrictSelectionToUser(session: EndpointSession): void {
+  if (addressFromUrl() === undefined) return;
+  const state = session.get();
+  const user = (state.status === "opening" ? state.early : state.endpoint)?.user;
+  // A router may keep its own fields in the state.
+  const { conclaveUser, ...rest } = history.state ?? {};
+  if (conclaveUser === undefined) {
+    if (user !== undefined) history.replaceState({ ...rest, conclaveUser: user }, "");
+  } else if (session.isSignedOut || (user !== undefined && user !== conclaveUser))
+    history.replaceState(rest, "", location.pathname + location.search);
+}
+
+/**
  * Returns the conversation selected in the page's URL, as in `/#conversation=agent%3Ashop`. If your router already uses
- * the fragment, keep the conversation's address in the router instead.
+ * the fragment, keep the conversation's address in the router instead. The selection is cleared when its user signs
+ * out.
  *
  * @example
  * ```tsx
@@ -47,11 +66,19 @@ export function useSelectedConversation(): SelectedConversation {
   const session = useProvidedSession();
   const [address, setAddress] = useState<Address | undefined>(undefined);
   useEffect(() => {
-    const syncFromUrl = (): void => setAddress(addressFromUrl());
+    const syncFromUrl = (): void => {
+      restrictSelectionToUser(session);
+      setAddress(addressFromUrl());
+    };
     syncFromUrl();
     addEventListener("hashchange", syncFromUrl);
-    return () => removeEventListener("hashchange", syncFromUrl);
-  }, []);
+    // Subscribe directly, because an app may unmount this hook in the render that follows a sign-out.
+    const unsubscribe = session.subscribe(syncFromUrl);
+    return () => {
+      removeEventListener("hashchange", syncFromUrl);
+      unsubscribe();
+    };
+  }, [session]);
 
   async function selectWith(members: readonly Party[]): Promise<void> {
     select(await addressWith(await session.whenOpen(), members));
