@@ -304,4 +304,12 @@ describe("a dispute in the deal room", () => {
     await support.getByText("There is no such deal").waitFor();
     assert.equal((await call(ANN, "GET", "/exports/1")).status, 404);
   });
+
+  test("signing out replaces the room with the sign-in form in every tab", async () => {
+    const other = await ben.context().newPage();
+    await other.goto(link);
+    await press(other, "Sign out");
+    for (const tab of [other, ben]) await tab.getByLabel("Your email address").waitFor();
+    assert.deepEqual(await ben.context().cookies(), []);
+  });
 });

@@ -39,7 +39,7 @@ async function freeOrigin() {
   return origin;
 }
 
-const shows = (page, status) => page.getByRole("status").filter({ hasText: status }).first().waitFor();
+const signInForm = (page) => page.getByRole("button", { name: "Sign in", exact: true });
 
 /** Sends `text`, which must have several words, to the assistant, and waits for the reply that confirms delivery. */
 async function talk(page, text) {
@@ -115,20 +115,19 @@ test("docs/login.md has an install command for each login package under test", (
     assert.match(source("docs/login.md"), new RegExp(`npm install [\\w -]*${name}`));
 });
 
-describe("the starter app with a cookie that contains the user and an expiry time", () => {
+describe("the starter app with a cookie that contains the user and, optionally, an expiry time", () => {
   const starter = new Starter();
   let page;
   /** Renews the login cookie for `email`, as a page's script would while the user is signed in. */
-  const renew = (email) => starter.device.request.post("/api/login", { form: { email }, maxRedirects: 0 });
+  const renew = (email) => setLogin(starter.device, `${email}~${Date.now() + LIFETIME_SECONDS * 1_000}`);
+  const setLogin = (device, value) => device.addCookies([{ name: "stand-in-user", value, url: starter.app.origin }]);
 
   before(async () => {
     await starter.create();
-    const expiry = `\${Date.now() + ${LIFETIME_SECONDS * 1_000}}`;
-    starter.edit("worker/login.ts", "=${user};", `=\${user}~${expiry};`);
     starter.edit(
       "worker/login.ts",
       /const user = (cookie.*);/,
-      'const [name = "", expiry] = ($1).split("~");\nconst user = Number(expiry) > Date.now() ? name : "";',
+      'const [name = "", expiry = Infinity] = ($1).split("~");\nconst user = Number(expiry) > Date.now() ? name : "";',
     );
     await starter.serve();
   });
@@ -154,7 +153,7 @@ describe("the starter app with a cookie that contains the user and an expiry tim
       await talk(page, "Dana is still here");
     }));
 
-  test("a tab reports an invalid login after another user signs in, although its cookie is unexpired", async () => {
+  test("a tab shows the sign-in form after another user signs in, although its cookie is unexpired", async () => {
     await signedInAs(DANA, async () => {
       await page.reload();
       await starter.app.isReady(page);
@@ -164,9 +163,148 @@ describe("the starter app with a cookie that contains the user and an expiry tim
       await starter.relay.idle();
     });
     await signedInAs(ERIN, async () => {
-      await Promise.race([press(page, "Send"), shows(page, "failed")]);
-      await shows(page, "failed");
-      await page.getByText("Your login is no longer valid. Reload").first().waitFor();
+      await Promise.race([press(page, "Send"), signInForm(page).waitFor()]);
+      await signInForm(page).waitFor();
+    });
+  });
+
+  describe("two users who share a browser", () => {
+    const FIRST = "fay@example.org";
+    const SECOND = "gus@example.org";
+    /** Matches the first user's name, posts, orders, draft and selected conversation. */
+    const TRACES = /fay@|pizza|boat|unfinished|conversation=/;
+    let device, one, two;
+
+    const field = (tab) => tab.getByRole("textbox", { name: "Message" });
+    const yes = (tab) => tab.getByRole("button", { name: "Yes", exact: true });
+    const orders = (tab) => tab.locator(".orders li p");
+    const contentOf = (tab) =>
+      tab.evaluate(() => [
+        location.href,
+        document.body.innerText,
+        ...[...document.querySelectorAll("input, textarea")].map(({ value }) => value),
+      ]);
+    const hasNoTraces = (tab) =>
+      until("the first user's traces to disappear", async () => !TRACES.test(await contentOf(tab)));
+    // A headless tab is always visible, so dispatch the events manually.
+    const switchTo = (tab) =>
+      tab.evaluate(() => {
+        dispatchEvent(new Event("focus"));
+        document.dispatchEvent(new Event("visibilitychange"));
+      });
+    const logOutOnServer = () => device.request.post("/api/logout", { maxRedirects: 0 });
+
+    async function assertSignedOut(...tabs) {
+      for (const tab of tabs) {
+        await signInForm(tab).waitFor();
+        await hasNoTraces(tab);
+      }
+    }
+
+    async function signIn(tab, email) {
+      await tab.getByLabel("Email", { exact: true }).fill(email);
+      await press(tab, "Sign in");
+      await starter.app.isReady(tab);
+    }
+
+    async function order(tab, text) {
+      await press(tab, "Chat with the assistant");
+      await send(tab, text);
+      await yes(tab).click();
+      await orders(tab).getByText(text).waitFor();
+    }
+
+    /** Opens the first user's conversation in both tabs, and asserts that it is exactly as the user left it. */
+    async function assertUntouched() {
+      await press(one, "Chat with the assistant");
+      await until("the draft", async () => (await field(one).inputValue()) === "An unfinished thought");
+      await two.goto(one.url());
+      await two.reload();
+      for (const tab of [one, two]) {
+        await starter.app.isReady(tab);
+        await yes(tab).click({ trial: true });
+        await orders(tab).first().waitFor();
+        assert.deepEqual(await orders(tab).allInnerTexts(), ["Order a pizza"]);
+        assert.equal(await tab.locator(".conclave-post[data-mine]").count(), 3);
+      }
+    }
+
+    before(async () => {
+      device = await starter.app.newDevice();
+      one = await starter.app.signIn(device, FIRST);
+      await order(one, "Order a pizza");
+      await send(one, "Order a boat");
+      await yes(one).waitFor();
+      await field(one).fill("An unfinished thought");
+      two = await starter.app.open(device);
+      await assertUntouched();
+      // Give the Back button an earlier visit to the conversation.
+      await one.evaluate(() => (location.hash = ""));
+      await press(one, "Chat with the assistant");
+      await yes(one).waitFor();
+    });
+    after(() => device?.close());
+
+    test("the Sign out button shows the sign-in form in every tab", async () => {
+      await press(one, "Sign out");
+      await assertSignedOut(one, two);
+      await until("the session to end", async () => (await device.cookies()).length === 0);
+    });
+
+    test("the Back button shows nothing of the user who signed out", async () => {
+      for (let step = 0; step < 2; step++) {
+        await one.goBack();
+        await assertSignedOut(one);
+      }
+    });
+
+    test("the other tab shows nothing of the first user after the second has signed in and ordered", async () => {
+      await signIn(one, SECOND);
+      await order(one, "Order a kite");
+      await switchTo(two);
+      await hasNoTraces(two);
+    });
+
+    test("the first user finds the draft and the unanswered question on returning", async () => {
+      await press(one, "Sign out");
+      await signIn(one, FIRST);
+      await assertUntouched();
+    });
+
+    test("after a logout on the server alone, a tab shows the sign-in form as soon as it becomes visible", async () => {
+      await logOutOnServer();
+      await switchTo(two);
+      await assertSignedOut(two, one);
+      await signIn(one, FIRST);
+      await assertUntouched();
+    });
+
+    // The backend ends a revoked session's streams within a minute: see agents/stream_revocation.test.mjs.
+    test("when the backend ends a revoked session's streams, every tab shows the sign-in form", async () => {
+      await setLogin(device, `${FIRST}~0`);
+      starter.relay.closeConnections();
+      await assertSignedOut(one, two);
+      await signIn(one, FIRST);
+      await assertUntouched();
+    });
+
+    test("a tab that has not noticed the next user's login does not show that user's orders", async () => {
+      await device.route("**/conclave/**", (route) => route.abort());
+      await setLogin(device, SECOND);
+      const answer = two.waitForResponse(/api\/orders/);
+      await switchTo(two);
+      assert.equal((await answer).status(), 401);
+      await device.unrouteAll();
+      await switchTo(two);
+      await hasNoTraces(two);
+    });
+
+    test("the Back button does not select the previous user's conversation", async () => {
+      await one.goto("/");
+      await starter.app.isReady(one);
+      await one.goBack();
+      await starter.app.isReady(one);
+      await hasNoTraces(one);
     });
   });
 });
@@ -270,13 +408,15 @@ describe("the starter with oidc-provider", () => {
     await talk(page, "Dana is still here");
   });
 
-  test("a tab reports an invalid login after another user signs in from a second tab", async () => {
+  test("signing out in one tab signs out the other, which stays signed out when another user signs in", async () => {
     const second = await starter.app.open(starter.device);
     await press(second, "Sign out");
+    await signInForm(page).waitFor();
+    await press(second, "Sign in");
     await signIn(second, "erin");
     // A headless tab is always visible, so dispatch the event manually.
     await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
-    await shows(page, "failed");
-    await page.getByText("Your login is no longer valid. Reload").first().waitFor();
+    await talk(second, "Erin is new");
+    await signInForm(page).waitFor();
   });
 });

@@ -17,10 +17,10 @@ import { root, tool } from "../support/project.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { UserMachine, assertServesNoSecret, waitForExit, pressCtrlC, waitUntilServing } from "../support/release.mjs";
 import { read, readSamples } from "../support/samples.mjs";
-import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const GUIDE = "docs/vite.md";
-const LINES_MAX = 40;
+const LINES_MAX = 42;
 const PACKAGES = ["conclave", "@conclave/client"];
 const PLUGIN = "@cloudflare/vite-plugin";
 
@@ -94,7 +94,7 @@ describe("the guide for an existing app", () => {
     await user.stop();
   });
 
-  test("the guide's changes are formatted, and their line count matches the guide and is at most 40", () => {
+  test("the guide's changes are formatted, and their line count matches the guide and is at most 42", () => {
     const lines = changes.flatMap(({ diff }) => diff.match(/^\+.*\S/gm));
     assert.ok(lines.length <= LINES_MAX, `${lines.length} lines`);
     assert.match(read(GUIDE), new RegExp(`You add or change ${lines.length} lines`));
@@ -144,6 +144,16 @@ describe("the guide for an existing app", () => {
   test("the buyer can export the conversation and check it with `conclave verify`", async () => {
     await exportTo(buyer, user.file("history.jsonl"));
     assert.match(await user.run(4, "verify", "history.jsonl"), /3 messages between user "ann" and user "ben"/);
+  });
+
+  test("signing out hides the chat in the buyer's other tab", async () => {
+    const other = await buyer.context().newPage();
+    await other.goto(buyer.url());
+    await waitForCertified(other, "I take it");
+    await press(buyer, "Sign out");
+    await buyer.getByLabel("Name").waitFor();
+    await until("the chat to be hidden", async () => (await other.getByText("I take it").count()) === 0);
+    assert.equal(other.url(), `${new URL(origin).origin}/`);
     await pressCtrlC(server);
   });
 

@@ -1,5 +1,5 @@
 // Chooses which page to show: the sign-in form, the new deal form, a user's room, or the record for support staff.
-import { ConclaveProvider } from "@conclave/client/react";
+import { ConclaveProvider, useConnection } from "@conclave/client/react";
 import { useState } from "react";
 import { createRoot } from "react-dom/client";
 import { api } from "./api.js";
@@ -35,11 +35,23 @@ function NewDeal() {
   );
 }
 
+const logOut = () => cookieStore.delete("user");
+
+/** Shows `children` until the user signs out in any tab, or their session ends. */
+function SignedIn({ children }) {
+  const { isSignedOut, signOut } = useConnection();
+  return isSignedOut ? <SignIn /> : <>{children}<button onClick={() => signOut().catch(alert)}>Sign out</button></>;
+}
+
 function Page({ user, isSupport }) {
   if (!user) return <SignIn />;
   if (isSupport) return id ? <Support id={id} /> : <p>Open a deal's link to see its record.</p>;
   if (!id) return <NewDeal />;
-  return <ConclaveProvider url="/conclave"><Room id={id} user={user} /></ConclaveProvider>;
+  return (
+    <ConclaveProvider url="/conclave" user={`user:${user}`} logOut={logOut}>
+      <SignedIn><Room id={id} user={user} /></SignedIn>
+    </ConclaveProvider>
+  );
 }
 
 const root = createRoot(document.querySelector("main"));

@@ -1,8 +1,10 @@
 import type { createAuthClient } from "better-auth/react";
 import { useState } from "react";
+import { useClearedSelection } from "./parts.tsx";
 
 export function SignIn({ auth }: { auth: Pick<ReturnType<typeof createAuthClient>, "signIn" | "signUp"> }) {
   const [problem, setProblem] = useState<string>();
+  useClearedSelection();
 
   async function submit(form: FormData, isNew = false) {
     const fields = { email: String(form.get("email")), password: String(form.get("password")) };

@@ -9,12 +9,20 @@ const RENEW_SECONDS = 3_600;
 
 const auth = createAuthClient({ sessionOptions: { refetchInterval: RENEW_SECONDS } });
 
+async function logOut() {
+  const { error } = await auth.signOut();
+  if (error) throw new Error(error.message);
+}
+
 function Page() {
   const { data, isPending } = auth.useSession();
-  if (!data) return isPending ? null : <SignIn auth={auth} />;
+  const signIn = <SignIn auth={auth} />;
+  if (!data) return isPending ? null : signIn;
+  const user = `user:${data.user.id}` as const;
+  // The key discards the previous session's state, because signing in does not reload the page.
   return (
-    <ConclaveProvider url="/conclave" user={`user:${data.user.id}`}>
-      <App user={data.user.email} />
+    <ConclaveProvider key={data.session.id} url="/conclave" user={user} logOut={logOut}>
+      <App user={user} name={data.user.email} signIn={signIn} />
     </ConclaveProvider>
   );
 }

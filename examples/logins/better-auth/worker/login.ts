@@ -30,10 +30,5 @@ export async function authenticate({ headers }: Request): Promise<{ user: string
 
 /** Handles the login routes. Returns `null` for any other request. */
 export async function routeLogin(request: Request): Promise<Response | null> {
-  const { pathname } = new URL(request.url);
-  if (pathname.startsWith("/api/auth/")) return getAuth().handler(request);
-  if (request.method !== "POST" || pathname !== "/api/logout") return null;
-  const { headers } = await getAuth().api.signOut({ headers: request.headers, returnHeaders: true });
-  headers.set("location", "/");
-  return new Response(null, { status: 303, headers });
+  return new URL(request.url).pathname.startsWith("/api/auth/") ? getAuth().handler(request) : null;
 }

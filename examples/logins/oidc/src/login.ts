@@ -1,7 +1,7 @@
 // The browser side of an OpenID Connect login. Signs in with an authorization code and PKCE, and renews the token.
 
 /// <reference types="vite/client" />
-import { UserManager, WebStorageStateStore } from "oidc-client-ts";
+import { ErrorResponse, UserManager, WebStorageStateStore } from "oidc-client-ts";
 
 const users = new UserManager({
   authority: import.meta.env.VITE_ISSUER,
@@ -12,28 +12,33 @@ const users = new UserManager({
   automaticSilentRenew: false,
 });
 
-/** Returns the access token, renewing it just before expiry. Tabs take turns, as a refresh token works only once. */
-export function accessToken(): Promise<string> {
+/** Returns `null` if the issuer has refused to renew the token. Any other failure, such as being offline, is temporary. */
+function nullIfRefused(error: unknown): null {
+  if (error instanceof ErrorResponse && ["invalid_grant", "login_required"].includes(error.error ?? "")) return null;
+  throw error;
+}
+
+/** Returns the access token, or `null` if signed out. Tabs take turns to renew it, as a refresh token works only once. */
+export function accessToken(): Promise<string | null> {
   return navigator.locks.request("access-token", async () => {
     const stored = await users.getUser();
-    const user = stored && (stored.expires_in ?? 0) <= 1 ? await users.signinSilent() : stored;
-    if (user === null) throw new Error("no user is signed in");
-    return user.access_token;
+    const user = stored && (stored.expires_in ?? 0) <= 1 ? await users.signinSilent().catch(nullIfRefused) : stored;
+    return user?.access_token ?? null;
   });
 }
 
+export const logIn = () => users.signinRedirect({ prompt: "login" });
+
+/** Discards the tokens. It takes the lock so that a renewal in progress cannot store them again. */
+export const logOut = () => navigator.locks.request("access-token", () => users.removeUser());
+
 /** Returns the user's id. If no user is signed in, it redirects to the issuer and never resolves. */
 export async function currentUser(): Promise<string> {
-  const query = new URLSearchParams(location.search);
-  if (query.has("code")) await users.signinCallback();
-  if (query.has("signed-out")) await users.removeUser();
-  history.replaceState(null, "", location.pathname + location.hash);
-  const user = await accessToken().then(
-    () => users.getUser(),
-    // Expected: there is no session to renew.
-    () => null,
-  );
-  if (user !== null) return user.profile.sub;
-  await users.signinRedirect({ prompt: "login" });
+  if (new URLSearchParams(location.search).has("code")) await users.signinCallback();
+  history.replaceState(history.state, "", location.pathname + location.hash);
+  // Expected: the token cannot be renewed, so the user has to sign in again.
+  const user = (await accessToken().catch(() => null)) && (await users.getUser());
+  if (user) return user.profile.sub;
+  await logIn();
   return new Promise(() => {});
 }

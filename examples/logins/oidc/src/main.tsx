@@ -2,14 +2,15 @@ import { ConclaveProvider } from "@conclave/client/react";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { App } from "./App.tsx";
-import { accessToken, currentUser } from "./login.ts";
+import { accessToken, currentUser, logOut } from "./login.ts";
+import { SignIn } from "./SignIn.tsx";
 
-const user = await currentUser();
+const id = await currentUser();
 
 createRoot(document.getElementById("root")!).render(
   <StrictMode>
-    <ConclaveProvider url="/conclave" user={`user:${user}`} credential={accessToken}>
-      <App user={user} />
+    <ConclaveProvider url="/conclave" user={`user:${id}`} credential={accessToken} logOut={logOut}>
+      <App user={`user:${id}`} name={id} signIn={<SignIn />} />
     </ConclaveProvider>
   </StrictMode>,
 );

@@ -25,11 +25,5 @@ export async function authenticate({ headers }: Request): Promise<{ user: string
   return verified?.payload.sub ? { user: verified.payload.sub } : null;
 }
 
-/**
- * Handles the "Sign out" form by redirecting to the page, which holds the tokens and must discard them. Returns `null`
- * for any other request.
- */
-export async function routeLogin(request: Request): Promise<Response | null> {
-  if (request.method !== "POST" || new URL(request.url).pathname !== "/api/logout") return null;
-  return new Response(null, { status: 303, headers: { location: "/?signed-out" } });
-}
+/** Handles no routes, because the page signs in at the issuer and holds the tokens. */
+export const routeLogin = async (_request: Request): Promise<Response | null> => null;

@@ -1,4 +1,6 @@
-import { ConversationList, useDevices, useSelectedConversation } from "@conclave/client/react";
+import type { UserAddress } from "@conclave/client";
+import { ConversationList, useConnection, useDevices, useSelectedConversation } from "@conclave/client/react";
+import type { ReactNode } from "react";
 import { describeData } from "./cards.tsx";
 import { Conversation } from "./Conversation.tsx";
 import { Devices } from "./Devices.tsx";
@@ -7,17 +9,19 @@ import { Orders } from "./Orders.tsx";
 import { Page } from "./Page.tsx";
 
 /** The conversation list and the open conversation. Narrow screens show only one at a time: see style.css. */
-export function App({ user }: { user: string }) {
+export function App({ user, name, signIn }: { user: UserAddress; name: string; signIn: ReactNode }) {
   const { address, select } = useSelectedConversation();
+  // This is true in every tab, however the session ended. Render anything that belongs to the user below this check.
+  if (useConnection().isSignedOut) return signIn;
 
   return (
-    <Page user={user}>
+    <Page name={name}>
       <main className="inbox" data-shows={address ? "chat" : "list"}>
         <aside>
           <OtherDevices />
           <NewConversation />
           <ConversationList selected={address} onSelect={select} describeData={describeData} />
-          <Orders />
+          <Orders user={user} />
           <Devices />
         </aside>
         <div className="conversation">

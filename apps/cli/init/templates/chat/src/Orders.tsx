@@ -1,6 +1,6 @@
 // Lists the user's orders. They come from the app's own route, so every device shows all of them.
 
-import { markHidden } from "@conclave/client";
+import { markHidden, type UserAddress } from "@conclave/client";
 import { useEndpoint } from "@conclave/client/react";
 import { useCallback, useEffect, useState } from "react";
 import { isPending, type OrderPage } from "../worker/order_posts.ts";
@@ -11,10 +11,10 @@ import { Time } from "./parts.tsx";
 /** How often the list is reloaded while an order is in progress. */
 const POLL_MS = 10_000;
 
-export function Orders() {
+export function Orders({ user }: { user: UserAddress }) {
   // The id of the last order on each of the newer pages.
   const [cursors, setCursors] = useState<string[]>([]);
-  const { page, hasFailed, reload } = useOrderPage(cursors.at(-1));
+  const { page, hasFailed, reload } = useOrderPage(user, cursors.at(-1));
   const { orders = [], hasMore = false } = page ?? {};
   if (orders.length === 0 && cursors.length === 0 && !hasFailed) return null;
 
@@ -66,7 +66,7 @@ export function Orders() {
  * Loads the page of orders that precede the order `before`. It reloads the page when the assistant posts, when the
  * window regains focus, and periodically while an order is in progress.
  */
-function useOrderPage(before: string | undefined) {
+function useOrderPage(user: UserAddress, before: string | undefined) {
   const endpoint = useEndpoint();
   const [state, setState] = useState<{ page?: OrderPage; hasFailed: boolean }>({ hasFailed: false });
   const [reloads, setReloads] = useState(0);
@@ -74,7 +74,7 @@ function useOrderPage(before: string | undefined) {
 
   useEffect(() => {
     let isCurrent = true;
-    fetchOrders(before).then(
+    fetchOrders(user, before).then(
       (page) => isCurrent && setState({ page, hasFailed: false }),
       (error) => {
         console.warn("The orders could not be loaded", error);
@@ -82,7 +82,7 @@ function useOrderPage(before: string | undefined) {
       },
     );
     return () => void (isCurrent = false);
-  }, [before, reloads]);
+  }, [user, before, reloads]);
 
   useEffect(() => {
     if (!state.page?.orders.some(({ status }) => isPending(status))) return;
@@ -105,8 +105,8 @@ function useOrderPage(before: string | undefined) {
   return { ...state, reload };
 }
 
-async function fetchOrders(before = ""): Promise<OrderPage> {
-  const response = await fetch(`/api/orders?before=${encodeURIComponent(before)}`);
+async function fetchOrders(user: UserAddress, before = ""): Promise<OrderPage> {
+  const response = await fetch(`/api/orders?${new URLSearchParams({ user, before })}`);
   if (!response.ok) throw new Error(`the server responded with status ${response.status}`);
   return response.json();
 }

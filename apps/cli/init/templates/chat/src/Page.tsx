@@ -1,6 +1,6 @@
 import { ConclaveError } from "@conclave/client";
-import { useConnection, useEndpoint } from "@conclave/client/react";
-import type { ReactNode, SubmitEvent } from "react";
+import { useConnection } from "@conclave/client/react";
+import type { ReactNode } from "react";
 import { Action, errorMessage } from "./parts.tsx";
 
 /**
@@ -12,25 +12,12 @@ const isUnrecoverable = (error: unknown) =>
   ["key-used-elsewhere", "agent-lost", "corrupt", "registry-untrusted"].includes(error.code);
 
 /** The frame around the app, which shows the signed-in user and any connection problem. */
-export function Page({ user, children }: { user: string; children: ReactNode }) {
-  const { status, error, retry, deleteStoreAndReopen } = useConnection();
-  const endpoint = useEndpoint();
+export function Page({ name, children }: { name: string; children: ReactNode }) {
+  const { status, error, retry, deleteStoreAndReopen, signOut } = useConnection();
 
   const confirmAndDeleteStore = () =>
     confirm("Permanently delete all conversations on this device? Export any that you need first.") &&
     deleteStoreAndReopen();
-
-  /**
-   * Disables push before signing out, so that the next person to use this browser does not get this user's
-   * notifications.
-   */
-  async function signOut(event: SubmitEvent<HTMLFormElement>) {
-    if (!endpoint?.state.push) return;
-    const form = event.currentTarget;
-    event.preventDefault();
-    await endpoint.disablePush().catch(console.warn);
-    form.submit();
-  }
 
   return (
     <div className="page">
@@ -40,10 +27,10 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
         <span className="connection" role="status" data-status={status}>
           {status}
         </span>
-        <form method="post" action="/api/logout" onSubmit={signOut}>
-          <span className="quiet">{user}</span>
-          <button>Sign out</button>
-        </form>
+        <div className="account">
+          <span className="quiet">{name}</span>
+          <Action run={signOut}>Sign out</Action>
+        </div>
       </header>
 
       {status === "failed" && (

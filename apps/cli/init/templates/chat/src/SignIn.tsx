@@ -1,7 +1,10 @@
+import { useClearedSelection } from "./parts.tsx";
+
 const description = document.querySelector<HTMLMetaElement>("meta[name=description]")?.content;
 
 /** The sign-in form for the stand-in login in worker/login.ts. */
 export function SignIn() {
+  useClearedSelection();
   return (
     <main className="sign-in">
       <form className="card" method="post" action="/api/login">

@@ -6,6 +6,12 @@ import { SignIn } from "./SignIn.tsx";
 
 const login: { user: string } | null = await (await fetch("/api/me")).json();
 
+/** Ends the app's own session. Conclave calls this when the user signs out, and calls it again later if it fails. */
+async function logOut() {
+  const response = await fetch("/api/logout", { method: "POST" });
+  if (!response.ok) throw new Error(`the server responded with status ${response.status}`);
+}
+
 // The provider needs no name or token: the Worker reads the login cookie, and this browser becomes one of that user's
 // devices. Passing `user` stops this page from opening the device of someone else who has signed in from another tab.
 createRoot(document.getElementById("root")!).render(
@@ -13,8 +19,8 @@ createRoot(document.getElementById("root")!).render(
     {login === null ? (
       <SignIn />
     ) : (
-      <ConclaveProvider url="/conclave" user={`user:${login.user}`}>
-        <App user={login.user} />
+      <ConclaveProvider url="/conclave" user={`user:${login.user}`} logOut={logOut}>
+        <App user={`user:${login.user}`} name={login.user} signIn={<SignIn />} />
       </ConclaveProvider>
     )}
   </StrictMode>,

@@ -59,6 +59,19 @@ export function SafetyNumber({ device }: { device: AgentAddress }) {
   return <small>Safety number: {number}</small>;
 }
 
+/**
+ * Removes a signed-out user's conversation from the URL when the Back button returns to it. Call this in the sign-in
+ * form. A link that nobody has opened yet has no history state, and is left alone.
+ */
+export function useClearedSelection() {
+  useEffect(() => {
+    const clear = () => void (history.state && history.replaceState(null, "", location.pathname));
+    clear();
+    addEventListener("hashchange", clear);
+    return () => removeEventListener("hashchange", clear);
+  }, []);
+}
+
 const TIME = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric", hour: "numeric", minute: "2-digit" });
 
 export function Time({ at }: { at: number | undefined }) {

@@ -9,6 +9,8 @@ const PRIVATE = { "cache-control": "no-store" };
 export async function routeOrders(request: Request, env: Env, user: UserAddress): Promise<Response> {
   const assistant = assistants(env).getByName("assistant");
   const { pathname, searchParams } = new URL(request.url);
+  // The page names the user whom it shows, because someone else may have signed in from another tab.
+  if ((searchParams.get("user") ?? user) !== user) return new Response(null, { status: 401, headers: PRIVATE });
 
   switch (`${request.method} ${pathname}`) {
     case "GET /api/orders":
