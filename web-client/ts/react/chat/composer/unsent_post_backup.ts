@@ -35,7 +35,7 @@ export class UnsentPostBackup {
   /** Takes over the abandoned records. `restore` must add a record's post to the draft, and return its id there. */
   async recover(endpoint: Endpoint, restore: (post: SavedPost) => number): Promise<void> {
     // A test runner's DOM may not implement Web Locks.
-    if (globalThis.navigator?.locks === undefined) return;
+    if (!globalThis.navigator?.locks) return;
     this.#endpoint = endpoint;
     await this.#update(async (records) => {
       for (const record of records) {
