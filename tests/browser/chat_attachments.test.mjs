@@ -81,13 +81,13 @@ describe("files attached in the chat", () => {
     assert.deepEqual([await received("the offer"), cleanerRequests], [[OFFER.buffer], 0]);
   });
 
-  test("a photo is not sent if the code that cleans it cannot be loaded", async () => {
+  test("a photo waits while the code that cleans it cannot be loaded", async () => {
     await page.route(CLEANER, (route) => route.fulfill({ status: 404 }));
     await attach(PHOTO);
     await send("no cleaner");
-    await page.getByRole("alert").getByText("Not sent. Part of this page could not be loaded.").waitFor();
+    await until("the failed download", () => cleanerRequests > 0);
+    await button("Cancel").waitFor();
     assert.deepEqual(await rowsWith("no cleaner"), []);
-    await page.unroute(CLEANER);
   });
 
   test("a post whose page closes before the upload is reported, but not while that page is open", async () => {

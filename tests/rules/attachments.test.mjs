@@ -3,6 +3,7 @@
 // the network. It uses the `World` of the year-long simulation, with a fake `Endpoint.attach`.
 
 import assert from "node:assert/strict";
+import { registerHooks } from "node:module";
 import { test } from "node:test";
 import { conversation } from "../../web-client/ts/app.ts";
 import { DraftStore } from "../../web-client/ts/react/chat/composer/draft_store.ts";
@@ -42,10 +43,10 @@ async function annsView() {
     return { type: "data", value: { file: file.name } };
   };
   /** Advances the simulated time until `isDone` holds. Reading a file and taking a Web Lock need the real event loop. */
-  async function passUntil(isDone) {
+  async function passUntil(isDone, stepMs = 1) {
     for (let steps = 0; !isDone(); steps++) {
       assert.ok(steps < 20_000, "the condition never held");
-      await world.pass(1);
+      await world.pass(stepMs);
       await new Promise(setImmediate);
     }
   }
@@ -84,7 +85,23 @@ async function annsView() {
 const bytesOf = async (file) => Buffer.from(await file.arrayBuffer());
 const positionsIn = (files) => Promise.all(files.map(async (file) => hasPosition(await bytesOf(file))));
 
-// This test must run first, because the code that cleans pictures is loaded once per process.
+// These two tests must run first, because the code that cleans pictures is loaded once per process.
+test("a photo is not sent if the code that cleans it cannot be loaded, even with `remove-if-possible`", async (t) => {
+  const { server, start, passUntil } = await annsView();
+  let imports = 0;
+  const hooks = registerHooks({
+    resolve(specifier, context, next) {
+      if (!specifier.endsWith("/remove_location.js")) return next(specifier, context);
+      imports++;
+      throw new Error("not found");
+    },
+  });
+  t.after(() => hooks.deregister());
+  const sending = start("", { files: [photo()], location: "remove-if-possible" });
+  await passUntil(() => sending.outcome, MINUTE);
+  assert.deepEqual([sending.outcome, imports, server.attempts], ["module-unavailable", 3, 0]);
+});
+
 test("the first photo waits for the network, and is then sent without its location", async () => {
   const { world, engine, uploads, server, start, passUntil } = await annsView();
   engine.setNetwork(false);

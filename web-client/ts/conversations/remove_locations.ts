@@ -9,7 +9,7 @@ import { mediaFormat } from "../rules/content/location/media_format.js";
 import type { removeLocation } from "../rules/content/location/remove_location.js";
 import { ConclaveError } from "../rules/errors.js";
 import { isBlob } from "../rules/util/type_guards.js";
-import { waitWhileOffline } from "./retry_when_online.js";
+import { retryWhenOnline, waitWhileOffline } from "./retry_when_online.js";
 import type { LocationChoice } from "./types.js";
 
 /** The number of leading bytes from which `mediaFormat` recognises a file. */
@@ -24,7 +24,7 @@ export async function readMediaFormat(file: Blob): Promise<ReturnType<typeof med
 
 async function loadRemover(endpoint: Endpoint, signal: AbortSignal): Promise<typeof removeLocation> {
   if (remover !== undefined) return remover;
-  // Do not even try while offline, because Chromium remembers a failed import until the page is reloaded.
+  // Do not even try while offline, because some browsers remember a failed import until the page is reloaded.
   await waitWhileOffline(endpoint, signal);
   try {
     return (remover = (await import("../rules/content/location/remove_location.js")).removeLocation);
@@ -41,7 +41,7 @@ async function withoutLocation(endpoint: Endpoint, file: Blob, signal: AbortSign
   const format = await readMediaFormat(file);
   if (format === undefined) return file;
   if (format === "other") return undefined;
-  const remove = await loadRemover(endpoint, signal);
+  const remove = await retryWhenOnline(endpoint, signal, () => loadRemover(endpoint, signal));
   const removal = await remove(await readBlobBytes(file));
   if (removal.outcome !== "removed") return removal.outcome === "absent" ? file : undefined;
   return new File([removal.bytes], (file as Partial<File>).name ?? "", { type: file.type });

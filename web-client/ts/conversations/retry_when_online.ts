@@ -47,7 +47,7 @@ export function waitWhileOffline(endpoint: Endpoint, signal: AbortSignal): Promi
   return waitForConnection(endpoint, () => !isOffline(endpoint), signal);
 }
 
-/** Runs `step`, and repeats it after a network failure, however long the endpoint stays offline. */
+/** Runs `step`, and repeats it after a failed upload or import, however long the endpoint stays offline. */
 export async function retryWhenOnline<T>(endpoint: Endpoint, signal: AbortSignal, step: () => Promise<T>): Promise<T> {
   for (let onlineFailures = 0; ; ) {
     const { since } = endpoint.state.connection;
@@ -55,7 +55,7 @@ export async function retryWhenOnline<T>(endpoint: Endpoint, signal: AbortSignal
     try {
       return await step();
     } catch (error) {
-      if (!hasCode(error, "network-unavailable")) throw error;
+      if (!hasCode(error, "network-unavailable", "module-unavailable")) throw error;
       const delayMs = ONLINE_DELAYS_MS[onlineFailures];
       if (delayMs === undefined && !hasDropped()) throw error;
       await waitForConnection(endpoint, hasDropped, signal, delayMs);
