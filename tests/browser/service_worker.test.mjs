@@ -98,7 +98,7 @@ async function serveApp() {
     "/": ["text/html", "<title>app</title>"],
     "/app.js": [
       "text/javascript",
-      await bundle(`export { Endpoint } from "@conclave/client"; export { retireDevice } from "@conclave/client/app";
+      await bundle(`export { Endpoint } from "@conclave/client"; export { retireDevice, signOut } from "@conclave/client/app";
         export const options = ${options}; (${useLocalPushService})();`),
     ],
     "/sw.js": [
@@ -354,6 +354,34 @@ test("a device that retires itself also disables its push notifications", async 
   await page.evaluate(async () => (await import("/app.js")).retireDevice(window.bob));
   assert.equal(await page.evaluate(() => window.bob.state.push), undefined);
 });
+
+for (const [state, isOpen] of [
+  ["open", true],
+  ["closed", false],
+]) {
+  test(`signOut() cancels the push subscription and closes the notifications if the endpoint is ${state}`, async (t) => {
+    t.after(() => (user = "bob"));
+    user = `erin-${state}`;
+    await using page = await openPage();
+    await enablePush(page);
+    await page.evaluate(async (usesEndpoint) => {
+      const { options, signOut } = await import("/app.js");
+      const registration = await navigator.serviceWorker.ready;
+      for (const tag of ["conclave", "conclave hash", "the app's"])
+        await registration.showNotification("News", { tag });
+      if (!usesEndpoint) await window.bob.close();
+      await signOut(usesEndpoint ? window.bob : options);
+    }, isOpen);
+    assert.equal(current, null);
+    if (isOpen) assert.equal(await page.evaluate(() => window.bob.state.push), undefined);
+    const listNotifications = () => navigator.serviceWorker.ready.then((ready) => ready.getNotifications());
+    await until("only the app's own notification", async () => {
+      const tags = await page.evaluate(`(${listNotifications})().then((all) => all.map(({ tag }) => tag))`);
+      return tags.join() === "the app's";
+    });
+    await page.evaluate(`(${listNotifications})().then(([own]) => own.close())`);
+  });
+}
 
 test("after a logout or deleteStore(), a push shows the generic notification and creates no agent", async () => {
   assert.equal(await push({ pages: 0, isLoggedOut: true }), "logged-out");
