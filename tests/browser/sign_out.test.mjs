@@ -124,7 +124,8 @@ const signOut = (tab, options) => tab.evaluate((how) => window.connection.signOu
 
 test("signOut() sends the last post, and closes every tab, including a frozen one", async () => {
   const { tab: owner, address, openTab } = await signIn("ann");
-  const [frozen, leaving] = [await openTab(), await openTab()];
+  const frozen = await openTab();
+  const leaving = await openTab();
   await frozen.setFrozen(true);
   await leaving.evaluate(() => {
     void window.endpoint.send("agent:shop", "goodbye").catch(() => undefined);
@@ -230,9 +231,11 @@ test("a network failure hides nothing, and posts can still be written", async ()
   const { tab } = await signIn("hal");
   await storeElsewhere({ offline: "yes" });
   assert.equal(await send(tab, "written offline"), "stored");
-  await tab.reload();
-  await shows(tab, "secret order");
-  await shows(tab, "written offline");
+  // A reload would wait at the prompt about the unsent post.
+  await close(tab);
+  const reopened = await newTab("index.html?user=user:hal");
+  await shows(reopened, "secret order");
+  await shows(reopened, "written offline");
 });
 
 test("`deleteDevice` retires the device and deletes its store although another tab has it open", async () => {

@@ -34,11 +34,11 @@ const checkOptions = /* @__PURE__ */ createOptionCheck<SignOutOptions>({ deleteD
 
 /**
  * Signs the user out of every tab of this browser. The other tabs close their endpoints at once, and a frozen tab does
- * so when it resumes. This tab gives waiting posts up to 3 seconds, turns off push, removes the notifications, calls the
- * `logOut` option of `Endpoint.open`, and closes its endpoint. `Endpoint.closed` resolves with `unauthenticated`.
+ * so when it resumes. This tab gives waiting posts up to 3 seconds, turns off push, removes the notifications, calls
+ * the `logOut` option of `Endpoint.open`, and closes its endpoint. `Endpoint.closed` resolves with `unauthenticated`.
  *
- * It works offline. The key, history, drafts and unsent posts stay in the browser for the user's next login. An endpoint
- * that runs outside a page, such as in your own worker, reaches no other tab and is not reached.
+ * It works offline. The key, history, drafts and unsent posts stay in the browser for the user's next login. An
+ * endpoint that runs outside a page, such as in your own worker, reaches no other tab and is not reached.
  *
  * @example
  * ```ts

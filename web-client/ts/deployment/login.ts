@@ -42,8 +42,8 @@ export const isNoLogin = (thrown: unknown): boolean => hasCode(thrown, "unauthen
 /**
  * Asks the deployment which user is logged in.
  *
- * @throws {@link ConclaveError} `unauthenticated` or `no-user` if nobody is, or someone other than `expected`. Any other
- *   error, or the signal's reason, means that there was no answer.
+ * @throws {@link ConclaveError} `unauthenticated` or `no-user` if nobody is, or someone other than `expected`. Any
+ *   other error, or the signal's reason, means that there was no answer.
  */
 export async function fetchLogin(connection: Connection, expected?: UserAddress, signal?: AbortSignal): Promise<Login> {
   connection.treatCredentialAsLogin();

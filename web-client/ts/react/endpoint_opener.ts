@@ -42,7 +42,7 @@ export function createEndpointOpener(first: OpenOptions, latest: () => OpenOptio
     isRecordedAsSignedOut: async () => (await readRecord()) !== undefined,
     async open(stopped, showEarly, requestedAt) {
       options = toOpenOptions(latest());
-      // The app's own logout may still be on its way, so an automatic retry must not take the old session for a new one.
+      // The app's own logout may still be on its way, so a retry must not take the old session for a new one.
       const entry = hasLogin ? await readRecord() : undefined;
       if (entry?.state === "signed-out" && isRecordedSince(entry, requestedAt)) throw signedOutError();
       const onReadable = (endpoint: Endpoint): void => {

@@ -66,8 +66,8 @@ const SessionContext = /* @__PURE__ */ createContext<EndpointSession | undefined
  * `storageName` or `readOnly`. The latest `credential` is always used. When another user logs in, change `user` or the
  * provider's `key`.
  *
- * It works in `StrictMode` and across hot reloads. If the login ends, the provider hides the user's data until they have
- * signed in again; see {@link ConnectionState.isSignedOut}.
+ * It works in `StrictMode` and across hot reloads. If the login ends, the provider hides the user's data until they
+ * have signed in again; see {@link ConnectionState.isSignedOut}.
  *
  * @example
  * ```tsx
