@@ -36,7 +36,9 @@ export function writeNote(name: string, text: string | null): boolean {
 
 /** Calls `listener` whenever any page changes a note. Returns a function that unregisters it. */
 export function onNoteChange(listener: () => void): () => void {
-  const onStorage = ({ key }: StorageEvent): void => void (key?.startsWith(PREFIX) && listener());
+  const onStorage = ({ key }: StorageEvent): void => {
+    if (key?.startsWith(PREFIX)) listener();
+  };
   listeners.add(listener);
   globalThis.addEventListener?.("storage", onStorage);
   return () => {
