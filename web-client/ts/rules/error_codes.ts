@@ -77,7 +77,7 @@ export type ErrorCode =
   /**
    * The post is stored, but the deployment is unreachable or the endpoint has stopped. The post stays queued, even
    * across reloads, and is sent as soon as possible. Final: wait, because sending again would create a duplicate. When
-   * `settled` or `retireDevice` throws this error, a post has not reached the backend yet. If they throw it as
+   * `settled` or `retireDevice` throws this error, a post still needs this device. If they throw it as
    * non-retryable, it is a one-time warning, and later calls no longer wait for that post.
    */
   | "delivery-pending"
