@@ -114,7 +114,7 @@ export class DraftStore {
   }
 
   #inBackground(backingUp: Promise<void>): void {
-    backingUp.catch(this.#log?.failureHandler("backing up an unsent post"));
+    backingUp.catch((error: unknown) => this.#log?.failureHandler("backing up an unsent post")(error));
   }
 
   async #send({ draft, post }: { draft: Draft; post: UnsentPost }, send: SendPostFn): Promise<void> {
