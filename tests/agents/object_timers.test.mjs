@@ -84,6 +84,13 @@ describe("an AgentObject with timers", { concurrency: true, timeout: 12 * DEFAUL
     await assertNotes("crasher", ["reset once", "reset once"]);
   });
 
+  test("reports a timer that keeps failing in its health check", async () => {
+    await objects.call("worn", "setWornOutTimer", "always fails");
+    await assertNotes("worn", ["error: planted"]);
+    const { body } = await objects.call("worn", "conclaveHealth");
+    assert.deepEqual([body.problems, body.failingTimers], [[], { count: 1, names: ["always fails"], dropped: 0 }]);
+  });
+
   test("does not fire a timer while a message handler is running", async (t) => {
     await objects.call("serial", "start");
     await (await open(t, "max")).send("agent:serial", "set a timer");

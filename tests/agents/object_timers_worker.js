@@ -34,6 +34,13 @@ export class Agent extends Auctioneer {
     return count;
   }
 
+  /** Sets a timer as if its handler had already failed 14 times, so that one more failure uses up its quick attempts. */
+  async setWornOutTimer(name) {
+    const setting = this.setTimer(name, 0);
+    this.ctx.storage.sql.exec('UPDATE "conclave.timers" SET attempts = 14');
+    await setting;
+  }
+
   alarmAt() {
     return this.ctx.storage.getAlarm();
   }
@@ -43,6 +50,7 @@ export class Agent extends Auctioneer {
    * agent as a note.
    */
   async onTimer(name, context) {
+    if (name === "always fails") throw new Error("planted");
     if (name === "close") return super.onTimer(name, context);
     // This runs in a timer because a direct call could race with the "close" handler, which would then set its next
     // timer from the old auction terms.

@@ -91,6 +91,15 @@ describe("operator commands that call the agent", () => {
     }
   });
 
+  test("`status` warns about failing and deleted timers, without calling the agent broken", async () => {
+    const failingTimers = { count: 3, names: ["close:7", "no\x1b[2J"], dropped: 2 };
+    onRoute = () => [200, { name: "desk", problems: [], failingTimers }];
+    const { code, stdout } = await run("status");
+    assert.equal(code, 3, stdout);
+    assert.match(stdout, /^Agent +works$[^]*failing for 3 of its timers: "close:7", .*, …$[^]*deleted 2 of its/m);
+    assert.doesNotMatch(stdout, /[^\P{C}\n]/u);
+  });
+
   test("an agent whose route returns 401 or 503 is reported as unreachable, not as broken", async () => {
     onRoute = () => rejection(401, "unauthenticated");
     const { stdout } = await run("status");

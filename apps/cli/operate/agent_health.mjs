@@ -13,7 +13,10 @@ import { quoteUntrusted } from "../shared/terminal.mjs";
  *   that the Worker has no agent, or does not expose it to the operator.
  * @property {string} [problem] Why the agent is failing or unreachable.
  * @property {string[]} advice What the operator should do about the problem.
+ * @property {FailingTimers} [failingTimers] The app's timers that keep failing, even if the agent itself works.
  */
+
+/** @typedef {{ count: number, names: string[], dropped: number }} FailingTimers */
 
 /** The error codes after which an agent can never work again under the same name. */
 const FINAL_CODES = [
@@ -43,12 +46,13 @@ export async function checkAgent(route) {
         : [`Check the Worker's log. If the Worker has no agent, make it return 404 for paths under ${ROUTE_PATH}.`];
     return { state: "unreachable", problem: error.message, advice };
   }
-  if (response.problems.length === 0) return { state: "works", advice: [] };
+  const { failingTimers } = response;
+  if (response.problems.length === 0) return { state: "works", advice: [], failingTimers };
   const [{ code, message }] = response.problems;
   const advice = FINAL_CODES.includes(code)
     ? replaceAgentAdvice(response.name)
     : ["Fix the cause, then run `conclave operate status`. See the Worker's log for details."];
-  return { state: "fails", problem: quoteUntrusted(`${code}: ${message}`), advice };
+  return { state: "fails", problem: quoteUntrusted(`${code}: ${message}`), advice, failingTimers };
 }
 
 /**
@@ -60,6 +64,31 @@ export function agentWarnings({ state, problem, advice }) {
   if (problem === undefined) return [];
   const finding = state === "unreachable" ? "could not be reached" : "is not working";
   return [[`your agent ${finding}: ${problem}`, ...advice].join("\n")];
+}
+
+/**
+ * Returns a warning if any of the app's timers keep failing, and another if some were deleted for that reason.
+ * @param {AgentHealth} health
+ * @returns {string[]}
+ */
+export function timerWarnings({ failingTimers }) {
+  if (failingTimers === undefined) return [];
+  const { count, names, dropped } = failingTimers;
+  const warnings = [];
+  if (count > 0) {
+    const listed = names.map(quoteUntrusted).join(", ") + (count > names.length ? ", …" : "");
+    warnings.push(
+      `your agent's \`onTimer\` keeps failing for ${Number(count)} of its timers: ${listed}\n` +
+        "Each is retried daily. See the Worker's log for the errors.",
+    );
+  }
+  if (dropped > 0) {
+    warnings.push(
+      `your agent has deleted ${Number(dropped)} of its timers because too many kept failing\n` +
+        "The Worker's log names them. This warning ends 30 days after the last deletion.",
+    );
+  }
+  return warnings;
 }
 
 function replaceAgentAdvice(/** @type {string | undefined} */ name) {

@@ -192,8 +192,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * history.
    *
    * If this method throws, takes more than a minute, or is interrupted by an object reset, the timer is retried after
-   * ten seconds, with exponential backoff after that. It is deleted after 15 attempts (about a day). Each error, and
-   * the final deletion, is reported to `onError`.
+   * ten seconds, with exponential backoff after that. After 15 attempts (about a day) it is retried daily, and
+   * `conclave operate status` reports it. If more than 1,000 timers are in that state, the one that has failed most
+   * often is deleted. Each error and each such deletion is reported to `onError`.
    */
   protected onTimer?(name: string, context: TimerContext): void | Promise<void>;
 
@@ -222,8 +223,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * Timers belong to the object, like your own keys in its storage: a successor agent inherits them, and erasing a user
    * does not delete any. The name of a failing timer is logged, so do not put personal data in it.
    *
-   * @throws `resource-exhausted` if the object already has 1,000 other timers. `invalid-options` if the time is
-   *   invalid, the class has no `onTimer`, or the name is empty, longer than 256 characters or not well-formed Unicode.
+   * @throws `resource-exhausted` if the object already has 1,000 other timers, not counting those that are retried
+   *   daily. `invalid-options` if the time is invalid, the class has no `onTimer`, or the name is empty, longer than
+   *   256 characters or not well-formed Unicode.
    */
   protected async setTimer(name: string, at: number | Date): Promise<void> {
     if (this.onTimer === undefined) throw noTimerHandlerError();
@@ -347,7 +349,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       (thrown: unknown) => [toHealthProblem(thrown)],
     );
     const name = this.#agentHistory.currentName ?? this.#triedName;
-    return { status: 200, body: { name, problems } };
+    return { status: 200, body: { name, problems, failingTimers: this.#timers.failing } };
   }
 
   async #handleWebhook(request: Request): Promise<Response> {

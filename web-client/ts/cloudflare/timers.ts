@@ -7,7 +7,7 @@ import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import { isDate } from "../rules/util/type_guards.js";
 import type { LogFields } from "../rules/log/line.js";
-import { backoffMs, HOUR_MS } from "../rules/util/time.js";
+import { backoffMs, DAY_MS, HOUR_MS } from "../rules/util/time.js";
 import { checkWellFormed } from "../rules/util/unicode.js";
 
 /**
@@ -17,16 +17,41 @@ import { checkWellFormed } from "../rules/util/unicode.js";
 const TABLE = "conclave.timers";
 const COLUMNS = "name TEXT PRIMARY KEY, dueAt REAL NOT NULL, attempts INTEGER NOT NULL";
 
-/** The maximum number of timers per object. Finding the earliest one scans the whole table. */
+/** The maximum number of timers per object, not counting failing ones. Finding the earliest scans the whole table. */
 export const TIMERS_MAX = 1_000;
+/** The maximum number of failing timers per object. */
+export const FAILING_TIMERS_MAX = 1_000;
 const NAME_LENGTH_MAX = 256;
 
 /**
- * The maximum number of attempts per timer. With backoff they span almost a day, so that a timer survives an outage or
- * a bad deploy.
+ * The number of attempts with exponential backoff, which span almost a day. After these, a timer is *failing*, and is
+ * retried daily.
  */
-export const ATTEMPTS_MAX = 15;
+export const QUICK_ATTEMPTS = 15;
 const RETRY_MS = { first: 10_000, longest: 6 * HOUR_MS };
+/** The SQL condition for a failing timer. */
+const IS_FAILING = `attempts >= ${QUICK_ATTEMPTS}`;
+
+/** The `kv` key of the `DroppedTimers` record. */
+const DROPPED_KEY = "conclave.dropped-timers";
+/** How long dropped timers are reported, counted from the last one. */
+const DROPPED_REPORT_MS = 30 * DAY_MS;
+const REPORTED_NAMES_MAX = 5;
+
+interface DroppedTimers {
+  readonly count: number;
+  readonly lastAt: number;
+}
+
+/** The timers that an operator needs to know about. */
+export interface FailingTimers {
+  /** The number of timers that are retried daily. */
+  readonly count: number;
+  /** The names of the few that have failed most often. */
+  readonly names: readonly string[];
+  /** The number that were recently deleted because too many were failing. */
+  readonly dropped: number;
+}
 
 interface Timer {
   readonly name: string;
@@ -44,14 +69,22 @@ function checkName(name: unknown): void {
 
 export class Timers {
   readonly #sql: ObjectStorage["sql"];
+  readonly #kv: ObjectStorage["kv"];
 
-  constructor({ sql }: ObjectStorage) {
+  constructor({ sql, kv }: ObjectStorage) {
     this.#sql = sql;
+    this.#kv = kv;
   }
 
   /** When the earliest timer is due, in milliseconds since the epoch, or `Infinity` if there is none. */
   get dueAt(): number {
-    return this.#earliest()?.dueAt ?? Infinity;
+    return this.#query<Timer>(`SELECT * FROM "${TABLE}" ORDER BY dueAt LIMIT 1`)[0]?.dueAt ?? Infinity;
+  }
+
+  /** The timers that keep failing, for the agent's health check. */
+  get failing(): FailingTimers {
+    const names = this.#failingNames();
+    return { count: names.length, names: names.slice(0, REPORTED_NAMES_MAX), dropped: this.#droppedCount() };
   }
 
   /**
@@ -64,7 +97,8 @@ export class Timers {
     checkName(name);
     if (!Number.isFinite(dueAt))
       throw invalidOptionsError("a timer's time must be a `Date` or milliseconds since the epoch");
-    if (this.#read(name) === undefined && this.#count() >= TIMERS_MAX)
+    const needsRoom = (this.#read(name)?.attempts ?? Infinity) >= QUICK_ATTEMPTS;
+    if (needsRoom && this.#countNotFailing() >= TIMERS_MAX)
       throw new ConclaveError("resource-exhausted", `an object can have at most ${TIMERS_MAX} timers`);
     this.#write({ name, dueAt, attempts: 0 });
   }
@@ -79,19 +113,20 @@ export class Timers {
     this.#query(`DELETE FROM "${TABLE}" WHERE name = ?`, name);
   }
 
-  /** Makes one attempt to fire the earliest timer, if it is due. Calls must not overlap. */
+  /** Makes one attempt to fire the earliest timer that is due. Failing timers come last. Calls must not overlap. */
   async fireNext(
     handle: (name: string) => Promise<void>,
     onError: (error: unknown, ids: LogFields) => void,
   ): Promise<void> {
-    const timer = this.#earliest();
-    if (timer === undefined || timer.dueAt > Date.now()) return;
+    const [timer] = this.#query<Timer>(
+      `SELECT * FROM "${TABLE}" WHERE dueAt <= ? ORDER BY ${IS_FAILING}, dueAt, name LIMIT 1`,
+      Date.now(),
+    );
+    if (timer === undefined) return;
     const { name } = timer;
-    if (timer.attempts >= ATTEMPTS_MAX) {
-      this.delete(name);
-      return onError(new Error(`a timer was deleted after failing ${ATTEMPTS_MAX} times`), { timer: name });
-    }
     const attempts = timer.attempts + 1;
+    // An attempt that resets the object never reaches the check below.
+    if (attempts === QUICK_ATTEMPTS) this.#dropExcess(onError);
     // The app may set or delete this timer while its handler runs.
     const isUnchanged = () => this.#read(name)?.attempts === attempts;
     // Record the attempt as failed before it starts, so that backoff also applies if it resets the object.
@@ -102,24 +137,42 @@ export class Timers {
     } catch (error) {
       if (isUnchanged()) this.#backOff(name, attempts);
       onError(error, { timer: name, attempts });
+      if (attempts === QUICK_ATTEMPTS) this.#dropExcess(onError);
     }
   }
 
   #backOff(name: string, attempts: number): void {
-    const waitMs = attempts < ATTEMPTS_MAX ? backoffMs(RETRY_MS, attempts) : 0;
+    const waitMs = attempts < QUICK_ATTEMPTS ? backoffMs(RETRY_MS, attempts) : DAY_MS;
     this.#write({ name, dueAt: Date.now() + waitMs, attempts });
   }
 
-  #earliest(): Timer | undefined {
-    return this.#query<Timer>(`SELECT * FROM "${TABLE}" ORDER BY dueAt, name LIMIT 1`);
+  /** Enforces `FAILING_TIMERS_MAX` by deleting the timers that have failed most often, and reports each one. */
+  #dropExcess(onError: (error: unknown, ids: LogFields) => void): void {
+    for (const name of this.#failingNames().slice(0, -FAILING_TIMERS_MAX)) {
+      this.delete(name);
+      this.#kv.put(DROPPED_KEY, { count: this.#droppedCount() + 1, lastAt: Date.now() } satisfies DroppedTimers);
+      onError(new Error(`a timer was deleted because more than ${FAILING_TIMERS_MAX} keep failing`), { timer: name });
+    }
   }
 
-  #count(): number {
-    return this.#query<{ count: number }>(`SELECT count(*) AS count FROM "${TABLE}"`)?.count ?? 0;
+  #droppedCount(): number {
+    const dropped = this.#kv.get<DroppedTimers>(DROPPED_KEY);
+    return dropped !== undefined && Date.now() - dropped.lastAt < DROPPED_REPORT_MS ? dropped.count : 0;
+  }
+
+  /** Returns the names of the failing timers, starting with the one that has failed most often. */
+  #failingNames(): string[] {
+    const statement = `SELECT name FROM "${TABLE}" WHERE ${IS_FAILING} ORDER BY attempts DESC, dueAt, name`;
+    return this.#query<Pick<Timer, "name">>(statement).map(({ name }) => name);
+  }
+
+  #countNotFailing(): number {
+    const statement = `SELECT count(*) AS count FROM "${TABLE}" WHERE NOT ${IS_FAILING}`;
+    return this.#query<{ count: number }>(statement)[0]?.count ?? 0;
   }
 
   #read(name: string): Timer | undefined {
-    return this.#query<Timer>(`SELECT * FROM "${TABLE}" WHERE name = ?`, name);
+    return this.#query<Timer>(`SELECT * FROM "${TABLE}" WHERE name = ?`, name)[0];
   }
 
   #write({ name, dueAt, attempts }: Timer): void {
@@ -128,11 +181,11 @@ export class Timers {
   }
 
   /**
-   * Runs a statement and returns its first row, if any. The table does not exist before the first timer is set, or
+   * Runs a statement and returns its rows. The table does not exist before the first timer is set, or
    * after the app calls `deleteAll`. That call cannot be observed, so `hasTable` cannot be cached.
    */
-  #query<Row>(statement: string, ...values: unknown[]): Row | undefined {
+  #query<Row>(statement: string, ...values: unknown[]): Row[] {
     const hasTable = this.#sql.exec("SELECT 1 FROM sqlite_master WHERE name = ?", TABLE).toArray().length > 0;
-    return hasTable ? (this.#sql.exec(statement, ...values).toArray()[0] as Row | undefined) : undefined;
+    return hasTable ? (this.#sql.exec(statement, ...values).toArray() as Row[]) : [];
   }
 }
