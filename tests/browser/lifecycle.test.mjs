@@ -81,6 +81,53 @@ describe("in Chromium with a real page lifecycle", () => {
     assert.deepEqual(await texts(owner), ["before", "during the freeze", "interrupted", "after it"]);
   });
 
+  /** Opens a tab that, as in WebKit, is told nothing when it is suspended or resumed. */
+  async function tabWithoutFreezeEvents() {
+    const tab = await newTab();
+    await tab.evaluate(() => {
+      addEventListener("freeze", (event) => (event.stopImmediatePropagation(), (window.frozenAt = Date.now())), true);
+      addEventListener("resume", (event) => (event.stopImmediatePropagation(), window.onWake?.()), true);
+    });
+    return tab;
+  }
+
+  /** Speeds up the intervals that a tab starts from here on, and so its checks on the store owner. */
+  const hurry = (tab) =>
+    tab.evaluate(() => {
+      const { setInterval } = window;
+      window.setInterval = (callback, ms) => setInterval(callback, ms / 10);
+    });
+
+  const roleOf = (tab) => tab.evaluate(() => window.endpoint.state.role);
+
+  for (const [where, name, worker] of [
+    ["a worker", "silent-worker", undefined],
+    ["the page", "silent-page", false],
+  ]) {
+    // CONV-G18
+    test(`a new tab takes over from an agent in ${where} that is suspended without an event`, async () => {
+      const owner = await tabWithoutFreezeEvents();
+      await open(owner, name, worker);
+      await post(owner, "before");
+      await owner.evaluate(async () => {
+        // A transaction that is open during the suspension would block the store.
+        await window.endpoint.settled({ quietMs: 500 });
+        // Runs first when the page resumes, before it can learn that it has lost the store.
+        window.onWake = () => void window.endpoint.send("agent:peer", "on waking").catch(() => undefined);
+      });
+      const heir = await newTab();
+      await owner.setFrozen(true);
+      await hurry(heir);
+      await open(heir, name, false);
+      await post(heir, "meanwhile");
+      await resume(owner);
+      await post(owner, "after it");
+      for (const tab of [owner, heir])
+        assert.deepEqual(await texts(tab), ["before", "meanwhile", "on waking", "after it"]);
+      assert.deepEqual([await roleOf(owner), await roleOf(heir)], ["attached", "owner"]);
+    });
+  }
+
   test("a page frozen during open() does not block other tabs, and finishes opening when it resumes", async () => {
     const early = await newTab();
     const other = await newTab();

@@ -104,8 +104,11 @@ export interface PeerConnector {
   /**
    * Waits for the store's lock and resolves with a function that releases it. Calls `onCutOff` whenever messages may
    * have been lost during the wait.
+   *
+   * If `onLost` is given, the host may let another tab take the store while this one is unresponsive. This tab's
+   * transactions then fail, and `onLost` is called before the first failure is reported.
    */
-  acquireOwnership(signal: AbortSignal, onCutOff: () => void): Promise<() => void>;
+  acquireOwnership(signal: AbortSignal, onCutOff: () => void, onLost?: () => void): Promise<() => void>;
   /**
    * Calls `callback` whenever one of this page's or worker's connections to the store's databases fails in a way that
    * reconnecting might fix, until `signal` aborts. The callback runs before the failure is reported. If it returns
@@ -145,6 +148,11 @@ export interface StorageHost extends Databases {
    */
   readonly fileBytesMax?: number;
   peers(store: string): PeerConnector;
+  /**
+   * Checks that the engine in this page or worker has not lost `store` to another tab, and rejects with `closed` if it
+   * has. Returns `undefined` if there is no engine that could lose it. Transactions need no such check.
+   */
+  confirmOwnership?(store: string): Promise<void> | undefined;
   /**
    * Runs `action` while holding the store's lock. Throws `store-locked` if another tab still holds the lock after
    * `waitMs` (0 by default).

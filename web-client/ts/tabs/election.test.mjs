@@ -60,6 +60,14 @@ test("a store owner ignores a late welcome message from the previous owner", () 
   assert.equal(election.ownership, ownership);
 });
 
+test("a store owner announces itself again when a replaced one wakes up and leaves", () => {
+  const election = serving("own");
+  assert.deepEqual(election.onStoreMessage(owner("former", "open")), []);
+  assert.deepEqual(election.onStoreMessage(owner("former", "leaving")), [
+    { kind: "broadcast", message: owner("own", "open") },
+  ]);
+});
+
 test("a tab yields to a newer release unless it owns the store with sharing disabled", () => {
   const steps = [attachedTo("present"), serving("own"), serving("own", false)].map((tab) =>
     kinds(tab.onStoreMessage("newer")),

@@ -113,6 +113,9 @@ export class Election {
       if (phase.kind !== "serving") return this.announce("opening");
       return [{ kind: "accept", tab: message.tab, ownership: phase.ownership }];
     }
+    // A former owner that has just woken up may have welcomed tabs, which are about to look for the current one.
+    if (message.kind === "owner" && message.state === "leaving" && phase.kind === "serving")
+      return this.announce("open");
     if (message.kind !== "owner" || this.#ownEpoch !== undefined || !this.#sharing.isShared) return [];
 
     const steps: ElectionStep[] = [{ kind: "stop-timer" }];

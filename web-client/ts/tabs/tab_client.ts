@@ -4,8 +4,8 @@
  * becomes the owner.
  *
  * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or
- * crashes. `election.ts` tracks the phases and makes the decisions, and this class carries them out. Start at
- * `#joinStore`.
+ * crashes, or, in a browser, stops responding. `election.ts` tracks the phases and makes the decisions, and this class
+ * carries them out. Start at `#joinStore`.
  */
 import { type ConclaveError, hasCode } from "../rules/errors.js";
 import type { Log } from "../rules/log/log.js";
@@ -17,7 +17,8 @@ import { whenSettled } from "../rules/util/when_settled.js";
 import { backoffMs } from "../rules/util/time.js";
 import type { Channel, StorageHost, PeerConnector } from "../hosts/host.js";
 import { storeLockedError } from "../hosts/locked_error.js";
-import { onResume, onSuspend } from "../hosts/browser/page_lifecycle.js";
+import { resetTakeoverBackoff } from "../hosts/browser/owner_watchdog.js";
+import { onResume, onSuspend, onVisible } from "../hosts/browser/page_lifecycle.js";
 import { isPlatformHost } from "../hosts/select_host.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
 import type { EventWatcher } from "../owner/raw_events.js";
@@ -97,11 +98,15 @@ export class TabClient implements EndpointClient {
     this.#election = new Election(options);
     this.#peers = options.peers ?? host.peers(store);
     this.#storeChannel = this.#peers.channel(undefined, (data) => {
-      if (!isAlsoSentByPort(this.#tab, data))
-        this.#runElectionSteps(this.#election.onStoreMessage(parseTabMessage(data)));
+      if (isAlsoSentByPort(this.#tab, data)) return;
+      const handle = (): void => this.#runElectionSteps(this.#election.onStoreMessage(parseTabMessage(data)));
+      // An owner that wakes up to other tabs' messages must not answer them as the owner if it has been replaced.
+      const confirming = host.confirmOwnership?.(store);
+      if (confirming === undefined) handle();
+      else void whenSettled(confirming).then(handle);
     });
     this.#stopWatchingPage = isPlatformHost(host)
-      ? [onSuspend(() => this.#suspend()), onResume(() => this.#presence.resume())]
+      ? [onSuspend(() => this.#suspend()), onResume(() => this.#presence.resume()), onVisible(resetTakeoverBackoff)]
       : [];
     this.#subscription = new ExclusiveSubscriptionSlot(host, store, log);
   }
@@ -191,8 +196,9 @@ export class TabClient implements EndpointClient {
     // error and ends this client.
     starting.then((worker) => {
       // Start the timer only without a worker. A worker has its own timeout, and the store may have no owner until it
-      // has started.
-      if (worker === undefined) search.startTimer(() => this.#end(storeLockedError()));
+      // has started. A tab that rejoins a shared store waits for a busy owner, just as an attached tab does.
+      const isRejoining = this.#link.wasEverConnected && this.#options.isShared;
+      if (worker === undefined && !isRejoining) search.startTimer(() => this.#end(storeLockedError()));
     }, noop);
     search.sendHello();
 
@@ -219,7 +225,8 @@ export class TabClient implements EndpointClient {
       });
       void worker.close();
     }
-    const release = await this.#peers.acquireOwnership(signal, () => this.#disconnect());
+    const onLost = this.#options.isShared ? () => signal.aborted || this.#rejoin() : undefined;
+    const release = await this.#peers.acquireOwnership(signal, () => this.#disconnect(), onLost);
     try {
       await this.#runAsOwner(signal);
     } finally {
@@ -248,6 +255,9 @@ export class TabClient implements EndpointClient {
     this.#runElectionSteps(this.#election.announce("open"));
 
     const failure = await ownership.waitForClose(() => this.#stopServing());
+    // To an engine that has been replaced, its successor's posts can look like a fatal error.
+    const confirming = failure && this.#options.host.confirmOwnership?.(this.#options.store);
+    if (confirming !== undefined) await whenSettled(confirming);
     // Suspension interrupts the endpoint's writes. The resulting failure does not indicate a problem with the store, so
     // it is ignored.
     if (!signal.aborted) this.#fail(failure);
@@ -291,6 +301,13 @@ export class TabClient implements EndpointClient {
           break;
       }
     }
+  }
+
+  /** Rejoins as an ordinary tab after another one has taken the store. Pending calls are resent to the new owner. */
+  #rejoin(): void {
+    this.log.warn("reopening the store", { reason: "another tab took it over while this one was not responding" });
+    this.#suspend();
+    this.#presence.resume();
   }
 
   /**

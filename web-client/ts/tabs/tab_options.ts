@@ -24,8 +24,10 @@ export function inProcessTabOptions(
   onOpening: OpeningListener | undefined,
 ): TabOptions {
   const { name, principalId, fingerprint, store, isShared } = settings;
-  const run: TabOptions["run"] = (signal, isTakeover) =>
-    openLocalEndpoint(host, engineSettingsFor(settings, isTakeover), connection, onOpening, signal);
+  const run: TabOptions["run"] = (signal, isTakeover) => {
+    const guarded = connection.withGuard(() => host.confirmOwnership?.(store));
+    return openLocalEndpoint(host, engineSettingsFor(settings, isTakeover), guarded, onOpening, signal);
+  };
   return {
     host,
     store,

@@ -6,6 +6,7 @@ import { Log } from "../rules/log/log.js";
 import { remoteLogger } from "../rules/log/logger.js";
 import { serializeError } from "../wasm/core_errors.js";
 import { browser } from "../hosts/browser/browser.js";
+import { resetTakeoverBackoff } from "../hosts/browser/owner_watchdog.js";
 import { requireKeyStorage } from "../hosts/browser/seed_vault.js";
 import type { OpeningListener } from "../owner/early_read_server.js";
 import { type DirectPortMessage, withDirectPort } from "./direct_worker_port.js";
@@ -27,8 +28,9 @@ async function servePage(
   const post = (message: WorkerMessage): void => port.postMessage(message);
   const log = new Log(remoteLogger(logLevels, post), settings.user ?? settings.name);
   let resolveToken: (response: Promise<string>) => void = () => undefined;
-  port.onmessage = ({ data }: MessageEvent<"close" | TokenResponse | DirectPortMessage>) => {
+  port.onmessage = ({ data }: MessageEvent<"close" | "visible" | TokenResponse | DirectPortMessage>) => {
     if (data === "close") ending.abort();
+    else if (data === "visible") resetTakeoverBackoff();
     else if ("token" in data) resolveToken(Promise.resolve(data.token));
     else if ("failure" in data) resolveToken(Promise.reject(new Error(data.failure)));
   };

@@ -17,7 +17,7 @@ import { Deferred } from "../rules/util/deferred.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { isError } from "../rules/util/type_guards.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
-import { onSuspend } from "../hosts/browser/page_lifecycle.js";
+import { onSuspend, onVisible } from "../hosts/browser/page_lifecycle.js";
 import type { DirectPortMessage, PagePort } from "./direct_worker_port.js";
 import { createEarlyReadClient } from "./early_read_port.js";
 
@@ -189,6 +189,7 @@ export async function runInWorker(
   });
   const discard = (): void => {
     stopWatchingPage();
+    stopWatchingVisibility();
     closed.resolve();
     port.close();
     if (typeof choice === "function" && "terminate" in worker) worker.terminate();
@@ -197,6 +198,7 @@ export async function runInWorker(
   // A dedicated worker is suspended along with its page, and would keep holding the store, so discard it. Any other
   // worker notices that the page's lock has been released.
   const stopWatchingPage = onSuspend(discard);
+  const stopWatchingVisibility = onVisible(() => port.postMessage("visible"));
   const close = async (): Promise<void> => {
     port.postMessage("close");
     const wait = setTimeout(closed.resolve, CLOSE_WAIT_MS);

@@ -60,6 +60,7 @@ export class Connection {
   #shared: StreamDependencies & { readonly streams: StreamOpener };
   #log = new Log({});
   #proofs: AgentProofSource | undefined;
+  #guard: (() => Promise<void> | undefined) | undefined;
   /** The most recently opened WebSocket stream, whose socket can also carry the agent's unary calls. */
   #duplex: Stream | undefined;
   /** Takes the WebSocket that `prepareDuplex` started connecting. It returns the socket only once. */
@@ -108,6 +109,17 @@ export class Connection {
     const clone = new Connection(this.url, undefined, this.#http);
     clone.#shared = this.#shared;
     clone.#log = log;
+    clone.#guard = this.#guard;
+    return clone;
+  }
+
+  /**
+   * Returns a clone of this connection that waits for `guard` before every attempt of a unary call, and fails the call
+   * if it rejects. Further clones keep the guard.
+   */
+  withGuard(guard: () => Promise<void> | undefined): Connection {
+    const clone = this.withLog(this.#log);
+    clone.#guard = guard;
     return clone;
   }
 
@@ -245,12 +257,14 @@ export class Connection {
     }
   }
 
-  #attempt(
+  async #attempt(
     path: string,
     body: Bytes,
     caller: CallerIdentity,
     { timeoutMs = UNARY_TIMEOUT_MS, expectedRouterInstance, signal }: UnaryOptions,
   ): Promise<UnaryResponse> {
+    const allowed = this.#guard?.();
+    if (allowed !== undefined) await allowed;
     this.counters.count(path);
     const options = {
       ...caller,

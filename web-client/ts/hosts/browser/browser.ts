@@ -7,6 +7,7 @@ import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
 import type { PlatformStorageHost } from "../host.js";
 import { abortConnections, list, onFault, open, remove, withRetries } from "./indexed_db.js";
+import { acquireSharedStore, confirmOwnership, openFenced } from "./owner_lock.js";
 import { seedVault } from "./seed_vault.js";
 import { singleRowAccessor, withDatabase } from "../row_access.js";
 
@@ -39,8 +40,9 @@ async function listAgentDatabases(agent: string): Promise<string[] | undefined> 
 
 export const browser: PlatformStorageHost = {
   checkSupport: requireStorage,
-  existing: open,
-  upgrade: open,
+  existing: openFenced,
+  upgrade: openFenced,
+  confirmOwnership,
   remove,
   withLock: withStoreLock,
   vault: (store) => seedVault(browser, store),
@@ -89,8 +91,8 @@ export const browser: PlatformStorageHost = {
         channel.onmessage = ({ data }) => onMessage(data);
         return channel;
       },
-      async acquireOwnership(signal) {
-        const release = await acquireLock(nameOf(), signal);
+      async acquireOwnership(signal, _onCutOff, onLost) {
+        const release = await (onLost ? acquireSharedStore(store, signal, onLost) : acquireLock(nameOf(), signal));
         const stopWatching = onSuspend(() => abortConnections(store));
         return () => {
           stopWatching();

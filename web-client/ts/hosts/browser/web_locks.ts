@@ -3,17 +3,29 @@
  * released however its tab ends, so waiting for a tab's lock reveals when that tab has gone.
  */
 import { ConclaveError } from "../../rules/errors.js";
+import { isError } from "../../rules/util/type_guards.js";
 import { startTimer } from "../../time/timer.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { storeLockedError } from "../locked_error.js";
+
+interface AcquireOptions extends Pick<LockOptions, "mode" | "steal"> {
+  /** Called if another tab steals the lock. */
+  readonly onStolen?: () => void;
+}
 
 /**
  * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with
  * the signal's reason if it aborts first.
  */
-export function acquireLock(name: string, signal: AbortSignal): Promise<() => void> {
+export function acquireLock(
+  name: string,
+  signal: AbortSignal,
+  { onStolen, ...options }: AcquireOptions = {},
+): Promise<() => void> {
   return new Promise((resolve, reject) => {
+    let isGranted = false;
     const keep = (unlock: () => void): void => {
+      isGranted = true;
       const release = (): void => {
         stopWatching();
         unlock();
@@ -22,8 +34,14 @@ export function acquireLock(name: string, signal: AbortSignal): Promise<() => vo
       resolve(release);
     };
     navigator.locks
-      .request(name, { signal }, () => new Promise<void>(keep))
-      .catch((cause: unknown) => reject(signal.aborted ? (signal.reason as unknown) : locksUnavailableError(cause)));
+      // A request that steals never waits, and may not have a signal.
+      .request(name, options.steal ? options : { ...options, signal }, () => new Promise<void>(keep))
+      .catch((cause: unknown) => {
+        if (signal.aborted && !isGranted) return reject(signal.reason);
+        // A lock can also be stolen between being granted and its callback running.
+        if (isError(cause) && cause.name === "AbortError") onStolen?.();
+        reject(locksUnavailableError(cause));
+      });
   });
 }
 
