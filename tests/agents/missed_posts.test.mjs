@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { serve } from "../../target/client-package/dist/app.js";
-import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
+import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -91,4 +91,64 @@ test("`send` ignores a record of shown posts that is left over from a deleted st
   fs.writeFileSync(record, `0 pit_${"A".repeat(43)}`);
   await machine.command(bot.name, "send", ben.address, "Yes");
   assert.deepEqual(await marksAt(1, bot, ben), ["crossed"]);
+});
+
+test("`serve --exec`, `wait` and MCP's `receive` report a message's marks and the post that it quotes", async (t) => {
+  const { bot, ben } = await withCorrection(t);
+  await (await bot.inbox().next()).value.acknowledge();
+  const { hash } = await bot.send(ben.address, "The price is 500");
+  await ben.send(bot.address, withContext("Yes", { at: ben.now(), after: null, replyTo: hash }));
+  const expected = { marks: [{ kind: "crossed" }], quotation: { position: 1, text: "The price is 500" } };
+  assert.partialDeepStrictEqual(await machine.command(bot.name, "wait"), expected);
+  const { call } = await connectModel(t, bot);
+  assert.partialDeepStrictEqual((await call("receive")).messages[0], expected);
+  await machine.startCommand(bot.name, ["serve", "--exec", "cat > served.json"]).line(/acknowledged/);
+  assert.partialDeepStrictEqual(JSON.parse(fs.readFileSync(machine.file("served.json"), "utf8")), expected);
+});
+
+const lastContext = async (bot, address) => readContent((await bot.history(address)).entries.at(-1).content).context;
+
+test("`send` does not count a post that a filter skipped as seen, nor quote one that is held back", async (t) => {
+  const { bot, ben } = await withCorrection(t);
+  const ann = await Endpoint.open({ url: machine.url, name: "ann", credential: PROGRAM_KEY });
+  t.after(ann.close);
+  const group = `group:${[ann.name, ben.name, bot.name].sort()}`;
+  await bot.send(group, "What is the price?");
+  const { hash } = await ben.send(group, "900, not 500");
+  const question = await ann.send(group, withContext("Agreed?", { at: ann.now(), after: hash, replyTo: hash }));
+  const printed = await machine.command(bot.name, "wait", "--accept", "none", "--known", "ann");
+  assert.deepEqual([printed.text, printed.quotation], ["Agreed?", "not-shown"]);
+  await machine.command(bot.name, "send", group, "Yes");
+  assert.equal((await lastContext(bot, group)).after, null);
+
+  await machine.command(bot.name, "history", group);
+  await machine.command(bot.name, "send", group, "No");
+  assert.equal((await lastContext(bot, group)).after, question.hash);
+});
+
+test("a reply to an invitation's preview gets a warning unless the same post was certified first", async (t) => {
+  const open = (name, options) => Endpoint.open({ url: machine.url, name, credential: PROGRAM_KEY, ...options });
+  const bot = await open("invited", { accept: "none" });
+  const inviters = await Promise.all(["honest", "pending", "replacing"].map((name) => open(name)));
+  t.after(() => Promise.all([bot, ...inviters].map((endpoint) => endpoint.close())));
+  const [honest, pending, replacing] = inviters;
+  const previewed = (count) =>
+    until("the previews", async () => {
+      const { invitations } = await machine.command(bot.name, "invitations");
+      return invitations.filter(({ preview }) => preview.text).length === count;
+    });
+  const invite = (inviter) => inviter.send(bot.address, "I offer 5 million", { until: "stored" });
+  await invite(replacing);
+  await previewed(1);
+  // Simulate an earlier preview of a different offer.
+  for (const record of fs.globSync(`${bot.storeFile}.shown/*.previews`)) fs.appendFileSync(record, "another offer\n");
+  await Promise.all([honest, pending].map(invite));
+  await previewed(3);
+
+  for (const { address } of [honest, replacing]) await bot.accept(address);
+  for (const { address } of inviters) await machine.command(bot.name, "send", address, "Yes");
+  const marks = await Promise.all(inviters.map((inviter) => marksAt(1, bot, inviter)));
+  assert.deepEqual(marks, [[], ["other-posts"], ["other-posts"]]);
+  await machine.command(bot.name, "send", replacing.address, "I meant the first offer");
+  assert.equal((await lastContext(bot, replacing.address)).otherPosts, undefined);
 });

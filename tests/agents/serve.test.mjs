@@ -234,6 +234,23 @@ test("`serve` drops the message of a suspended user", async (t) => {
   assert.deepEqual(seen, [`${sam.address} is a suspended device`]);
 });
 
+test("`serve` and `wait` drop the messages of a suspended agent", async (t) => {
+  const desk = await program(t, "strict-desk");
+  const spammer = await program(t, "spammer");
+  for (const text of ["pay me", "pay me again"]) await spammer.send(desk.address, text);
+  await hasText(desk, spammer.address, "pay me again");
+  await operate(machine.url, "suspend-name", spammer.name);
+  const seen = [];
+  const stop = new AbortController();
+  await serve(desk, () => void (seen.push("handled"), stop.abort()), {
+    signal: stop.signal,
+    onEvent: ({ kind, error }) => kind === "dropped" && (seen.push(error.message), stop.abort()),
+  });
+  assert.deepEqual(seen, ["agent:spammer is suspended"]);
+  const { error } = await machine.command(desk.name, "wait", "--timeout", "0", "--store", desk.storeFile);
+  assert.equal(error?.code, "timeout");
+});
+
 test("a device known to be retired stays retired after a restore from before its registration", async (t) => {
   const keeper = await program(t, "keeper");
   const phone = await device(t, "hana", "phone");

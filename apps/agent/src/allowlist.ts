@@ -46,6 +46,11 @@ export class Allowlist {
     }
   }
 
+  /** Returns whether an agent is allowed. */
+  async allows(endpoint: Endpoint, agent: AgentAddress): Promise<boolean> {
+    return this.#allowsAll || (await this.#allowedAgents(endpoint)).has(agent);
+  }
+
   /** Returns whether a message may be shown. If it may not, warns the user on standard error, once per sender. */
   mayShowMessage({ contactStatus, message: { sender } }: Pick<Delivery, "contactStatus" | "message">): boolean {
     if (this.#allowsAll) return true;

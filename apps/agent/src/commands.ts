@@ -19,10 +19,10 @@ import { configureLog, logFailure } from "./log.js";
 import { openAgent } from "./open_agent.js";
 import * as operations from "./operations.js";
 import {
-  annotationLines,
   fileLines,
   historyLines,
   formatPost,
+  messageAnnotationLines,
   printJson,
   printLines,
   RETIRED_SUFFIX,
@@ -232,6 +232,7 @@ function addMessageCommands(
           );
           const post = withContext(content, context);
           const sent = await operations.send(endpoint, allowlist(), toAddress(to), post, timeout * 1000);
+          await shownPosts().recordSent(endpoint, toAddress(to), context);
           if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
           process.exitCode = EXIT.timeout;
           const reason = sent.problem ?? "It is not certified yet";
@@ -262,17 +263,22 @@ function addMessageCommands(
         ) => {
           const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
           for await (const delivery of follow
-            ? operations.filterDeliveries(endpoint, allowlist().filteredInbox(endpoint, { follow, signal }), filter)
+            ? operations.filterDeliveries(
+                endpoint,
+                allowlist().filteredInbox(endpoint, { follow, signal }),
+                filter,
+                signal,
+              )
             : await operations.receive(endpoint, allowlist(), filter, 1, until)) {
-            const view = await operations.readAnnotatedMessageView(endpoint, delivery);
+            const view = await operations.readAnnotatedMessageView(endpoint, allowlist(), delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
             await print(view, [
               formatPost(heading, { text: contentText(delivery.message.content) }),
               ...fileLines(delivery.message),
-              ...annotationLines(view),
+              ...messageAnnotationLines(view),
               ...(acknowledge ? [] : [`id: ${view.id}`]),
             ]);
-            await shownPosts().record(endpoint, view.address, [delivery.message]);
+            await shownPosts().recordMessage(endpoint, delivery.message);
             if (acknowledge) await delivery.acknowledge();
             if (!follow) return;
           }
@@ -370,7 +376,7 @@ function addHistoryCommands(program: Command, context: CommandContext): void {
     );
 }
 
-function addContactCommands(program: Command, { allowlist, print, withAgent }: CommandContext): void {
+function addContactCommands(program: Command, { allowlist, shownPosts, print, withAgent }: CommandContext): void {
   program
     .command("status")
     .description("show this agent, its connection and its conversations")
@@ -402,10 +408,12 @@ function addContactCommands(program: Command, { allowlist, print, withAgent }: C
 
   program
     .command("invitations")
-    .description("list conversations that strangers want to start; before you reply, accept one and run wait")
+    .description("list conversations that strangers want to start; accept one before you reply to it")
     .action(
       withAgent(async (endpoint) => {
-        const invitations = await operations.listInvitations(endpoint);
+        const invitations = await operations.listInvitations(endpoint, (address, preview) =>
+          shownPosts().recordPreview(endpoint, address, preview),
+        );
         const lines = invitations.map(({ address, from, retired, preview }) =>
           formatPost(`${address}, started by ${from}${retired ? RETIRED_SUFFIX : ""} (not certified)`, preview),
         );

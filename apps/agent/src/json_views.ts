@@ -76,7 +76,11 @@ const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
  * Returns the JSON view of what a history shows next to a post: the post that it quotes, its marks (notes and warnings)
  * and whether its author's device is retired. Positions are zero-based.
  */
-export function annotationsView({ quotation, marks, isRetired }: PostDisplay) {
+export function annotationsView({
+  quotation,
+  marks,
+  isRetired,
+}: Pick<PostDisplay, "quotation" | "marks"> & { readonly isRetired?: boolean }) {
   const byKind = new Map(marks.map((mark) => [mark.kind, mark]));
   return {
     ...(isRetired && { retired: true }),
@@ -87,8 +91,8 @@ export function annotationsView({ quotation, marks, isRetired }: PostDisplay) {
   };
 }
 
-function quotationView({ number, author, text, isShortened }: Quotation) {
-  return { position: number === undefined ? undefined : number - 1, author, text, isShortened };
+function quotationView({ number, author, text, isShortened, isRightAbove }: Quotation) {
+  return { position: number === undefined ? undefined : number - 1, author, text, isShortened, isRightAbove };
 }
 
 /**
@@ -117,4 +121,5 @@ export function messageView({
   return { id, address, sender, known: contactStatus === "known", hash, postId, ...contentView(content, hash) };
 }
 
-export type MessageView = ReturnType<typeof messageView>;
+/** A received message, with its marks and the post that it quotes. */
+export type MessageView = ReturnType<typeof messageView> & ReturnType<typeof annotationsView>;

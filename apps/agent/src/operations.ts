@@ -7,14 +7,15 @@ import {
   type Endpoint,
   type LimitEvent,
   markHidden,
-  readContent,
+  type Message,
   ConclaveError,
 } from "@conclave/client";
-import { checkAuthor, withDisplay } from "@conclave/client/app";
+import { checkAuthor, type DeviceCheck, type PostDisplay, readMarks, withDisplay } from "@conclave/client/app";
 import { isUser, toAddress, toAgentAddress } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
 import { contentView, annotationsView, messageView } from "./json_views.js";
+import type { Preview } from "./preview_log.js";
 
 /** How long `status` and `invitations` wait for the initial connection. */
 const CONNECT_WAIT_MS = 3_000;
@@ -30,6 +31,9 @@ const REJECTION_WAIT_MS = 1_000;
  * its marks (notes and warnings on posts).
  */
 const POSTS_AROUND = 32;
+
+/** How often a message whose author could not be checked is retried. The client limits the actual lookups. */
+const RECHECK_MS = 1_000;
 
 /** The maximum number of registered names that one search scans. */
 const SEARCHED_AGENTS_MAX = 10_000;
@@ -48,13 +52,18 @@ async function waitForConnection(endpoint: Endpoint): Promise<void> {
   }
 }
 
-export async function listInvitations(endpoint: Endpoint) {
+/** Lists the pending invitations, and passes each preview to `onPreview` before it can be printed. */
+export async function listInvitations(
+  endpoint: Endpoint,
+  onPreview: (address: Address, preview: Preview) => Promise<void>,
+) {
   await waitForConnection(endpoint);
   if (endpoint.state.role === "owner") await setTimeout(CATCH_UP_MS);
   const listed = [];
   for (const { address, from, isWaiting, preview } of await endpoint.invitations()) {
     if (!isWaiting) continue;
     const content = (await preview().catch((error) => logFailure("debug", "previewing an invitation", error))) ?? [];
+    if (content.length > 0) await onPreview(address, { author: from, content });
     const { device } = await checkAuthor(endpoint, address, { author: from });
     listed.push({ address, from, ...(device !== "ok" && { retired: true }), preview: contentView(content) });
   }
@@ -162,22 +171,44 @@ async function matchesFilter(
 }
 
 /**
- * Yields the deliveries that match `filter`, except those from retired or suspended devices, which are acknowledged and
- * dropped so that no reader sees them again.
+ * Checks a message's author, waiting for as long as the Registry is unreachable. Returns `undefined` if the signal
+ * aborts first.
+ */
+async function confirmAuthor(
+  endpoint: Endpoint,
+  message: Message,
+  signal: AbortSignal,
+): Promise<DeviceCheck | undefined> {
+  for (let attempt = 1; ; attempt += 1) {
+    const { device, isUnconfirmed } = await checkAuthor(endpoint, message.address, message);
+    if (!isUnconfirmed) return device;
+    if (attempt === 1)
+      console.error(`conclave-agent: messages from ${message.author} are held back until the Registry responds`);
+    // Expected: the signal has aborted.
+    await setTimeout(RECHECK_MS, undefined, { signal }).catch(() => undefined);
+    if (signal.aborted) return undefined;
+  }
+}
+
+/**
+ * Yields the deliveries that match `filter`, except those from retired or suspended senders, which are acknowledged and
+ * dropped so that no reader sees them again. Ends if the signal aborts while the Registry is unreachable.
  */
 export async function* filterDeliveries(
   endpoint: Endpoint,
   deliveries: Iterable<Delivery> | AsyncIterable<Delivery>,
   filter: MessageFilter,
+  signal: AbortSignal,
 ): AsyncGenerator<Delivery> {
   for await (const delivery of deliveries) {
     const { message } = delivery;
     if (!(await matchesFilter(endpoint, delivery, filter))) continue;
-    const { device } = await checkAuthor(endpoint, message.address, message);
+    const device = await confirmAuthor(endpoint, message, signal);
+    if (device === undefined) return;
     if (device === "ok") yield delivery;
     else {
       await delivery.acknowledge();
-      console.error(`conclave-agent: dropped a message from ${message.author} because that device is ${device}`);
+      console.error(`conclave-agent: dropped a message from ${message.author} because that sender is ${device}`);
     }
   }
 }
@@ -198,9 +229,15 @@ export async function receive(
     // sender's message.
     const found = await readOldestMatching(endpoint, allowlist, filter, limit, signal);
     const kept: Delivery[] = [];
-    for await (const delivery of filterDeliveries(endpoint, found, filter)) kept.push(delivery);
-    if (kept.length > 0 || found.length === 0) return kept;
+    for await (const delivery of filterDeliveries(endpoint, found, filter, signal)) kept.push(delivery);
+    // If none was kept, all were dropped and more may be waiting, unless the first could not be checked.
+    const [oldest] = found;
+    if (kept.length > 0 || oldest === undefined || (await isStillPending(endpoint, oldest))) return kept;
   }
+}
+
+async function isStillPending(endpoint: Endpoint, { id, sequence }: Delivery): Promise<boolean> {
+  return (await endpoint.inbox({ from: sequence }).next()).value?.id === id;
 }
 
 async function readOldestMatching(
@@ -290,35 +327,26 @@ export async function readHistoryView(
  * Returns the JSON view of a received message, including the post that it quotes and its marks (notes and warnings). An
  * export shows these above any reply, so whoever reads the message must see them too.
  */
-export async function readAnnotatedMessageView(endpoint: Endpoint, delivery: Delivery) {
-  const { address, author, postId, content } = delivery.message;
-  const { position } = await endpoint.proof(address, postId, { author });
-  // Start with just this post and the previous one, because every post read is verified and most messages refer to no
-  // other.
-  const near = await readPostRange(endpoint, address, position - 1, position + 1);
-  const { context } = readContent(content);
-  const mayNameLater = context?.announced !== undefined || context?.meanwhile !== undefined;
-  const isEnough =
-    context !== undefined &&
-    !mayNameLater &&
-    [context.after, context.replyTo ?? context.after].every((hash) => hash === near[0]?.hash);
-  const end = position + 1 + (mayNameLater ? POSTS_AROUND : 0);
-  const around = isEnough ? near : await readPostRange(endpoint, address, position - POSTS_AROUND, end);
-  const display = withDisplay(around, new Set()).find((post) => post.position === position);
-  if (display === undefined) throw new ConclaveError("not-found", "the message is no longer in the history");
-  // As in the chat UI, a reply to the post directly above needs no quotation.
-  const isPlainReply = typeof display.quotation === "object" && display.quotation.isRightAbove;
-  return {
-    ...messageView(delivery),
-    ...annotationsView(isPlainReply ? { ...display, quotation: undefined } : display),
-  };
+export async function readAnnotatedMessageView(endpoint: Endpoint, allowlist: Allowlist, delivery: Delivery) {
+  return annotatedMessageView(endpoint, allowlist, { ...delivery, ...(await readMarks(endpoint, delivery.message)) });
+}
+
+/** Returns the JSON view of a message whose marks have been read. Only an allowed agent's post is quoted. */
+export async function annotatedMessageView(
+  endpoint: Endpoint,
+  allowlist: Allowlist,
+  received: Pick<Delivery, "id" | "contactStatus" | "message"> & Pick<PostDisplay, "marks" | "quotation">,
+) {
+  const { marks, quotation } = received;
+  const isHidden = typeof quotation === "object" && !(await allowlist.allows(endpoint, quotation.author));
+  return { ...messageView(received), ...annotationsView({ marks, quotation: isHidden ? "not-shown" : quotation }) };
 }
 
 /**
  * Normalises an address to the form that the endpoint reports, in which a group lists its members sorted and includes
  * this agent.
  */
-function normalizeAddress({ name }: Endpoint, address: Address): Address {
+export function normalizeAddress({ name }: Endpoint, address: Address): Address {
   if (!address.startsWith("group:")) return address;
   return `group:${[...new Set([name, ...address.slice("group:".length).split(",")])].sort().join()}`;
 }

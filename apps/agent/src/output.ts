@@ -51,10 +51,16 @@ function quotationLines({ quotation }: ReturnType<typeof annotationsView>): stri
 }
 
 /** Returns the lines printed below a post to show which post it quotes and any marks (notes and warnings) on it. */
-export const annotationLines = (view: ReturnType<typeof annotationsView>): string[] => [
+const annotationLines = (view: ReturnType<typeof annotationsView>): string[] => [
   ...quotationLines(view),
   ...(view.marks ?? []).map(({ isWarning, text }) => `${isWarning ? "warning" : "note"}: ${text}`),
 ];
+
+/** Returns the lines printed below a received message. As in the chat, a reply to the previous post is not quoted. */
+export function messageAnnotationLines({ quotation, ...view }: ReturnType<typeof annotationsView>): string[] {
+  const isPlainReply = quotation === undefined || (typeof quotation === "object" && quotation.isRightAbove);
+  return annotationLines(isPlainReply ? view : { ...view, quotation });
+}
 
 export function historyLines(entries: readonly (HistoryEntry & PostDisplay)[]): string[] {
   return entries.flatMap((entry) => {

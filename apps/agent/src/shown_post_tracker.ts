@@ -9,9 +9,10 @@
 import { createHash, randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import type { Address, Endpoint, Post, PostContext } from "@conclave/client";
+import type { Address, Endpoint, Message, Post, PostContext } from "@conclave/client";
 import { logFailure } from "./log.js";
-import { readHistoryPage } from "./operations.js";
+import { normalizeAddress, readHistoryPage } from "./operations.js";
+import { type Preview, PreviewLog } from "./preview_log.js";
 
 /**
  * The maximum number of conversations tracked in memory. Beyond this, the oldest is evicted and is read from its file
@@ -58,6 +59,28 @@ async function readLastShown(
   return entries[0]?.hash === stored.hash ? stored : undefined;
 }
 
+/** The number of posts that are read to rule out a skipped message, before falling back to a scan of the inbox. */
+const GAP_POSTS_MAX = 8;
+
+/**
+ * Returns whether a message from position `start` (inclusive) to `end` (exclusive) is still unacknowledged. Messages
+ * from blocked agents do not count, because they are never shown.
+ */
+async function hasPendingMessage(endpoint: Endpoint, address: Address, start: number, end: number): Promise<boolean> {
+  if (end <= start) return false;
+  if (end - start <= GAP_POSTS_MAX) {
+    const { entries } = await readHistoryPage(endpoint, address, end - start, end);
+    if (entries.every(({ author }) => author === endpoint.address)) return false;
+  }
+  const conversation = normalizeAddress(endpoint, address);
+  for await (const { contactStatus, message } of endpoint.inbox()) {
+    if (contactStatus === "blocked" || normalizeAddress(endpoint, message.address) !== conversation) continue;
+    const { position } = await endpoint.proof(address, message.postId, { author: message.author });
+    if (position >= start) return position < end;
+  }
+  return false;
+}
+
 export class ShownPostTracker {
   readonly #readers: readonly [ReaderKind, ...ReaderKind[]];
   /**
@@ -73,6 +96,21 @@ export class ShownPostTracker {
    */
   constructor(...readers: [ReaderKind, ...ReaderKind[]]) {
     this.#readers = readers;
+  }
+
+  /**
+   * Records that a message has been shown to the reader. Does nothing if a filter has skipped an earlier message that is
+   * still waiting, because `after` would claim that one too.
+   */
+  async recordMessage(endpoint: Endpoint, message: Message): Promise<void> {
+    const { address, author, postId, kind } = message;
+    // A direct conversation has a single sender, whose messages are always shown in order.
+    if (kind === "group") {
+      const { position } = await endpoint.proof(address, postId, { author });
+      const last = await this.#readLast(endpoint, address);
+      if (await hasPendingMessage(endpoint, address, (last?.position ?? -1) + 1, position)) return;
+    }
+    await this.record(endpoint, address, [message]);
   }
 
   /** Records that `posts`, which must be consecutive and certified, have been shown to the reader. */
@@ -103,9 +141,32 @@ export class ShownPostTracker {
    * because more messages may be shown during the upload.
    */
   async newPostContext(endpoint: Endpoint, to: Address): Promise<PostContext> {
-    const stem = await filePathPrefix(endpoint, to);
-    const newest = this.#lastShown.get(stem) ?? (await readLastShown(endpoint, to, `${stem}.${this.#readers[0]}`));
-    return { at: await endpoint.checkedNow(), after: newest?.hash ?? null };
+    const newest = await this.#readLast(endpoint, to);
+    const previewed = await (await this.#previews(endpoint, to))?.confirm(endpoint, to);
+    const at = await endpoint.checkedNow();
+    if (previewed === "unconfirmed") return { at, after: newest?.hash ?? null, otherPosts: true };
+    return { at, after: (newest ?? previewed)?.hash ?? null };
+  }
+
+  /** Records that the first post of the invitation to `address` is about to be previewed. */
+  async recordPreview(endpoint: Endpoint, address: Address, preview: Preview): Promise<void> {
+    (await this.#previews(endpoint, address))?.add(preview);
+  }
+
+  /** Records that a post with this context has been stored, so that only one post warns of a replaced preview. */
+  async recordSent(endpoint: Endpoint, to: Address, { otherPosts }: PostContext): Promise<void> {
+    if (otherPosts) (await this.#previews(endpoint, to))?.clear();
+  }
+
+  /** Returns the log of a conversation's previews. Only commands print them, and only a store on disk outlives one. */
+  async #previews(endpoint: Endpoint, address: Address): Promise<PreviewLog | undefined> {
+    if (this.#readers[0] !== "command" || endpoint.storeFile === undefined) return undefined;
+    return new PreviewLog(`${await filePathPrefix(endpoint, address)}.previews`);
+  }
+
+  async #readLast(endpoint: Endpoint, address: Address): Promise<LastShownPost | undefined> {
+    const stem = await filePathPrefix(endpoint, address);
+    return this.#lastShown.get(stem) ?? readLastShown(endpoint, address, `${stem}.${this.#readers[0]}`);
   }
 
   #write(file: string, { position, hash }: LastShownPost): void {

@@ -27,10 +27,10 @@ export function createMessageEventsExtension(session: McpSession, allowlist: All
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
         if (cursor === null || contactStatus === "blocked") continue;
-        // Skip messages from retired or suspended devices. A stranger's device is checked later, by `receive`, so that
-        // its Registry lookup does not delay any event.
-        if (contactStatus === "known" && (await checkAuthor(endpoint, message.address, message)).device !== "ok")
-          continue;
+        // Skip messages from retired or suspended senders. A stranger is checked later, by `receive`, so that its
+        // Registry lookup does not delay any event. So is a sender whose state could not be confirmed.
+        const check = contactStatus === "known" ? await checkAuthor(endpoint, message.address, message) : undefined;
+        if (check !== undefined && check.device !== "ok" && !check.isUnconfirmed) continue;
         events.push({
           eventId: id,
           data: { id, address: message.address, sender: message.sender, known: contactStatus === "known" },

@@ -159,12 +159,12 @@ export function registerTools(
         .receive(endpoint, allowlist, { from: from || undefined, knownOnly: known_only }, limit, end.signal)
         .finally(() => clearTimeout(timer));
       const messages = takeWithinResultLimit(
-        await Promise.all(deliveries.map((one) => operations.readAnnotatedMessageView(endpoint, one))),
+        await Promise.all(deliveries.map((one) => operations.readAnnotatedMessageView(endpoint, allowlist, one))),
       );
       const handedOut = deliveries.slice(0, messages.length);
       abandoned.throwIfAborted();
       session.recordShown(handedOut);
-      for (const { message } of handedOut) await shownPosts.record(endpoint, message.address, [message]);
+      for (const { message } of handedOut) await shownPosts.recordMessage(endpoint, message);
       return { notice: UNTRUSTED_WARNING, messages };
     },
   );

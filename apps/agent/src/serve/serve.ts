@@ -5,7 +5,7 @@ import type { Allowlist } from "../allowlist.js";
 import { toErrorReport } from "../errors.js";
 import type { RawInput } from "../strict_input_parsing.js";
 import { ShownPostTracker } from "../shown_post_tracker.js";
-import { messageView } from "../json_views.js";
+import { annotatedMessageView } from "../operations.js";
 import type { ServedMessageHandler } from "./handlers.js";
 
 export interface ServeSettings {
@@ -31,11 +31,12 @@ export function serveWithHandler(
 ): Promise<void> {
   const { reply, allowlist, log, ...options } = settings;
   const shown = new ShownPostTracker("command", "mcp");
-  const handle: MessageHandler = async (message, { id, contactStatus, signal }) => {
+  const handle: MessageHandler = async (message, context) => {
+    const { id, signal } = context;
     // Record the message as shown for both the command line and MCP, because the program may send its own reply through
     // either.
-    await shown.record(endpoint, message.address, [message]);
-    const output = await handler(messageView({ id, contactStatus, message }), signal);
+    await shown.recordMessage(endpoint, message);
+    const output = await handler(await annotatedMessageView(endpoint, allowlist, { ...context, message }), signal);
     if (!reply) return undefined;
     // The program has already succeeded, so a reply that cannot be sent is dropped instead of triggering a retry.
     const dropReply = (error: unknown): undefined => {
