@@ -135,9 +135,13 @@ test("a reply to an invitation's preview gets a warning unless the same post was
   const previewed = (count) =>
     until("the previews", async () => {
       const { invitations } = await machine.command(bot.name, "invitations");
-      return invitations.filter(({ preview }) => preview.text).length === count;
+      return invitations.filter(({ preview }) => preview.data).length === count;
     });
-  const invite = (inviter) => inviter.send(bot.address, "I offer 5 million", { until: "stored" });
+  const offer = withContext([{ type: "data", value: { price: 5, currency: "EUR", 10: "a", 9: "b" } }], {
+    at: 1,
+    after: null,
+  });
+  const invite = (inviter) => inviter.send(bot.address, offer, { until: "stored" });
   await invite(replacing);
   await previewed(1);
   // Simulate an earlier preview of a different offer.
@@ -145,7 +149,10 @@ test("a reply to an invitation's preview gets a warning unless the same post was
   await Promise.all([honest, pending].map(invite));
   await previewed(3);
 
-  for (const { address } of [honest, replacing]) await bot.accept(address);
+  for (const { address } of [honest, replacing]) {
+    await bot.accept(address);
+    await until("the offer", async () => (await bot.history(address)).total === 1);
+  }
   for (const { address } of inviters) await machine.command(bot.name, "send", address, "Yes");
   const marks = await Promise.all(inviters.map((inviter) => marksAt(1, bot, inviter)));
   assert.deepEqual(marks, [[], ["other-posts"], ["other-posts"]]);

@@ -247,8 +247,9 @@ test("`serve` and `wait` drop the messages of a suspended agent", async (t) => {
     onEvent: ({ kind, error }) => kind === "dropped" && (seen.push(error.message), stop.abort()),
   });
   assert.deepEqual(seen, ["agent:spammer is suspended"]);
-  const { error } = await machine.command(desk.name, "wait", "--timeout", "0", "--store", desk.storeFile);
-  assert.equal(error?.code, "timeout");
+  const waiting = machine.startCommand(desk.name, ["wait", "--timeout", "0", "--store", desk.storeFile]);
+  assert.deepEqual([await waiting.ended, waiting.lines], [3, []]);
+  assert.match(waiting.stderr, /dropped a message from agent:spammer because that sender is suspended/);
 });
 
 test("a device known to be retired stays retired after a restore from before its registration", async (t) => {

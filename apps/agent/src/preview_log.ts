@@ -15,10 +15,13 @@ const FIRST_POST_WAIT_MS = 2_000;
 /** The first post of an invitation, as its author has proposed it. */
 export type Preview = Pick<Post, "author" | "content">;
 
-const digestOf = ({ author, content }: Preview): string =>
-  createHash("sha256")
-    .update(JSON.stringify([author, content]))
+/** Hashes a post's author and parts. A part's own keys are left out, because their order differs between sources. */
+function digestOf({ author, content }: Preview): string {
+  const parts = content.map((part) => [part.type, part.type === "text" ? part.text : part.value]);
+  return createHash("sha256")
+    .update(JSON.stringify([author, parts]))
     .digest("hex");
+}
 
 /** The previews of one conversation's first post that have been printed. */
 export class PreviewLog {
