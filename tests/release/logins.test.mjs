@@ -8,7 +8,7 @@ import net from "node:net";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { launch } from "../support/browser.mjs";
-import { press, send, waitForCertified } from "../support/chat_page.mjs";
+import { press, send, waitForCertified, waitForPaint } from "../support/chat_page.mjs";
 import { listen } from "../support/listen.mjs";
 import { root, tool } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
@@ -289,6 +289,8 @@ describe("the starter app with a cookie that contains the user and, optionally, 
     });
 
     test("a tab that has not noticed the next user's login does not show that user's orders", async () => {
+      // Leave the first user's conversation in the tab's history, for the next test.
+      await one.evaluate(() => (location.hash = ""));
       await device.route("**/conclave/**", (route) => route.abort());
       await setLogin(device, SECOND);
       const answer = two.waitForResponse(/api\/orders/);
@@ -300,10 +302,9 @@ describe("the starter app with a cookie that contains the user and, optionally, 
     });
 
     test("the Back button does not select the previous user's conversation", async () => {
-      await one.goto("/");
+      await one.reload();
       await starter.app.isReady(one);
       await one.goBack();
-      await starter.app.isReady(one);
       await hasNoTraces(one);
     });
   });
@@ -342,8 +343,11 @@ describe("the starter with Better Auth", () => {
 
   test("signing out in one tab signs out the other, and the next user does not see the old history", async () => {
     const second = await starter.app.open(starter.device);
+    // The form is rendered afresh once Better Auth has noticed the sign-out too.
+    const noticed = second.waitForResponse(async (one) => /get-session/.test(one.url()) && !(await one.json()));
     await press(second, "Sign out");
-    await page.getByLabel("Password").waitFor();
+    await Promise.all([page.getByLabel("Password").waitFor(), noticed]);
+    await waitForPaint(second);
     await enter(second, ERIN, "Create an account");
     await talk(second, "Erin is new");
     assert.equal(await second.getByText("Dana is still here").count(), 0);

@@ -201,7 +201,7 @@ export const MISTAKES = {
     right: "const late = () =>",
     wrong: "return; const late = () =>",
     foundBy: "signing out strands no post",
-    seed: 10,
+    seed: 2,
   },
   "quota-event-applies-to-every-conversation": {
     file: "web-client/ts/conversations/view.ts",
