@@ -128,6 +128,29 @@ describe("in Chromium with a real page lifecycle", () => {
     });
   }
 
+  test("a new tab fails with `store-locked` if a silently suspended one is in the middle of a write", async () => {
+    const owner = await tabWithoutFreezeEvents();
+    await open(owner, "silent-writer");
+    const heir = await newTab();
+    await owner.evaluate(async () => {
+      const { name } = (await indexedDB.databases()).find(({ name }) => name.endsWith(" silent-writer"));
+      const { target } = await new Promise((resolve) => (indexedDB.open(name).onsuccess = resolve));
+      const table = target.result.transaction("local", "readwrite").objectStore("local");
+      const stay = (resolve) => (table.get(0).onsuccess = () => (resolve(), window.frozenAt || stay(resolve)));
+      await new Promise(stay);
+    });
+    await owner.setFrozen(true);
+    await hurry(heir);
+    await heir.evaluate(() => {
+      const { setTimeout } = window;
+      // Shorten the search for an owner, which still lasts long enough for a takeover.
+      window.setTimeout = (callback, ms, ...rest) => setTimeout(callback, ms === 10_000 ? 2_000 : ms, ...rest);
+    });
+    await assert.rejects(open(heir, "silent-writer", false), /store-locked/);
+    await resume(owner);
+    await post(owner, "after it");
+  });
+
   test("a page frozen during open() does not block other tabs, and finishes opening when it resumes", async () => {
     const early = await newTab();
     const other = await newTab();
