@@ -5,10 +5,16 @@ import { connect } from "../support/clients.mjs";
 import { root } from "../support/project.mjs";
 import { encode } from "../support/wire.mjs";
 
-/** The folder with one `VERSION.tar.br` for each published release. */
+/**
+ * The folder with one `VERSION.tar.br` for each published release. `0.8.0-orders.tar.br` is a second recording of
+ * 0.8.0, and the first to contain orders, a blocked contact and a transfer file.
+ */
 export const FIXTURES = path.join(root, "tests/fixtures/releases");
 
 export const NAMES = ["alice", "bob", "carol"];
+
+/** The file in which the agent Dave was transferred out of his store, and its passphrase. */
+export const TRANSFER = { file: "dave.transfer", passphrase: "five random words go here" };
 
 /**
  * Returns a JSON snapshot of the externally visible state that an upgrade must preserve. `topics` are in hexadecimal.
@@ -34,6 +40,10 @@ export async function observe(url, topics) {
 
 /** Returns the record hashes of a conversation. Pass it to `Member.run`. */
 export const hashes = (endpoint, address) => Array.fromAsync(endpoint.history(address), ({ recordHash }) => recordHash);
+
+/** Returns the addresses of the blocked agents. Pass it to `Member.run`. */
+export const blocked = async (endpoint) =>
+  (await endpoint.contacts()).filter(({ contactStatus }) => contactStatus === "blocked").map(({ agent }) => agent);
 
 /** Returns the export of a conversation as text. Pass it to `Member.run`. */
 export const exported = async (endpoint, address) => (await endpoint.export(address)).text();

@@ -1,6 +1,6 @@
-// Records a deployment, three agents' stores and the starter app, as written by this checkout's build, for the upgrade
-// tests of later releases. Run it on a release commit, after `cargo xtask release --for-tests`. See docs/releases.md.
-// An optional argument overrides the output path.
+// Records a deployment, three agents' stores, a transfer file and the starter app, as written by this checkout's build,
+// for the upgrade tests of later releases. Run it on a release commit, after `cargo xtask release --for-tests`. See
+// docs/releases.md. An optional argument overrides the output path.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ import { Machine, send, takeMessage } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { UserMachine } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
-import { FIXTURES, NAMES, exported, hashes, observe, writeDraft } from "./fixture.mjs";
+import { FIXTURES, NAMES, TRANSFER, exported, hashes, observe, writeDraft } from "./fixture.mjs";
 import { recordStarter } from "./starter_fixture.mjs";
 
 /**
@@ -54,7 +54,7 @@ try {
   await machine.deployment.stop();
 
   fs.writeFileSync(path.join(folder.path, "expected.json"), JSON.stringify(expected));
-  const files = ["expected.json", "state/objects", ...NAMES.map((name) => `${name}.sqlite`)];
+  const files = ["expected.json", "state/objects", TRANSFER.file, ...NAMES.map((name) => `${name}.sqlite`)];
   const starterFiles = ["-C", user.folder, ...(await recordStarter(user, RETENTION))];
   for (const top of [folder.path, user.folder]) checkpoint(top);
   const archive = execFileSync("tar", ["-cf", "-", "--exclude=*-shm", ...files, ...starterFiles], {
@@ -107,10 +107,12 @@ async function talk() {
   );
   await alice.run(send, ["group:bob,carol", "to all"]);
   for (const member of [bob, carol]) await member.run(takeMessage);
+  const transferred = await blockAndTransfer(carol);
   await alice.run(send, ["agent:bob", "unread"]);
   await until("Bob to certify the post", async () => (await bob.run(hashes, "agent:alice")).length === 1);
   await alice.run(writeDraft);
   const kept = {
+    transferred,
     hashes: await alice.run(hashes, "agent:bob"),
     exported: await alice.run(exported, "agent:bob"),
     bare: await alice.run(async (endpoint) => (await endpoint.export("agent:bob", { ending: false })).text()),
@@ -124,4 +126,21 @@ async function talk() {
   await until("the proposal to be published", async () => (await lastId()) > before);
   await alice.close();
   return kept;
+}
+
+/**
+ * Has Carol and Dave block Mallory, and writes Dave's transfer file. Returns the hashes of his conversation with Carol.
+ */
+async function blockAndTransfer(carol) {
+  const [dave, mallory] = await Promise.all(["dave", "mallory"].map((name) => machine.member(name)));
+  await mallory.close();
+  for (const member of [carol, dave]) await member.run((endpoint) => endpoint.block("agent:mallory"));
+  await dave.run(send, ["agent:carol", "before the move"]);
+  await carol.run(takeMessage);
+  const history = await dave.run(hashes, "agent:carol");
+  const transferOut = async (endpoint, passphrase) =>
+    Buffer.from(await (await endpoint.transferOut(passphrase)).arrayBuffer()).toString("base64");
+  fs.writeFileSync(path.join(folder.path, TRANSFER.file), await dave.run(transferOut, TRANSFER.passphrase), "base64");
+  await dave.close();
+  return history;
 }

@@ -1,11 +1,11 @@
-// Records and runs the starter app's part of a release fixture: the chat app under wrangler, with its assistant, a
-// device and a backup. The fixture also includes the app's source, because an upgrade changes only the packages and
-// whatever their changelogs list.
+// Records and runs the starter app's part of a release fixture: the chat app under wrangler, with its assistant, two
+// users' devices, an order, an open proposal and a backup. The fixture also includes the app's source, because an
+// upgrade changes only the packages and whatever their changelogs list.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { Member, takeMessage } from "../support/machine.mjs";
+import { Member, send, takeMessage } from "../support/machine.mjs";
 import { BACKUP_KEY } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
 import { RELEASE, pressCtrlC, waitUntilServing } from "../support/release.mjs";
@@ -15,10 +15,22 @@ import { writeDraft } from "./fixture.mjs";
 export const USER = "dana@example.org";
 export const ASSISTANT = "agent:assistant";
 
-const LOGIN = { cookie: `stand-in-user=${USER}` };
+/** The user who has one finished order and one open proposal. */
+export const BUYER = "erin@example.org";
+
+const login = (user) => ({ cookie: `stand-in-user=${user}` });
 
 /** The paths in the app's folder that are saved in the fixture. */
-const KEPT = ["worker", "wrangler.jsonc", ".dev.vars", "state/v3/do", "device.sqlite", "backup", "expected.json"];
+const KEPT = [
+  "worker",
+  "wrangler.jsonc",
+  ".dev.vars",
+  "state/v3/do",
+  "device.sqlite",
+  "buyer.sqlite",
+  "backup",
+  "expected.json",
+];
 
 /** Runs the starter app in a `UserMachine`'s folder. */
 export class Starter {
@@ -49,12 +61,22 @@ export class Starter {
     return pressCtrlC(this.#server);
   }
 
-  /** Opens one of the user's devices in a child process. */
-  async device(store = "device.sqlite") {
-    const options = { url: this.url, store, headers: LOGIN, confirmAddress: true };
+  /** Opens one of a user's devices in a child process. */
+  async device(store = "device.sqlite", user = USER) {
+    const options = { url: this.url, store, headers: login(user), confirmAddress: true };
     const member = this.#machine.spawn([process.execPath, "member.mjs", JSON.stringify(options)], Member);
     await member.opened;
     return member;
+  }
+
+  /** Returns a user's newest orders, each with its receipt as text, or `null` if it has none. */
+  async orders(user) {
+    const get = (route) => fetch(new URL(route, this.url), { headers: login(user) });
+    const { orders } = await (await get("/api/orders")).json();
+    return Array.fromAsync(orders, async ({ id, description, approvedAt, status, reason }) => {
+      const response = await get(`/api/orders/receipt?${new URLSearchParams({ order: id })}`);
+      return { id, description, approvedAt, status, reason, receipt: response.ok ? await response.text() : null };
+    });
   }
 
   /** Runs a `conclave` command against this app, and returns its parsed JSON output. */
@@ -72,6 +94,45 @@ export const shown = async (endpoint, address, { conversation }) =>
 /** Sends a greeting with an idempotency key, so a repeated call returns the original post. Pass it to `Member.run`. */
 export const greet = (endpoint, address) => endpoint.sendOnce(address, "greeting", "Hello there");
 
+/** Asks the assistant to order `item`, and waits for its proposal. */
+export async function requestOrder(device, item) {
+  await device.run(send, [ASSISTANT, `order ${item}`]);
+  assert.equal(await device.run(takeMessage), `Order ${item}`);
+}
+
+/** Presses Yes on the assistant's latest post, and returns the text of its reply. */
+export async function approve(device) {
+  await device.run(async (endpoint, address, { conversation }) => {
+    const view = conversation(endpoint, address);
+    await view.send("Yes", { replyTo: (await view.load()).rows.at(-1) });
+  }, ASSISTANT);
+  return device.run(takeMessage);
+}
+
+/** Leaves the buyer with one finished order and one open proposal, and returns the buyer's orders. */
+async function recordOrders(starter) {
+  const device = await starter.device("buyer.sqlite", BUYER);
+  await requestOrder(device, "a pizza");
+  assert.match(await approve(device), /^Done/);
+  await requestOrder(device, "a salad");
+  await device.run((endpoint) => endpoint.settled());
+  await device.close();
+  return starter.orders(BUYER);
+}
+
+/**
+ * Makes the app's proposals stay open for a century, because their expiry is stored and the fixture's would otherwise
+ * pass after a day. Returns a function that undoes the edit.
+ */
+function prolongProposals(machine) {
+  const file = "worker/order_posts.ts";
+  const source = machine.read(file);
+  const edited = source.replace("OPEN_MS = 86_400_000", "$& * 36_500");
+  assert.notEqual(edited, source, `${file} does not define OPEN_MS`);
+  machine.write(file, edited);
+  return () => machine.write(file, source);
+}
+
 /**
  * Creates the app `starter` in the machine's folder, and runs it to generate data. Returns the paths to save in the
  * fixture.
@@ -83,8 +144,9 @@ export async function recordStarter(machine, variables) {
   const { build, assets, ...config } = JSON.parse(machine.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   machine.write("wrangler.jsonc", JSON.stringify(config));
   const starter = new Starter(machine.unpack("conclave", "@conclave/client"));
+  const restoreSource = prolongProposals(machine);
   await starter.start(variables);
-  const started = await fetch(new URL("/api/assistant", starter.url), { method: "POST", headers: LOGIN });
+  const started = await fetch(new URL("/api/assistant", starter.url), { method: "POST", headers: login(USER) });
   assert.equal(await started.json(), ASSISTANT);
   const device = await starter.device();
 
@@ -101,8 +163,10 @@ export async function recordStarter(machine, variables) {
   await device.run(writeDraft);
   const address = await device.run((endpoint) => endpoint.settled().then(() => endpoint.address));
   await device.close();
+  const orders = await recordOrders(starter);
   await starter.command("operate", "backup", "backup");
   await starter.stop();
-  machine.write("expected.json", JSON.stringify({ address, greeting, rows }));
+  restoreSource();
+  machine.write("expected.json", JSON.stringify({ address, greeting, rows, orders }));
   return KEPT.map((name) => `starter/${name}`);
 }

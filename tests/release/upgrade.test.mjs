@@ -14,16 +14,16 @@ import * as envelopes from "../support/envelopes.mjs";
 import { Child, Member, send, takeMessage, texts } from "../support/machine.mjs";
 import { writeNextRelease } from "../support/next_release.mjs";
 import { UserMachine, waitForExit, waitUntilReady } from "../support/release.mjs";
-import { FIXTURES, NAMES, exported, hashes, observe, readDraft } from "./fixture.mjs";
+import { FIXTURES, NAMES, TRANSFER, blocked, exported, hashes, observe, readDraft } from "./fixture.mjs";
 import { applyRenames } from "./renames.mjs";
-import { ASSISTANT, Starter, USER, greet, shown } from "./starter_fixture.mjs";
+import { ASSISTANT, BUYER, Starter, USER, approve, greet, shown } from "./starter_fixture.mjs";
 
 const folder = temporaryFolder();
 after(folder.remove);
 
 const published = fs.globSync("*.tar.br", { cwd: FIXTURES }).map((name) => ({
   versions: `from ${path.basename(name, ".tar.br")}`,
-  release: path.basename(name, ".tar.br"),
+  release: /^\d+\.\d+\.\d+/.exec(name)[0],
   fixture: path.join(FIXTURES, name),
   install: (user) => user.unpack("conclave", "@conclave/client"),
   draft: "Dear Bob",
@@ -43,7 +43,22 @@ function extract(fixture, user) {
   execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(fixture)) });
 }
 
+/** Checks that the buyer has the recorded order and its receipt, and can approve the proposal that was left open. */
+async function assertKeepsOrders(starter, { orders }) {
+  assert.match(orders[0].receipt, /Order a pizza/);
+  assert.deepEqual(await starter.orders(BUYER), orders);
+  const device = await starter.device("buyer.sqlite", BUYER);
+  assert.match(await approve(device), /^Done\W+Order a salad/);
+  await device.close();
+  const [added, ...earlier] = await starter.orders(BUYER);
+  assert.match(added.receipt, /Order a salad/);
+  assert.deepEqual(earlier, orders);
+}
+
 for (const { versions, release, fixture, install, draft } of [...published, rehearsal]) {
+  // The first two fixtures have no orders, blocked contact or transfer file.
+  const isComplete = !["from 0.7.0", "from 0.8.0"].includes(versions);
+
   describe(`an upgrade ${versions}`, () => {
     const user = new UserMachine();
     let url;
@@ -95,7 +110,28 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       await carol.run(send, ["group:alice,bob", "to all again"]);
       assert.deepEqual(await carol.run(texts, "group:alice,bob"), ["to all", "to all again"]);
       await verify(6, await alice.run(exported, "agent:bob"));
+      await carol.close();
     });
+
+    if (isComplete)
+      test("a block is kept, and a transfer file brings back its agent, history and block", async () => {
+        const carol = open("carol", "carol.sqlite");
+        await carol.opened;
+        assert.deepEqual(await carol.run(blocked), ["agent:mallory"]);
+        const transferIn = async (_, { file, passphrase, url }, { Endpoint }) => {
+          const bytes = process.getBuiltinModule("node:fs").readFileSync(file);
+          await (
+            await Endpoint.transferIn(bytes, passphrase, { url, store: "dave.sqlite", confirmAddress: true })
+          ).close();
+        };
+        await carol.run(transferIn, { ...TRANSFER, url });
+        const dave = open("dave", "dave.sqlite");
+        await dave.opened;
+        assert.deepEqual(await dave.run(hashes, "agent:carol"), expected.transferred);
+        assert.deepEqual(await dave.run(blocked), ["agent:mallory"]);
+        await dave.run(send, ["agent:carol", "after the move"]);
+        assert.deepEqual(await carol.run(texts, "agent:dave"), ["before the move", "after the move"]);
+      });
 
     test("an old export still verifies, but as possibly incomplete because no other member confirmed it", async () => {
       assert.match(await verify(6, expected.exported), /according to alice only/);
@@ -148,6 +184,10 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       const added = (await device.run(shown, ASSISTANT)).slice(expected.rows.length).map(({ text }) => text);
       assert.deepEqual(added, ["Upgraded", reply]);
     });
+
+    if (isComplete)
+      test("an order keeps its receipt, and an open proposal can be approved", () =>
+        assertKeepsOrders(starter, expected));
 
     test("a backup made before the upgrade can be restored", async () => {
       const devices = async () =>
