@@ -148,9 +148,11 @@ export const OPERATIONS = {
     const wait = await handle.awaited_members(address);
     return wait === null ? undefined : addWaitStartTime(handle.database(), address, wait);
   }),
-  signHead: defineOperation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
-    handle.sign_head(conversationId, memberMask, sinceMs),
-  ),
+  signHead: defineOperation([String, Number, Number], async ({ handle, host, store }, id, memberMask, sinceMs) => {
+    // Signing a head involves no transaction, so the store's fence would not stop an engine that has been replaced.
+    await host.confirmOwnership?.(store);
+    return handle.sign_head(id, memberMask, sinceMs);
+  }),
   timestamp: defineOperation([String, toStrings], ({ handle, connection, signal }, sha256, agentIds) =>
     fetchTimestamp(connection, sha256, agentIds, (line) => handle.is_trusted_timestamp(line), signal),
   ),
