@@ -142,8 +142,9 @@ export interface SetupOptions extends InvitationOptions {
    * - A function that starts your own worker, if your bundler or security policy requires one. The worker must import
    *   `@conclave/client/worker`. It is terminated when the endpoint closes or the page is suspended, and restarted when
    *   the page resumes.
-   * - Your own worker, already running. It is never terminated, so it locks other tabs out of the store while its page
-   *   is frozen or in the back/forward cache. Prefer passing a function.
+   * - Your own worker, already running. It is never terminated, so while its page is frozen or in the back/forward
+   *   cache, other tabs wait six seconds for the store, or longer if it stopped during a write. Prefer passing a
+   *   function.
    */
   readonly worker?: false | "shared" | "dedicated" | Worker | SharedWorker | (() => Worker | SharedWorker);
   /**
