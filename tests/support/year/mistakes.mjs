@@ -75,7 +75,7 @@ export const MISTAKES = {
     right: "directory.markErased(user, devices);",
     wrong: "",
     foundBy: "no data about an erased user remains or reappears",
-    seed: 65,
+    seed: 83,
   },
   "erasure-does-not-block-new-conversations": {
     file: "web-client/ts/cloudflare/erasure.ts",
