@@ -36,4 +36,11 @@ export const AMBIGUOUS_URLS = [
   "https://example.org/a)b",
   "https://example.org/a]/b",
   "https://example.org/a'/b",
+  "https://example.org/wiki/Moore’s_law",
+  "https://example.org/l’été",
+  "https://example.org/ann’s-shop",
+  "https://example.org/ann’s/menu",
+  "https://example.org/?q=size>5",
+  "https://example.org/?q=size<=5",
+  'https://example.org/?q="a',
 ];

@@ -46,10 +46,11 @@ const CANDIDATE = /* @__PURE__ */ new RegExp(String.raw`(?<![a-z\d])https?://(?:
 const CLEAR_END =
   /^[*_~|`.:;!?]*[,"'<>—…！？：；\p{Ps}\p{Pe}\p{Pi}\p{Pf}\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}]/u;
 /**
- * Matches text after a link that could be the rest of its path or query: an opening bracket, or a closing bracket or
- * an apostrophe that is followed by more of a URL.
+ * Matches text after a link that could be the rest of its path or query: an opening bracket, or a closing bracket, a
+ * quote, a comparison or an apostrophe that is followed by more of a URL.
  */
-const MORE_OF_PATH = /^[.,:;!?]*[*_]?(?:[([{]|(?:[)\]}]|'(?!s\b))(?!\(http)[!-~]*?[a-z\d/%&=#])/i;
+const MORE_OF_PATH =
+  /^[.,:;!?]*[*_]?(?:[([{]|["<>]=?[a-z\d]|(?:[)\]}]|['’](?!s(?![\w/-])))(?!\(http)[!-~]*?[\p{LC}\d/%&=#])/iu;
 /** Matches a URL that continues after its host. A host name cannot end in a bracket or an emphasis marker. */
 const HAS_PATH = /\/\/.*[/?#]/;
 /**

@@ -39,9 +39,10 @@ const CLEAR_END =
 const MORE_OF_URL = /^[^ \t\xa0\u3000]*[\p{L}\p{N}]/u;
 /**
  * Matches text after a link that could be the rest of its path or query: an emphasis marker, an opening bracket, or a
- * closing bracket or an apostrophe that is followed by more of a URL.
+ * closing bracket, a quote, a comparison or an apostrophe that is followed by more of a URL.
  */
-const MORE_OF_PATH = /^[.,:;!?]*(?:[*_~([{]|(?:[)\]}]|'(?!s\b))(?!\(http)[!-~]*?[a-z\d/%&=#])/i;
+const MORE_OF_PATH =
+  /^[.,:;!?]*(?:[*_~([{]|["<>]=?[a-z\d]|(?:[)\]}]|['’](?!s(?![\w/-])))(?!\(http)[!-~]*?[\p{LC}\d/%&=#])/iu;
 /** Matches a URL that continues after its host. A host name cannot end in a bracket or an emphasis marker. */
 const HAS_PATH = /\/\/.*[/?#]/;
 const EMPHASIS_TAGS = ["em", "strong", "s"];
