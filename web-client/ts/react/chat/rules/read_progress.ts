@@ -51,7 +51,7 @@ export class ReadProgress {
     this.#firstNew = firstNew;
   }
 
-  get isUserAway(): boolean {
+  get #isUserAway(): boolean {
     return this.#phase === "away";
   }
 
@@ -124,7 +124,7 @@ export class ReadProgress {
    * Records that the chat is on screen with these `rows`, and which of them are visible according to `visibilities`.
    */
   recordVisibility(rows: readonly Row[], visibilities: readonly PostVisibility[]): ReadProgress {
-    if (visibilities.length === 0) return this.isUserAway ? this.#withPhase("returning") : this;
+    if (visibilities.length === 0) return this.#isUserAway ? this.#withPhase("returning") : this;
     const hashes = new Set(rows.map(({ hash }) => hash));
     const wasOnScreen = new Map([...this.#wasOnScreen].filter(([hash]) => hashes.has(hash)));
     for (const { hash, isOnScreen } of visibilities)
@@ -139,12 +139,12 @@ export class ReadProgress {
 
   /** Lets the "New" divider move again, so that it can move up to older unread rows that are being loaded. */
   unpinNewDivider(): ReadProgress {
-    return this.isUserAway ? this : this.#withPhase("returning");
+    return this.#isUserAway ? this : this.#withPhase("returning");
   }
 
   /** Records that the user has sent a post, which removes the "New" divider. */
   recordPostSent(): ReadProgress {
-    return new ReadProgress(this.#wasOnScreen, this.isUserAway ? "away" : "reading");
+    return new ReadProgress(this.#wasOnScreen, this.#isUserAway ? "away" : "reading");
   }
 
   #withPhase(phase: ChatVisitPhase): ReadProgress {
