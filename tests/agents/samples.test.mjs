@@ -176,6 +176,11 @@ const SCRIPTS = {
       await stage.run(code, { ...scope, confirm: () => true });
       assert.equal((await app.deviceOf(scope.endpoint, phone.address)).state, "retired");
     },
+    "signOut(device)": async (code) => {
+      let logouts = 0;
+      await stage.run(code, { endSession: async () => void (logouts += 1) });
+      assert.equal(logouts, 1);
+    },
     "Does Dana see": async (code) => {
       const endpoint = await stage.open("careful", { newDevices: "ask" });
       const accepted = async () =>
