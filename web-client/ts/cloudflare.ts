@@ -15,6 +15,14 @@ export {
   type RouteOperatorOptions,
 } from "./cloudflare/operator_route.js";
 export { withPlacement } from "./cloudflare/placement.js";
+export type {
+  ConversationRecord,
+  MissingFile,
+  RecordContext,
+  RecordedFile,
+  RecordedFileDescription,
+  RecordedPost,
+} from "./cloudflare/record_types.js";
 export type { TimerContext } from "./cloudflare/timer_context.js";
 export type { Reply } from "./agents/reply.js";
 export type { MessageContext } from "./agents/types.js";

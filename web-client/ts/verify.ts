@@ -10,6 +10,7 @@ export type { ReportedFile, SuppliedFile } from "./evidence/attachment_matching.
 export type { Concern, Finding } from "./evidence/finding_types.js";
 export type { Mark, ReportedMessage } from "./evidence/report_messages.js";
 export { looksAlike, formatNames } from "./evidence/member_names.js";
+export { fileWarnings, type Objection } from "./evidence/reliance.js";
 export { formatReportChunks } from "./evidence/report_output.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
 export { type Severity, severityOf } from "./evidence/severity.js";

@@ -14,6 +14,7 @@ import { quoteUntrusted } from "../shared/terminal.mjs";
  * @property {string} [problem] Why the agent is failing or unreachable.
  * @property {string[]} advice What the operator should do about the problem.
  * @property {FailingTimers} [failingTimers] The app's timers that keep failing, even if the agent itself works.
+ * @property {number} [failingRecords] The number of conversations whose record keeps failing.
  */
 
 /** @typedef {{ count: number, names: string[], dropped: number }} FailingTimers */
@@ -46,13 +47,13 @@ export async function checkAgent(route) {
         : [`Check the Worker's log. If the Worker has no agent, make it return 404 for paths under ${ROUTE_PATH}.`];
     return { state: "unreachable", problem: error.message, advice };
   }
-  const { failingTimers } = response;
-  if (response.problems.length === 0) return { state: "works", advice: [], failingTimers };
+  const { failingTimers, failingRecords } = response;
+  if (response.problems.length === 0) return { state: "works", advice: [], failingTimers, failingRecords };
   const [{ code, message }] = response.problems;
   const advice = FINAL_CODES.includes(code)
     ? replaceAgentAdvice(response.name)
     : ["Fix the cause, then run `conclave operate status`. See the Worker's log for details."];
-  return { state: "fails", problem: quoteUntrusted(`${code}: ${message}`), advice, failingTimers };
+  return { state: "fails", problem: quoteUntrusted(`${code}: ${message}`), advice, failingTimers, failingRecords };
 }
 
 /**
@@ -89,6 +90,19 @@ export function timerWarnings({ failingTimers }) {
     );
   }
   return warnings;
+}
+
+/**
+ * Returns a warning if the agent keeps failing to hand over any of its records.
+ * @param {AgentHealth} health
+ * @returns {string[]}
+ */
+export function recordWarnings({ failingRecords }) {
+  if (!failingRecords) return [];
+  return [
+    `your agent's \`onRecord\` keeps failing for ${Number(failingRecords)} of its conversations\n` +
+      "Each record is retried at least daily. See the Worker's log for the errors.",
+  ];
 }
 
 function replaceAgentAdvice(/** @type {string | undefined} */ name) {

@@ -8,7 +8,7 @@
  * such period of activity is called an *opening*.
  */
 import { DurableObject } from "cloudflare:workers";
-import { hasCode, invalidOptionsError } from "../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
 import type { Endpoint, EndpointOptions, OpenOptions } from "../endpoint/endpoint.js";
@@ -31,6 +31,9 @@ import { AgentSuccessionStore } from "./agent_succession_store.js";
 import { restartMaintenance } from "./maintenance.js";
 import { loopbackBackendOptions } from "./loopback_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
+import { RecordQueue } from "./record_queue.js";
+import { mayHavePendingRecords, pruneRecords, RecordRunner } from "./record_runner.js";
+import type { ConversationRecord, RecordContext } from "./record_types.js";
 import { ReplyBudget } from "./reply_budget.js";
 import { type JsonResponse, respondWith } from "./rules/json_response.js";
 import type { EraseProgress, EraseRequest, PurgeProgress, PurgeRequest } from "./rules/erasure.js";
@@ -58,6 +61,9 @@ const ERASE_WAIT_MS = 5_000;
 
 /** The timeout for `onErase`. Without it, a hung call would keep the agent open forever. */
 const ON_ERASE_MS_MAX = 20_000;
+
+/** How many times `pause` hands over the pending records, because more posts can be certified while it does. */
+const PAUSE_ROUNDS_MAX = 3;
 
 const noTimerHandlerError = () => invalidOptionsError("timers require an `onTimer` method");
 
@@ -134,6 +140,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   readonly #agentHistory = new AgentSuccessionStore(this.ctx.storage);
   readonly #schedule = new AlarmSchedule(this.ctx.storage);
   readonly #timers = new Timers(this.ctx.storage);
+  readonly #records = new RecordQueue(this.ctx.storage);
   /** The running agent, or `undefined` while it is asleep. */
   #awake: AwakeAgent | undefined;
   /** The agent name used in the most recent attempt to open, even if that attempt failed. */
@@ -197,6 +204,29 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * often is deleted. Each error and each such deletion is reported to `onError`.
    */
   protected onTimer?(name: string, context: TimerContext): void | Promise<void>;
+
+  /**
+   * Receives a conversation's evidence soon after its posts are certified, including the agent's own. Store
+   * `record.file` under `record.name`, and each of `record.files` under its hash, outside this object. To act on a
+   * post, check that it `isNew` and `isReliable`, and make the action idempotent by the post's `hash`.
+   *
+   * The first post after a pause gets a record within seconds. A conversation's records are then at least 5 to 55
+   * seconds apart, depending on its length, and the last post always gets one. When you first add this method, it is
+   * called for every existing conversation, with all posts marked as new.
+   *
+   * Calls run one at a time, and do not occupy a `concurrency` slot. If this method throws, takes more than a minute,
+   * or is interrupted by an object reset, it is retried after ten seconds, with exponential backoff up to a day, until
+   * it returns. Each error is reported to `onError`, and `conclave operate status` reports a record that keeps failing.
+   *
+   * @example
+   * ```ts
+   * protected async onRecord({ name, file, files }: ConversationRecord) {
+   *   for (const { sha256, blob } of files) await this.env.BUCKET.put(`files/${sha256}`, blob);
+   *   await this.env.BUCKET.put(`records/${name}`, file);
+   * }
+   * ```
+   */
+  protected onRecord?(record: ConversationRecord, context: RecordContext): void | Promise<void>;
 
   /**
    * Deletes the app's own data about a user. `conclave operate erase-user` calls it after the agent has deleted that
@@ -277,9 +307,29 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *
    * Resolves once the agent has closed, after which it is safe to call `ctx.storage.deleteAll()`. A `withEndpoint` call
    * in progress fails with `closed`. The agent closes only after every running `onMessage` and `onTimer` call has
-   * returned, so do not await this method inside them.
+   * returned, so do not await this method inside them, or inside `onRecord`.
+   *
+   * If the class has an `onRecord`, every pending record is handed over first, and each attachment is tried at least
+   * once. If this method rejects, a record is still pending, so do not delete the storage.
+   *
+   * @throws the errors of `Endpoint.open` and `onRecord`, or `unavailable` if the Registry provides no timestamp or
+   *   posts keep arriving.
    */
   async pause(): Promise<void> {
+    const hasRecords = this.onRecord !== undefined && this.#identity() !== undefined;
+    if (!hasRecords || (this.#awake === undefined && !mayHavePendingRecords(this.ctx.storage))) return this.#close();
+    for (let round = 0; round < PAUSE_ROUNDS_MAX; round += 1) {
+      await this.#withAwakeAgent((agent) => agent.flushRecords());
+      await this.#close();
+      if (!this.#records.isBehind) return;
+    }
+    throw new ConclaveError("unavailable", "the agent is paused, but its latest posts have no record yet", {
+      retryable: true,
+    });
+  }
+
+  /** Marks the agent as paused, and waits for it to close. */
+  async #close(): Promise<void> {
     const agent = getAwakeAgentMap().get(this.ctx.id);
     this.#schedule.pause(agent !== undefined);
     agent?.giveWay();
@@ -320,6 +370,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const { user } = erasure;
     const erased = await eraseUser(this.ctx.storage, opened, erasure);
     if (!erased.isDone) return erased;
+    await pruneRecords(this.#records, opened.endpoint);
+    // A running `onRecord` call could store the user's data again after `onErase`.
+    if ((await opened.records?.waitForForgotten(ERASE_WAIT_MS)) === false) return { ...erased, isDone: false };
     // Wait even without an `onErase`, because a running handler may still be caching one of the user's files.
     if (!(await agent.waitForMessagesOf(user, ERASE_WAIT_MS))) return { ...erased, isDone: false };
     if (this.onErase === undefined) return erased;
@@ -349,7 +402,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       (thrown: unknown) => [toHealthProblem(thrown)],
     );
     const name = this.#agentHistory.currentName ?? this.#triedName;
-    return { status: 200, body: { name, problems, failingTimers: this.#timers.failing } };
+    // An undefined field is left out of the response.
+    const failingRecords = this.onRecord && this.#records.failingCount;
+    return { status: 200, body: { name, problems, failingTimers: this.#timers.failing, failingRecords } };
   }
 
   async #handleWebhook(request: Request): Promise<Response> {
@@ -414,6 +469,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
         if (this.onTimer === undefined) throw noTimerHandlerError();
         await this.onTimer(name, context);
       },
+      recordsDueAt: () => (this.onRecord === undefined ? Infinity : this.#records.dueAt),
       onError: this.#report,
     });
     // Drop the references to the agent so that its wasm instance can be freed. This callback is registered first, so it
@@ -453,14 +509,18 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     try {
       // An agent with a new name (see `previousNames`) replaces the old one only after it has opened successfully, so a
       // mistyped name destroys nothing.
-      if (this.#agentHistory.recordOpened(agent, Date.now())) restartMaintenance(storage);
+      if (this.#agentHistory.recordOpened(agent, Date.now())) {
+        restartMaintenance(storage);
+        this.#records.clear();
+      }
       const budget = new ReplyBudget(storage);
       const storageCleanup = new StorageCleanup(storage, endpoint.clock, this.#report);
       const admitsAll = (given.accept ?? "all") === "all";
       const webhook = { url, signingKey };
       const parts = getClientServices(endpoint);
       const leftovers = new ErasureLeftovers(storage, endpoint);
-      return { endpoint, parts, webhook, budget, storageCleanup, leftovers, admitsAll, concurrency };
+      const records = this.onRecord && new RecordRunner(storage, endpoint, this.onRecord.bind(this));
+      return { endpoint, parts, webhook, budget, storageCleanup, leftovers, records, admitsAll, concurrency };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;

@@ -3,8 +3,9 @@
  * bills an object for every second that its endpoint is open, but an agent that closes too early leaves work undone.
  * Start at `#run`.
  *
- * A `MessageServer` handles the messages, and `#fireTimers` handles the app's timers. After an idle timeout, the agent
- * closes the endpoint and tells the `AlarmSchedule` when to reopen it. Each opening uses a new instance.
+ * A `MessageServer` handles the messages, `#fireTimers` the app's timers, and a `RecordRunner` its records. After an
+ * idle timeout, the agent closes the endpoint and tells the `AlarmSchedule` when to reopen it. Each opening uses a new
+ * instance.
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -26,6 +27,7 @@ import type { ErasureLeftovers } from "./erasure_leftovers.js";
 import { HandlerSlots } from "./handler_concurrency_slots.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
+import type { RecordRunner } from "./record_runner.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import { LimitErrorDeduplicator } from "./rules/limit_errors.js";
 import type { AlarmSchedule } from "./alarm_schedule.js";
@@ -62,6 +64,8 @@ export interface AgentComponents {
   readonly budget: ReplyBudget;
   readonly storageCleanup: StorageCleanup;
   readonly leftovers: ErasureLeftovers;
+  /** Absent if the app's class has no `onRecord`. */
+  readonly records: RecordRunner | undefined;
   /** Whether the agent accepts every invitation, that is, whether its `accept` option is `"all"`. */
   readonly admitsAll: boolean;
   /** The maximum number of concurrent calls to the app's `onMessage` and `onTimer`. */
@@ -78,6 +82,8 @@ const getConversationCache = (endpoint: Endpoint): ConversationCache => endpoint
 export interface AppHandlers {
   readonly onMessage: MessageHandler;
   readonly onTimer: (name: string, context: TimerContext) => Promise<void>;
+  /** Returns when the next call of `onRecord` is due, or `Infinity` if there is none. */
+  readonly recordsDueAt: () => number;
   /** Reports an error. `ids` identifies what failed, for the log. */
   readonly onError: (error: unknown, ids?: LogFields) => void;
 }
@@ -131,10 +137,10 @@ export class AwakeAgent {
     open().then(this.#opening.resolve, this.#opening.reject);
     this.#run()
       .then(
-        (dueAt) => schedule.recordClose(Math.min(dueAt, this.#timers.dueAt)),
+        (dueAt) => schedule.recordClose(Math.min(dueAt, this.#appDueAt())),
         (error: unknown) => {
           if (error === GAVE_WAY) return schedule.recordClose(Date.now());
-          schedule.recordFailure(this.#timers.dueAt);
+          schedule.recordFailure(this.#appDueAt());
           this.#app.onError(error);
         },
       )
@@ -215,6 +221,16 @@ export class AwakeAgent {
     return storageCleanup.dueAt() <= Date.now() ? storageCleanup : undefined;
   }
 
+  /** Hands over every pending record, and rejects if one fails. */
+  flushRecords(): Promise<void> {
+    return this.withComponents(({ records }) => records?.flush(this.#closing.signal));
+  }
+
+  /** Returns when the app's next timer or record is due. */
+  #appDueAt(): number {
+    return Math.min(this.#timers.dueAt, this.#app.recordsDueAt());
+  }
+
   async #flushWebhooks(): Promise<void> {
     await new PendingWebhooks(this.#storage).flush(getConversationCache((await this.#opened).endpoint));
   }
@@ -238,9 +254,15 @@ export class AwakeAgent {
     let opened: AgentComponents | undefined;
     let serving: Promise<void> | undefined;
     let firing: Promise<void> | undefined;
+    let watching: Promise<void> | undefined;
+    let recording: Promise<void> | undefined;
     try {
       opened = await this.#opened;
-      const { endpoint, webhook, storageCleanup } = opened;
+      const { endpoint, webhook, storageCleanup, records } = opened;
+      watching = records?.watch().catch((error: unknown) => closing.abort(error));
+      recording = records
+        ?.run(closing.signal, (work) => this.#keepOpenDuring(work), this.#app.onError)
+        .catch((error: unknown) => closing.abort(error));
       // Subscribe in the background. `#waitForIdle` repeats the call before closing, and reports any failure.
       endpoint
         .enablePush(webhook)
@@ -265,7 +287,9 @@ export class AwakeAgent {
       closing.abort();
       if (serving !== undefined) await whenSettled(serving);
       await firing;
+      await recording;
       await opened?.endpoint.close();
+      await watching;
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * Decides whether a program can act on a post, for example by charging a card. Records and approvals share this rule.
- * A post's marks are not enough, because a retirement is a finding on the whole file. Nothing here performs I/O.
+ * Decides whether a program can act on a post, for example by charging a card. A post's marks are not enough,
+ * because a retirement is a finding on the whole file. Nothing here performs I/O.
  */
 import { findingConcerns } from "./concern_ranking.js";
 import type { Concern } from "./finding_types.js";

@@ -2,7 +2,7 @@
 
 import { type Endpoint, readContent } from "@conclave/client";
 import wasm from "@conclave/client/conclave_web_client_bg.wasm";
-import { checkExport, type Report, severityOf } from "@conclave/client/verify";
+import { checkExport, fileWarnings, type Report } from "@conclave/client/verify";
 import type { Order } from "./order_store.ts";
 import { DISTANCE_MAX, widenToCitedPosts } from "./receipt_range.ts";
 
@@ -34,9 +34,7 @@ export async function createReceipt(endpoint: Endpoint, order: Order, signal: Ab
  * Returns the kinds of warnings in a report. In a direct conversation, one about the user's name is ignored, because it
  * would block that user forever. In a group it counts, because the user could have added a look-alike on purpose.
  */
-function warningKinds({ verdict, findings, result }: Report): string[] {
-  if (verdict === "failed") return [verdict];
-  const ignored = result?.members.length === 2 ? "unclear-member" : undefined;
-  const doubts = findings.flatMap((finding) => (finding.support === "full" ? [] : finding.concerns));
-  return doubts.filter((doubt) => severityOf([doubt]) === "warning" && doubt !== ignored);
+function warningKinds(report: Report): string[] {
+  const ignored = report.result?.members.length === 2 ? "unclear-member" : undefined;
+  return fileWarnings(report).filter((warning) => warning !== ignored);
 }

@@ -1,0 +1,217 @@
+// Tests `AgentObject.onRecord` in workerd. The tests run concurrently, because records are seconds apart. Those that
+// pause or reset an agent have their own.
+
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { retireDevice } from "../../target/client-package/dist/app.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
+import { AgentObjects } from "../support/agent_objects.mjs";
+import { operate, OPERATOR, runOperator } from "../support/operator.mjs";
+import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { loginToken, WITH_USERS } from "../support/users.mjs";
+
+const objects = new AgentObjects();
+const eventually = (what, probe) => until(what, probe, 4 * DEFAULT_DEADLINE_MS, 250);
+const url = () => `${objects.url}/conclave`;
+
+before(async () => {
+  await objects.listen();
+  const variables = { ...WITH_USERS, ...OPERATOR, CONCLAVE_IDENTIFIER: "plain", CONCLAVE_LIMITS_FACTOR: "100" };
+  await objects.start({ ...variables, CONCLAVE_FILES_ENABLED: "true" }, "tests/agents/object_records_worker.js");
+  await objects.call("desk", "start");
+});
+after(() => objects.stop());
+
+async function newDevice(t, user) {
+  const options = { url: url(), store: ":memory:", storageName: crypto.randomUUID() };
+  const device = await Endpoint.open({ ...options, credential: await loginToken(user) });
+  t.after(() => device.close());
+  return device;
+}
+
+/** Waits for a call of `onRecord` that satisfies `isWanted`, and returns its summary. */
+const recordOf = (agent, { address }, isWanted = (_call, _index) => true) =>
+  // A request is expected to fail if it coincides with a deliberate reset of the object.
+  eventually("a record", async () => (await objects.call(agent, "calls", address).catch(() => [])).find(isWanted));
+
+/** Waits until the agent has certified `count` posts, which can be after their author has. */
+const certified = (agent, { address }, count) =>
+  eventually("the posts", async () => (await objects.call(agent, "certified", address)) === count);
+
+const setFault = (agent, { address }, fault) => objects.call(agent, "put", `fault:${address}`, fault);
+const makeDue = (agent, { address }, change = "") =>
+  objects.call(agent, "runSql", `UPDATE "conclave.records" SET dueAt = 0${change} WHERE address = '${address}'`);
+
+describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFAULT_DEADLINE_MS }, () => {
+  test("hands over each post and file once as new, including its own posts, under one name", async (t) => {
+    const ann = await newDevice(t, "ann");
+    await ann.send("agent:desk", [{ type: "text", text: "terms" }, await ann.attach(new File(["the PDF"], "a.pdf"))]);
+    const first = await recordOf("desk", ann);
+    assert.match(first.name, /^[\w-]+\/0{8}-[0-9a-f]{32}\.jsonl$/);
+    assert.deepEqual([first.verdict, first.hasWarnings], ["open-ended", false]);
+    assert.deepEqual([first.files, first.missingFiles], [[["a.pdf", "the PDF"]], []]);
+    assert.deepEqual(
+      first.posts.map(([from, , ...flags]) => [from, ...flags]),
+      [["user:ann", true, true]],
+    );
+
+    await objects.call("desk", "send", ann.address, "noted");
+    const second = await recordOf("desk", ann, ({ posts }) => posts.length === 2);
+    assert.deepEqual([second.name, second.files, second.missingFiles], [first.name, [], []]);
+    assert.deepEqual([second.posts[0][2], second.posts[1]], [false, ["agent:desk", "noted", true, true]]);
+  });
+
+  test("gives a post with a warning another name, and marks only that post as unreliable", async (t) => {
+    const bea = await newDevice(t, "bea");
+    await bea.send("agent:desk", "yes");
+    const clean = await recordOf("desk", bea);
+    await bea.send("agent:desk", "pay \u202e001");
+    const warned = await recordOf("desk", bea, ({ hasWarnings }) => hasWarnings);
+    assert.equal(warned.name, clean.name.replace(".jsonl", "-warnings.jsonl"));
+    assert.deepEqual(
+      warned.posts.map((post) => post[3]),
+      [true, false],
+    );
+  });
+
+  test("never relies on a retired device's post, and gives its record another name", async (t) => {
+    const stolen = await newDevice(t, "cem");
+    const phone = await newDevice(t, "cem");
+    await stolen.send("agent:desk", "hello");
+    const clean = await recordOf("desk", stolen);
+    // Keep the row from falling due, so that the device is retired before the next record is made.
+    await eventually("the call to return", () => objects.call("desk", "isSettled", stolen.address));
+    await objects.call(
+      "desk",
+      "runSql",
+      `UPDATE "conclave.records" SET notBefore = 9e15 WHERE address = '${stolen.address}'`,
+    );
+    await stolen.send("agent:desk", "pay the thief");
+    await certified("desk", stolen, 2);
+    await retireDevice(phone, stolen.address);
+    await makeDue("desk", stolen);
+    await phone.send("agent:desk", "wake up");
+    const late = await recordOf("desk", stolen, ({ posts }) => posts.length === 2);
+    assert.deepEqual(late.posts[1], ["user:cem", "pay the thief", true, false]);
+    assert.deepEqual([late.hasWarnings, late.name === clean.name], [true, false]);
+  });
+
+  test("retries a failed call with the same file, so that a retirement during an outage spoils nothing", async (t) => {
+    const dan = await newDevice(t, "dan");
+    await setFault("desk", dan, "throw");
+    await dan.send("agent:desk", "I accept");
+    await recordOf("desk", dan);
+    await retireDevice(dan);
+    await setFault("desk", dan, null);
+    const retried = await recordOf("desk", dan, ({ fault }) => !fault);
+    assert.deepEqual([retried.hasWarnings, retried.posts], [false, [["user:dan", "I accept", true, true]]]);
+  });
+
+  test("repeats a call that a reset interrupted", async (t) => {
+    await objects.call("crasher", "start");
+    const eve = await newDevice(t, "eve");
+    await setFault("crasher", eve, "reset");
+    await eve.send("agent:crasher", "hello");
+    const repeated = await recordOf("crasher", eve, (_, index) => index === 1);
+    assert.deepEqual(repeated.posts, [["user:eve", "hello", true, true]]);
+  });
+
+  test("keeps certifying while a record fails, reports it in status, and drops it on erasure", async (t) => {
+    const fay = await newDevice(t, "fay");
+    await setFault("desk", fay, "throw");
+    await fay.send("agent:desk", "my diagnosis");
+    await recordOf("desk", fay);
+    await eventually("the status", async () => {
+      await objects.call(
+        "desk",
+        "runSql",
+        `UPDATE "conclave.records" SET attempts = 6 WHERE address = '${fay.address}'`,
+      );
+      const { stdout, stderr } = await runOperator(url(), ["status"]);
+      return /`onRecord` keeps failing for 1 of/.test(stdout + stderr);
+    });
+    await fay.send("agent:desk", "more");
+    await operate(url(), "erase-user", "fay");
+    await objects.call("desk", "remove", `fault:${fay.address}`);
+    for (const text of [fay.name, "my diagnosis"]) assert.equal(await objects.call("desk", "isStored", text), false);
+  });
+
+  test("names the files that it lacks, and hands one over once its download succeeds", async (t) => {
+    await objects.call("filer", "start");
+    const gus = await newDevice(t, "gus");
+    const { value } = await gus.attach(new File(["contents"], "late.txt"));
+    const variant = (name, change) => ({ type: "data", value: { ...value, name, ...change } });
+    await objects.call("filer", "setUnreachable", value.digest, true);
+    await gus.send("agent:filer", [
+      variant("late.txt"),
+      variant("big.txt", { size: 9 << 20 }),
+      variant("false.txt", { sha256: "0".repeat(64) }),
+    ]);
+    const first = await recordOf("filer", gus);
+    const stillMissing = [
+      ["big.txt", "too-large"],
+      ["false.txt", "pending"],
+    ];
+    assert.deepEqual([first.files, first.missingFiles], [[], [["late.txt", "pending"], ...stillMissing]]);
+    await objects.call("filer", "setUnreachable", value.digest, false);
+    const second = await recordOf("filer", gus, ({ files }) => files.length > 0);
+    assert.deepEqual([second.files, second.missingFiles], [[["late.txt", "contents"]], stillMissing]);
+  });
+
+  test("pause() hands over a pending record first, and rejects if that fails", async (t) => {
+    await objects.call("pauser", "start");
+    const hal = await newDevice(t, "hal");
+    await setFault("pauser", hal, "throw");
+    await hal.send("agent:pauser", "one");
+    await certified("pauser", hal, 1);
+    await assert.rejects(objects.call("pauser", "pause"), /the bucket is down/);
+    await hal.send("agent:pauser", "two");
+    await certified("pauser", hal, 2);
+    await setFault("pauser", hal, null);
+    await objects.call("pauser", "pause");
+    assert.equal((await objects.call("pauser", "calls", hal.address)).at(-1).posts.length, 2);
+  });
+
+  test("stores nothing without onRecord, and records the existing conversations once it has one", async (t) => {
+    await objects.call("plain", "start");
+    const ida = await newDevice(t, "ida");
+    await ida.send("agent:plain", "hello");
+    await certified("plain", ida, 1);
+    await objects.call("plain", "pause");
+    const stored = [...(await objects.call("plain", "tables")), ...(await objects.call("plain", "keys"))];
+    assert.deepEqual(
+      stored.filter((name) => /^conclave\.(held-)?records/.test(name)),
+      [],
+    );
+    await objects.call("plain", "put", "has onRecord", true);
+    await assert.rejects(objects.call("plain", "reset"));
+    await objects.call("plain", "start");
+    assert.deepEqual((await recordOf("plain", ida)).posts, [["user:ida", "hello", true, true]]);
+  });
+
+  test("continues in excerpts once a file is full, and gives each post of a flood as new exactly once", async (t) => {
+    await objects.call("flooded", "start");
+    const jon = await newDevice(t, "jon");
+    const send = async (after, number) => {
+      const context = { at: Date.now(), after };
+      return (await jon.send("agent:flooded", withContext(`post ${number}`, context))).hash;
+    };
+    let last = null;
+    for (let number = 0; number < 25; number += 1) last = await send(last, number);
+    await certified("flooded", jon, 25);
+    await objects.call("flooded", "pause");
+    const full = "progress = json_set(progress, '$.volumeBytes', 1e9)";
+    await objects.call("flooded", "runSql", `UPDATE "conclave.records" SET ${full}`);
+    await objects.call("flooded", "start");
+    await send(last, 25);
+    const excerpt = await recordOf("flooded", jon, ({ from }) => from > 0);
+    assert.match(excerpt.name, /\/00000005-[0-9a-f]+\.jsonl$/);
+    assert.deepEqual(excerpt.posts.at(-1), ["user:jon", "post 25", true, true]);
+    const calls = await objects.call("flooded", "calls", jon.address);
+    const texts = calls.flatMap(({ posts }) => posts.filter(([, , isNew]) => isNew).map(([, text]) => text));
+    assert.deepEqual(
+      texts,
+      Array.from({ length: 26 }, (_, number) => `post ${number}`),
+    );
+  });
+});

@@ -1,0 +1,103 @@
+// The Worker for the tests of `onRecord`, which includes the backend. Each agent keeps a summary of every call in its
+// own storage. The agent `plain` has no `onRecord`.
+
+import { contentText, Endpoint } from "@conclave/client";
+import app, { Agent as Base } from "../support/agent_objects/with_operator.js";
+
+export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
+
+/** The digests of the files whose downloads fail. */
+const unreachable = new Set();
+const { download } = Endpoint.prototype;
+Endpoint.prototype.download = function (file, options) {
+  return unreachable.has(file.digest) ? Promise.reject(new Error("offline")) : download.call(this, file, options);
+};
+
+export class Agent extends Base {
+  onMessage = undefined;
+
+  constructor(ctx, env) {
+    super(ctx, env);
+    if (ctx.id.name === "plain" && !ctx.storage.kv.get("has onRecord")) this.onRecord = undefined;
+  }
+
+  async onRecord({ name, address, file, report, hasWarnings, posts, files, missingFiles }) {
+    const { kv, sql } = this.ctx.storage;
+    const fault = kv.get(`fault:${address}`);
+    const summary = {
+      name,
+      fault,
+      hasWarnings,
+      bytes: file.size,
+      verdict: report.verdict,
+      from: posts[0].position,
+      posts: posts.map(({ from, content, isNew, isReliable }) => [
+        from,
+        contentText(content).slice(0, 20),
+        isNew,
+        isReliable,
+      ]),
+      files: await Promise.all(files.map(async ({ name, blob }) => [name, await blob.slice(0, 20).text()])),
+      missingFiles: missingFiles.map(({ name, reason }) => [name, reason]),
+    };
+    sql.exec("CREATE TABLE IF NOT EXISTS calls (address, summary)");
+    sql.exec("INSERT INTO calls VALUES (?, ?)", address, JSON.stringify(summary));
+    if (fault === "throw") throw new Error("the bucket is down");
+    if (fault !== "reset") return;
+    kv.delete(`fault:${address}`);
+    await this.ctx.storage.sync();
+    this.ctx.abort("planted");
+  }
+
+  setUnreachable(digest, isUnreachable) {
+    if (isUnreachable) unreachable.add(digest);
+    else unreachable.delete(digest);
+  }
+
+  /** Returns the number of posts that the agent has certified in a conversation. */
+  certified(address) {
+    return this.withEndpoint(async (endpoint) => (await endpoint.history(address, { last: 1 })).total);
+  }
+
+  /** Returns whether the app has received everything of a conversation. */
+  isSettled(address) {
+    return (
+      this.ctx.storage.sql.exec(`SELECT dueAt FROM "conclave.records" WHERE address = ?`, address).one().dueAt === null
+    );
+  }
+
+  remove(key) {
+    this.ctx.storage.kv.delete(key);
+  }
+
+  calls(address) {
+    const { sql } = this.ctx.storage;
+    if (!this.tables().includes("calls")) return [];
+    return [...sql.exec("SELECT summary FROM calls WHERE address = ?", address)].map((row) => JSON.parse(row.summary));
+  }
+
+  tables() {
+    return [...this.ctx.storage.sql.exec("SELECT name FROM sqlite_master")].map(({ name }) => name);
+  }
+
+  keys() {
+    return [...this.ctx.storage.kv.list()].map(([key]) => key);
+  }
+
+  async reset() {
+    await this.ctx.storage.sync();
+    this.ctx.abort("planted");
+  }
+}
+
+export default {
+  async fetch(request, env, ctx) {
+    const [, name, method] = new URL(request.url).pathname.split("/");
+    if (name === "conclave") return app.fetch(request, env, ctx);
+    try {
+      return Response.json({ result: await env.AGENT.getByName(name)[method](...(await request.json())) });
+    } catch (error) {
+      return new Response(error.message, { status: 500 });
+    }
+  },
+};

@@ -1,0 +1,90 @@
+/**
+ * Decides when a conversation's next record is due, which posts it covers and what it is called. An export costs time
+ * and memory in proportion to its length, so long conversations are split into *volumes*, and wait longer between
+ * records.
+ */
+import { sha256 } from "../../rules/content/cipher.js";
+import type { SignerState } from "../../rules/evidence/signer_states.js";
+import { backoffMs, DAY_MS } from "../../rules/util/time.js";
+import type { TrackedFile } from "./record_files.js";
+
+/** The size at which a volume is full. Checking an export takes several times its size in memory. */
+export const VOLUME_MAX = { posts: 1_000, bytes: 4 << 20 };
+
+/** The number of posts that a volume repeats from the one before, so that a reply keeps the post that it answers. */
+export const OVERLAP_POSTS = 20;
+
+/** The wait after a post, which lets one record cover a short burst. */
+const SETTLE_MS = 1_000;
+const GAP_MS = { shortest: 5_000, perPost: 50 };
+const RETRY_MS = { first: 10_000, longest: DAY_MS };
+
+/** The number of attempts after which a record is reported to the operator. They span about five minutes. */
+export const FAILING_ATTEMPTS = 6;
+
+/** What the app has received of one conversation. */
+export interface RecordProgress {
+  /** The number of posts. */
+  readonly posts: number;
+  /** The record hash of the last of those posts. */
+  readonly head: string | undefined;
+  /** The position of the current volume's first post. */
+  readonly volumeStart: number;
+  /** The size of the current volume's latest file. */
+  readonly volumeBytes: number;
+  readonly files: readonly TrackedFile[];
+}
+
+export const NOTHING_RECORDED: RecordProgress = {
+  posts: 0,
+  head: undefined,
+  volumeStart: 0,
+  volumeBytes: 0,
+  files: [],
+};
+
+/** Returns the minimum time from one attempt to the next that a post can cause. */
+export const recordGapMs = ({ posts, volumeStart }: RecordProgress): number =>
+  GAP_MS.shortest + GAP_MS.perPost * (posts - volumeStart);
+
+/** Returns when a record is due after a post. A post never postpones one, so a flood cannot starve it. */
+export const dueAfterPost = (row: { readonly dueAt: number; readonly notBefore: number }, now: number): number =>
+  Math.min(row.dueAt, Math.max(now + SETTLE_MS, row.notBefore));
+
+/** Returns the delay before a failed record is retried. */
+export const retryDelayMs = (attempts: number): number => backoffMs(RETRY_MS, attempts);
+
+/** The posts of the next record, from position `from` up to but excluding `end`, and their estimated size. */
+export interface Volume {
+  readonly from: number;
+  readonly end: number;
+  readonly bytes: number;
+}
+
+export const isVolumeFull = ({ from, end, bytes }: Volume): boolean =>
+  end - from >= VOLUME_MAX.posts || bytes >= VOLUME_MAX.bytes;
+
+/** Returns the volume to which new posts are added: the current one, unless it is full and there are new posts. */
+export function openVolume({ posts, volumeStart, volumeBytes }: RecordProgress, total: number): Volume {
+  const current = { from: volumeStart, end: posts, bytes: volumeBytes };
+  if (total === posts || !isVolumeFull(current)) return current;
+  return { from: Math.max(posts - OVERLAP_POSTS, volumeStart + 1), end: posts, bytes: 0 };
+}
+
+/** The facts that a record's name is derived from. */
+export interface RecordIdentity {
+  readonly conversationId: string;
+  readonly from: number;
+  /** The record hash of the file's first post. Members who forget a conversation and start again reuse its id. */
+  readonly firstHash: string;
+  readonly states: readonly Pick<SignerState, "agent" | "state">[];
+  readonly warnings: readonly string[];
+}
+
+/** Returns a record's name. Two records share a name only if the later one proves at least as much. */
+export async function recordName({ conversationId, from, firstHash, states, warnings }: RecordIdentity) {
+  const inactive = states.filter(({ state }) => state !== "active").map(({ agent }) => agent);
+  const digest = await sha256(new TextEncoder().encode([firstHash, ...inactive.sort()].join()));
+  const suffix = warnings.some((kind) => kind !== "inactive-signer") ? "-warnings" : "";
+  return `${conversationId}/${String(from).padStart(8, "0")}-${digest.slice(0, 32)}${suffix}.jsonl`;
+}
