@@ -6,7 +6,7 @@ import { OFFLINE_AFTER_MS } from "../../deployment/deployment.js";
 import { fetchLogin, isNoLogin, type Login, parseLogin } from "../../deployment/login.js";
 import { ConclaveError, signedOutError } from "../../rules/errors.js";
 import { withDeadline } from "../../time/timer.js";
-import type { SetupOptions } from "../opening/open_options.js";
+import type { OpeningOptions } from "../opening/open_options.js";
 import { isRecordedSince, LoginRecord } from "./login_record.js";
 
 /** The longest that `signOut` takes. A sign-out that has been in progress for longer was interrupted. */
@@ -19,10 +19,8 @@ const SIGN_OUT_MS_MAX = 10_000;
  *
  * @throws {@link ConclaveError}, or the signal's reason.
  */
-export async function admitLogin(
-  connection: Connection,
-  { user, logOut, signal }: Pick<SetupOptions, "user" | "logOut" | "signal">,
-): Promise<Login> {
+export async function admitLogin(connection: Connection, options: OpeningOptions): Promise<Login> {
+  const { user, logOut, signal } = options;
   const askedAt = Date.now();
   const expected = user === undefined ? undefined : await parseLogin(user);
   const expectedRecord = expected && new LoginRecord(expected);
@@ -52,6 +50,12 @@ export async function admitLogin(
   }
   // The answer may predate a sign-out that happened during the call.
   if (entry !== undefined && isRecordedSince(entry, askedAt)) throw signedOutError({ retryable: true });
+  // This ends the previous user's login, which their frozen tab may be unable to find out once it is offline.
+  if (usesCookie(options)) LoginRecord.ofLastUser(login)?.markEnded();
   record.markSignedIn();
   return login;
 }
+
+/** Returns whether the login is a cookie. All tabs share one, whereas each may have a different user's token. */
+const usesCookie = ({ credential, headers, backend }: OpeningOptions): boolean =>
+  (credential ?? headers ?? backend) === undefined;

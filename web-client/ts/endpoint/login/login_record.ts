@@ -46,10 +46,10 @@ export class LoginRecord {
     this.#principalId = principalId;
   }
 
-  /** Returns the record of the user who was last logged in, if there was one. */
-  static ofLastUser(): LoginRecord | undefined {
+  /** Returns the record of the user who was last logged in, if there was one other than `except`. */
+  static ofLastUser(except?: Login): LoginRecord | undefined {
     const principalId = readNote(LAST_USER);
-    return principalId ? new LoginRecord({ principalId }) : undefined;
+    return principalId && principalId !== except?.principalId ? new LoginRecord({ principalId }) : undefined;
   }
 
   /** The recorded state, or `undefined` if the user is not known to be signed out. */
@@ -102,15 +102,15 @@ export class LoginRecord {
 
 /**
  * Calls `listener` whenever the login may have changed: a record has changed, the user has returned to the page, or the
- * network has. Returns a function that unregisters it.
+ * network has. The listener's argument tells the first case from the others. Returns a function that unregisters it.
  */
-export function onPossibleLoginChange(listener: () => void): () => void {
+export function onPossibleLoginChange(listener: (isRecordChange: boolean) => void): () => void {
   const page = globalThis.document as Document | undefined;
   // The document's events do not bubble, so they are captured, which also captures the `focus` of every element.
   const onEvent = ({ type, target }: Event): void => {
-    if (type === "focus" ? target === window : type !== "visibilitychange" || !page?.hidden) listener();
+    if (type === "focus" ? target === window : type !== "visibilitychange" || !page?.hidden) listener(false);
   };
-  const stopWatchingNotes = onNoteChange(listener);
+  const stopWatchingNotes = onNoteChange(() => listener(true));
   for (const type of RECHECK_EVENTS) globalThis.addEventListener?.(type, onEvent, true);
   return () => {
     stopWatchingNotes();

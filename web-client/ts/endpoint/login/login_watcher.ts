@@ -35,7 +35,7 @@ export class LoginWatcher {
   readonly #connection: Connection;
   readonly #user: UserAddress;
   readonly #listeners: (() => void)[] = [];
-  readonly #stopWatching = onPossibleLoginChange(() => this.#check());
+  readonly #stopWatching = onPossibleLoginChange((isRecordChange) => this.#check(isRecordChange));
   #state: LoginState = "signed-in";
   /** Cancels the check in flight, or the wait for the next one. */
   #cancel: (() => void) | undefined;
@@ -100,7 +100,7 @@ export class LoginWatcher {
   }
 
   /** Follows a sign-out in another tab, or else asks the deployment. Supersedes a check that is in flight. */
-  #check(): void {
+  #check(isRecordChange = false): void {
     if (this.#isStopped) return;
     if ((this.record.entry?.state ?? "ended") !== "ended") return this.setState("signed-out");
     this.#cancel?.();
@@ -109,7 +109,7 @@ export class LoginWatcher {
     this.#checking ??= new Deferred();
     const stopWaiting = startTimer(() => this.#finishWaiting(false), OFFLINE_AFTER_MS);
     attempt.signal.addEventListener("abort", stopWaiting);
-    void this.#ask(attempt.signal).then((isConfirmed) => {
+    void this.#ask(attempt.signal, isRecordChange).then((isConfirmed) => {
       if (attempt.signal.aborted) return;
       this.#finishWaiting(isConfirmed);
       this.#scheduleCheck();
@@ -124,14 +124,17 @@ export class LoginWatcher {
   }
 
   /** Asks the deployment, applies its answer, and returns whether that answer confirms the login. */
-  async #ask(signal: AbortSignal): Promise<boolean> {
+  async #ask(signal: AbortSignal, isRecordChange: boolean): Promise<boolean> {
     const askedAt = Date.now();
     try {
       await fetchLogin(this.#connection, this.#user, signal);
       const { entry } = this.record;
       // The answer may predate what another tab has recorded during the call.
       if (signal.aborted || (entry !== undefined && isRecordedSince(entry, askedAt + 1))) return false;
-      if (this.#state === "ended" && (entry?.state ?? "ended") === "ended") {
+      // A tab with another credential records the end again as soon as it is cleared, so a signed-in tab must not
+      // clear it in direct response. Its next check does, or the record would lock the user out while offline.
+      const isOutdated = this.#state === "ended" || (entry !== undefined && !isRecordChange);
+      if (isOutdated && (entry?.state ?? "ended") === "ended") {
         this.record.markSignedIn();
         this.setState("signed-in");
       }
