@@ -11,6 +11,9 @@ import { parseLogin } from "../../web-client/ts/deployment/login.ts";
 import { admitLogin } from "../../web-client/ts/endpoint/login/admit_login.ts";
 import { LoginRecord } from "../../web-client/ts/endpoint/login/login_record.ts";
 import { LoginWatcher } from "../../web-client/ts/endpoint/login/login_watcher.ts";
+import { createEndpointOpener } from "../../web-client/ts/react/endpoint_opener.ts";
+import { EndpointSession } from "../../web-client/ts/react/endpoint_session.ts";
+import { until } from "../support/until.mjs";
 
 const ANN = await parseLogin("user:ann");
 
@@ -82,5 +85,22 @@ for (const [login, options, outcome] of [
         ({ code }) => code,
       );
     assert.deepEqual([await openOffline(ANN.user), await openOffline("user:ben")], [outcome, "user:ben"]);
+  });
+}
+
+for (const [state, isSignedOut] of [
+  ["logout-failed", true],
+  ["signed-out", false],
+]) {
+  test(`a page that loads after ${state} is ${isSignedOut ? "signed out" : "opening"} until it has an answer`, async (t) => {
+    browser();
+    new LoginRecord(ANN).set(state);
+    const options = { url: "https://example.test", user: ANN.user };
+    const open = t.mock.fn(() => new Promise(() => undefined));
+    const session = new EndpointSession({ ...createEndpointOpener(options, () => options), open });
+    t.after(() => session.stop());
+    session.start();
+    await until("the attempt to open", () => open.mock.callCount() === 1);
+    assert.equal(session.isSignedOut, isSignedOut);
   });
 }

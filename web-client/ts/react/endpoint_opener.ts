@@ -35,15 +35,16 @@ export function createEndpointOpener(first: OpenOptions, latest: () => OpenOptio
   const hasLogin = first.name === undefined && !first.readOnly;
   const readRecord = async () => {
     const known = user ?? options.user;
-    return (known === undefined ? LoginRecord.ofLastUser() : new LoginRecord(await parseLogin(known)))?.entry;
+    return known === undefined ? LoginRecord.ofLastUser() : new LoginRecord(await parseLogin(known));
   };
   return {
     hasLogin,
-    isRecordedAsSignedOut: async () => (await readRecord()) !== undefined,
+    // Expected: `invalid-options` for a malformed `user`, which `open` reports.
+    readRecord: () => readRecord().catch(() => undefined),
     async open(stopped, showEarly, requestedAt) {
       options = toOpenOptions(latest());
       // The app's own logout may still be on its way, so a retry must not take the old session for a new one.
-      const entry = hasLogin ? await readRecord() : undefined;
+      const entry = hasLogin ? (await readRecord())?.entry : undefined;
       if (entry?.state === "signed-out" && isRecordedSince(entry, requestedAt)) throw signedOutError();
       const onReadable = (endpoint: Endpoint): void => {
         user = endpoint.user;

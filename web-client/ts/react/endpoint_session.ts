@@ -5,7 +5,7 @@
  */
 import type { SignOutOptions } from "../app/signing_out.js";
 import { isNoLogin } from "../deployment/login.js";
-import { onPossibleLoginChange } from "../endpoint/login/login_record.js";
+import { type LoginRecord, onPossibleLoginChange } from "../endpoint/login/login_record.js";
 import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { startTimer } from "../time/timer.js";
@@ -35,8 +35,8 @@ export const OPENING: SessionState = { status: "opening" };
 export interface EndpointOpener {
   /** Whether the endpoint belongs to a logged-in user. */
   readonly hasLogin: boolean;
-  /** Resolves with whether any tab has recorded that the user is signed out. */
-  isRecordedAsSignedOut?(): Promise<boolean>;
+  /** Resolves with the browser's record of whether the user is signed out, if the user is known. Never rejects. */
+  readRecord?(): Promise<LoginRecord | undefined>;
   /** Opens the endpoint. `requestedAt` is when the app last asked for that, as opposed to an automatic retry. */
   open(signal: AbortSignal, onReadable: (endpoint: Endpoint) => void, requestedAt: number): Promise<Endpoint>;
   /** Signs out the user of `endpoint` or, if that is `undefined`, of the endpoint that has not opened. */
@@ -178,6 +178,12 @@ export class EndpointSession {
 
   async #run(signal: AbortSignal): Promise<void> {
     this.#stopWatchingLogin?.();
+    if (this.#opener.hasLogin) {
+      const record = await this.#opener.readRecord?.();
+      if (signal.aborted) return;
+      // The app's session is still valid, so the app would show the user's data until opening has failed.
+      if (record?.isLogoutPending && !this.isSignedOut) this.#setState({ status: "failed", error: signedOutError() });
+    }
     const failure = await this.#openAndTrack(signal).catch((thrown: unknown) => thrown);
     if (signal.aborted) return;
     this.#setState({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
@@ -189,8 +195,7 @@ export class EndpointSession {
   /** Tries to open again if the user may have signed in or, after any other failure, has signed out. */
   async #followLogin(): Promise<void> {
     const failed = this.#state;
-    // Expected: `invalid-options` for a malformed `user`, which the session already reports.
-    const isDue = this.isSignedOut || (await this.#opener.isRecordedAsSignedOut?.().catch(() => false));
+    const isDue = this.isSignedOut || (await this.#opener.readRecord?.())?.entry !== undefined;
     if (isDue && this.#state === failed) this.#openAfter(0);
   }
 
