@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { conversation } from "../../web-client/ts/app.ts";
 import { DraftStore } from "../../web-client/ts/react/chat/composer/draft_store.ts";
 import { FILE_BYTES_MAX } from "../../web-client/ts/rules/content/field_validators.ts";
+import { UNSENT_PREFIX } from "../../web-client/ts/rules/conversation_keys.ts";
 import { ConclaveError } from "../../web-client/ts/rules/errors.ts";
 import { hasPosition, LOCATED, UNCLEANABLE, VIDEO } from "../support/located_pictures.mjs";
 import { PICTURES } from "../support/pictures.mjs";
@@ -241,4 +242,40 @@ test("the chat's choice to keep the location applies only to the files for which
   assert.deepEqual(await sendAfter({ files }, { location: "keep" }, { files: files.slice(1) }), [true]);
   assert.deepEqual(await sendAfter({ files }), [false, false]);
   assert.deepEqual(await sendAfter({ files: files.slice(1) }, { location: "keep" }, { files }), [false, false]);
+});
+
+test("a post that was waiting when its endpoint closed is reported by the next chat in the same page", async () => {
+  const { engine, process, endpoint, view, server, passUntil } = await annsView();
+  globalThis.addEventListener = globalThis.removeEventListener = () => undefined;
+  const first = new DraftStore(view.address, () => true);
+  first.syncWith(endpoint);
+  engine.setNetwork(false);
+  first.edit({ text: "the receipt", files: [document("a.pdf")] }, []);
+  first.submit(view.send, []);
+  await passUntil(() => server.attempts > 0);
+  await settle();
+  await process.close();
+  await settle();
+
+  // The app has unmounted its provider and mounted a new one, so `first` is unreachable.
+  const reopened = new Process(engine);
+  const second = new DraftStore(view.address, () => true);
+  second.syncWith(reopened.endpoint);
+  await settle();
+  const unsent = (store) => store.get().unsent.map(({ text, state }) => [text, state.kind]);
+  assert.deepEqual(unsent(second), [["the receipt", "interrupted"]]);
+
+  // A draft that survives its endpoint does not list its own post again.
+  await reopened.close();
+  await settle();
+  second.syncWith(new Process(engine).endpoint);
+  await settle();
+  assert.deepEqual(unsent(second), [["the receipt", "interrupted"]]);
+
+  /** Waits for the updates that are queued behind the backup's Web Lock. */
+  async function settle() {
+    let isDone = false;
+    void navigator.locks.request(`conclave ${endpoint.address} ${UNSENT_PREFIX}${view.address}`, () => (isDone = true));
+    await passUntil(() => isDone);
+  }
 });

@@ -3,8 +3,8 @@
  * Offline, the wait can last hours, and a phone discards a page without asking. Only a post's text and the names of its
  * files are stored.
  *
- * A tab holds a Web Lock for each of its records. A record whose lock is free has been abandoned, and the next tab that
- * shows the conversation takes it over.
+ * A tab holds a Web Lock for each of its records until its endpoint closes. A record whose lock is free has been
+ * abandoned, and the next chat that shows the conversation takes it over.
  */
 import { conversationValueKey } from "../../../conversations/rules/conversation_key.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
@@ -36,11 +36,15 @@ export class UnsentPostBackup {
   async recover(endpoint: Endpoint, restore: (post: SavedPost) => number): Promise<void> {
     // A test runner's DOM may not implement Web Locks.
     if (!globalThis.navigator?.locks) return;
+    if (endpoint !== this.#endpoint) void endpoint.closed.then(() => this.#releaseLocks(endpoint));
     this.#endpoint = endpoint;
     await this.#update(async (records) => {
       for (const record of records) {
         const release = await tryLock(record.lock);
-        if (release) this.#held.set(restore(record), { name: record.lock, release });
+        if (release === undefined) continue;
+        // The draft still has its own posts if it has outlived an earlier endpoint.
+        const ownId = [...this.#held].find(([, { name }]) => name === record.lock)?.[0];
+        this.#held.set(ownId ?? restore(record), { name: record.lock, release });
       }
       return records;
     });
@@ -62,6 +66,11 @@ export class UnsentPostBackup {
     await this.#update(async (records) => records.filter(({ lock }) => lock !== this.#held.get(id)?.name));
     this.#held.get(id)?.release();
     this.#held.delete(id);
+  }
+
+  /** Lets another chat take over the records, because an app can discard its provider while the page stays open. */
+  #releaseLocks(closed: Endpoint): void {
+    if (closed === this.#endpoint) for (const { release } of this.#held.values()) release();
   }
 
   /** Adds or removes records. Updates run in call order, and one at a time across all tabs. */
