@@ -279,3 +279,20 @@ test("a post that was waiting when its endpoint closed is reported by the next c
     await passUntil(() => isDone);
   }
 });
+
+test("a voice note is sent without a question, although its container could hold a video", async () => {
+  const { uploads, send } = await annsView();
+  const webm = Buffer.from("1a45dfa3", "hex");
+  const mp4 = Buffer.from("\0\0\0\x14ftypiso5\0\0\0\x01iso5", "latin1");
+  const notes = [
+    new File([webm], "note", { type: "audio/webm;codecs=opus" }),
+    new File([mp4], "note", { type: "audio/mp4" }),
+  ];
+  const mislabelled = new File([LOCATED.jpeg], "note", { type: "audio/mp4" });
+  assert.equal((await send("", { files: [...notes, mislabelled] })).outcome, "stored");
+  assert.deepEqual([uploads.slice(0, 2), await positionsIn([uploads[2]])], [notes, [false]]);
+  assert.equal(
+    (await send("", { files: [new File([webm], "note", { type: "video/webm" })] })).outcome,
+    "location-not-removed",
+  );
+});

@@ -14,12 +14,15 @@ import type { LocationChoice } from "./types.js";
 
 /** The number of leading bytes from which `mediaFormat` recognises a file. */
 const HEADER_BYTES = 512;
+/** Matches the types of a voice note from `MediaRecorder`, whose first bytes are the same as a video's. */
+const VOICE_NOTE_TYPE = /^audio\/(?:webm|mp4|x-m4a)\b/;
 
 let remover: typeof removeLocation | undefined;
 
 /** Returns the format of a picture or video, or `undefined` for any other file. Reads only the start of the file. */
 export async function readMediaFormat(file: Blob): Promise<ReturnType<typeof mediaFormat>> {
-  return mediaFormat(await readBlobBytes(file.slice(0, HEADER_BYTES)));
+  const format = mediaFormat(await readBlobBytes(file.slice(0, HEADER_BYTES)));
+  return format === "other" && VOICE_NOTE_TYPE.test(file.type) ? undefined : format;
 }
 
 async function loadRemover(endpoint: Endpoint, signal: AbortSignal): Promise<typeof removeLocation> {

@@ -3,7 +3,7 @@ import { type ReactNode, useEffect, useId, useState } from "react";
 import { readMediaFormat } from "../../../conversations/remove_locations.js";
 import type { ChatPresenter } from "../presenter.js";
 
-/** Returns whether any of `files` is a picture or video. Like a view's `send`, it ignores their names and types. */
+/** Returns whether any of `files` is a picture or video. It decides in the same way as a view's `send`. */
 function useHasMedia(files: readonly File[]): boolean {
   const [hasMedia, setHasMedia] = useState(false);
   useEffect(() => {
