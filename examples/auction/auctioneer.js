@@ -26,7 +26,8 @@ async function collectValidBids(endpoint, { address, closesAt }, posts) {
     if (amount === 0) continue;
     const [time] = await endpoint.receivedAt(address, [post.hash]);
     if (time > closesAt) continue;
-    const { from, device } = await checkAuthor(endpoint, address, post);
+    const { from, device, isUnconfirmed } = await checkAuthor(endpoint, address, post);
+    if (isUnconfirmed) throw new Error("the Registry is unreachable, so the timer must be retried");
     if (device === "ok") bids.push({ from, amount, time, hash: post.hash });
   }
   return bids;

@@ -34,7 +34,7 @@ export class Agent extends Auctioneer {
     return count;
   }
 
-  /** Sets a timer as if its handler had already failed 14 times, so that one more failure uses up its quick attempts. */
+  /** Sets a timer as if its handler had failed 14 times, so that one more failure uses up its quick attempts. */
   async setWornOutTimer(name) {
     const setting = this.setTimer(name, 0);
     this.ctx.storage.sql.exec('UPDATE "conclave.timers" SET attempts = 14');

@@ -272,7 +272,7 @@ describe("scrolling and read tracking in an embedded chat", () => {
   };
   const FIND_CARD = `const pay = [...log.querySelectorAll("button")].find((one) => one.textContent === "Pay 50");
     const post = pay.closest(".conclave-post");`;
-  /** Runs `script` and clicks the card in the same task, as if the mouse had been pressed. Returns whether it reacted. */
+  /** Runs `script` and clicks the card in the same task, as a mouse press would. Returns whether it reacted. */
   const clickAfter = (script) =>
     inPage(`${FIND_CARD} let isPaid = false; pay.onclick = () => (isPaid = true); ${script};
       pay.dispatchEvent(new MouseEvent("click", { bubbles: true, detail: 1 })); isPaid`);
@@ -457,7 +457,7 @@ describe("scrolling and read tracking in an embedded chat", () => {
     }
   });
 
-  /** Opens the chat with one post per page, so that it loads at most ten posts by itself, and shows them all at once. */
+  /** Opens the chat with one post per page, so that it loads at most ten posts by itself, which all fit on screen. */
   async function openWithSmallPages(tab) {
     await tab.goto(`${site.url}?small-pages`);
     await tab.waitForFunction("window.view?.rows.length > 0 && window.endpoint !== undefined");

@@ -43,7 +43,7 @@ async function annsView() {
     uploads.push(file);
     return { type: "data", value: { file: file.name } };
   };
-  /** Advances the simulated time until `isDone` holds. Reading a file and taking a Web Lock need the real event loop. */
+  /** Advances simulated time until `isDone` holds. Reading a file and taking a Web Lock need the real event loop. */
   async function passUntil(isDone, stepMs = 1) {
     for (let steps = 0; !isDone(); steps++) {
       assert.ok(steps < 20_000, "the condition never held");

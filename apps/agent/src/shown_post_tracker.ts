@@ -99,8 +99,8 @@ export class ShownPostTracker {
   }
 
   /**
-   * Records that a message has been shown to the reader. Does nothing if a filter has skipped an earlier message that is
-   * still waiting, because `after` would claim that one too.
+   * Records that a message has been shown to the reader. Does nothing if a filter has skipped an earlier message that
+   * is still waiting, because `after` would claim that one too.
    */
   async recordMessage(endpoint: Endpoint, message: Message): Promise<void> {
     const { address, author, postId, kind } = message;

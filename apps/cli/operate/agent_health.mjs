@@ -1,7 +1,7 @@
 // Checks the health of an app's agent. The backend knows nothing about the agent, so every command that reports on the
 // whole app uses this module.
 
-/** @import { AgentRouteClient } from "../shared/agent_route_client.mjs" */
+/** @import { AgentRouteClient, FailingTimers } from "../shared/agent_route_client.mjs" */
 import { AgentRejection, UnexpectedResponse, ROUTE_PATH } from "../shared/agent_route_client.mjs";
 import { Failure } from "../shared/failure.mjs";
 import { quoteUntrusted } from "../shared/terminal.mjs";
@@ -16,8 +16,6 @@ import { quoteUntrusted } from "../shared/terminal.mjs";
  * @property {FailingTimers} [failingTimers] The app's timers that keep failing, even if the agent itself works.
  * @property {number} [failingRecords] The number of conversations whose record keeps failing.
  */
-
-/** @typedef {{ count: number, names: string[], dropped: number }} FailingTimers */
 
 /** The error codes after which an agent can never work again under the same name. */
 const FINAL_CODES = [

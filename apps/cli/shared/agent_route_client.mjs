@@ -7,6 +7,8 @@ import { quoteUntrusted } from "./terminal.mjs";
 
 export const ROUTE_PATH = "/conclave/agent-operator/";
 
+/** @typedef {{ count: number, names: string[], dropped: number }} FailingTimers */
+
 /** A predicate for each call that distinguishes its result from JSON returned by an unrelated route. */
 const IS_RESULT = {
   health: (/** @type {any} */ result) => Array.isArray(result.problems),
@@ -38,7 +40,14 @@ export class AgentRouteClient {
     this.#isConfirmed = isConfirmed;
   }
 
-  /** @returns {Promise<{ name?: string, problems: { code: string, message: string }[] }>} */
+  /**
+   * @returns {Promise<{
+   *   name?: string,
+   *   problems: { code: string, message: string }[],
+   *   failingTimers?: FailingTimers,
+   *   failingRecords?: number,
+   * }>}
+   */
   health() {
     return this.#call("health");
   }

@@ -12,13 +12,13 @@ const users = new UserManager({
   automaticSilentRenew: false,
 });
 
-/** Returns `null` if the issuer has refused to renew the token. Any other failure, such as being offline, is temporary. */
+/** Returns `null` if the issuer refused to renew the token. Any other failure, such as being offline, is temporary. */
 function nullIfRefused(error: unknown): null {
   if (error instanceof ErrorResponse && ["invalid_grant", "login_required"].includes(error.error ?? "")) return null;
   throw error;
 }
 
-/** Returns the access token, or `null` if signed out. Tabs take turns to renew it, as a refresh token works only once. */
+/** Returns the access token, or `null` if signed out. Tabs renew it in turn, as a refresh token works only once. */
 export function accessToken(): Promise<string | null> {
   return navigator.locks.request("access-token", async () => {
     const stored = await users.getUser();

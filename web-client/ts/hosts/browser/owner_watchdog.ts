@@ -19,7 +19,7 @@ export const MISSED_PINGS_MAX = 3;
  */
 const takeovers = new Map<string, number>();
 
-/** Restores the shortest wait. Call it when the user returns to the page, because the tab just left may be suspended. */
+/** Restores the shortest wait. Call it when the user returns to the page, as the tab just left may be suspended. */
 export const resetTakeoverBackoff = (): void => takeovers.clear();
 
 /**

@@ -39,8 +39,8 @@ export class StoreFence {
   #lease: { readonly since: number; readonly standing: Promise<Standing> } | undefined;
 
   /**
-   * `queryStanding` asks the browser who holds the lock. `onLost` is called whenever the fence refuses something, before
-   * the refusal is reported.
+   * `queryStanding` asks the browser who holds the lock. `onLost` is called whenever the fence refuses something,
+   * before the refusal is reported.
    */
   constructor(queryStanding: () => Promise<Standing>, onLost: () => void) {
     this.#queryStanding = queryStanding;

@@ -57,7 +57,7 @@ function useLoadUnreadPages(view: ConversationSnapshot & ConversationActions): b
   return isDue;
 }
 
-/** Returns the unread rows that precede the loaded ones, reading the history no further back than the oldest of them. */
+/** Returns the unread rows that precede the loaded ones, reading no further back than the oldest of them. */
 async function findOlderUnreadRows({ rows, unread, scan }: ConversationSnapshot & ConversationActions): Promise<Row[]> {
   const start = rows[0]?.entry?.position ?? 0;
   const count = unread - rows.filter(({ isUnread }) => isUnread).length;
