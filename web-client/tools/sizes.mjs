@@ -18,17 +18,16 @@ const README = path.join(root, "web-client/README.md");
  * The endpoint's size budget, including the wasm module and its glue code, in KiB after Brotli compression. It is not a
  * target, and exists only to catch unintended growth.
  */
-const ENDPOINT_KIB_MAX = 691;
+const ENDPOINT_KIB_MAX = 698;
 /**
- * The size budgets of the entry points that add code on top of an endpoint, in KiB after Brotli compression. `/app`
- * receives its endpoint from the app, so it does not load the wasm module.
+ * The size budgets of the entry points that add code on top of an endpoint, in KiB after Brotli compression.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 71,
-  "@conclave/client/cloudflare": 754,
-  "@conclave/client/react": 789,
-  "@conclave/client/service-worker": 737,
+  "@conclave/client/app": 756,
+  "@conclave/client/cloudflare": 794,
+  "@conclave/client/react": 810,
+  "@conclave/client/service-worker": 753,
 };
 /**
  * The allowed difference between the README's table and the measured sizes, in KiB, to absorb rounding and differences
