@@ -37,6 +37,7 @@ function browser() {
   const world = {
     caller: "ann",
     becomeVisible: () => page.dispatchEvent(new Event("visibilitychange")),
+    input: (type) => page.dispatchEvent(new Event(type)),
     connection: {
       treatCredentialAsLogin: () => undefined,
       async unary() {
@@ -67,6 +68,24 @@ test("a tab that confirms its login clears another tab's record that it had ende
   assert.equal(watcher.state, "signed-in");
   assert.deepEqual(await admitLogin(world.connection, { user: ANN.user }), ANN);
 });
+
+for (const type of ["keydown", "pointerdown", "click"]) {
+  test(`a ${type} after a pause checks the login, and continuous input does not`, async (t) => {
+    t.mock.timers.enable({ apis: ["Date"] });
+    const world = browser();
+    const watcher = new LoginWatcher(world.connection, ANN, undefined);
+    t.after(() => watcher.stop());
+    const inputAfter = async (ms) => {
+      t.mock.timers.tick(ms);
+      world.input(type);
+      await watcher.checking;
+      return watcher.state;
+    };
+    world.caller = "ben";
+    assert.deepEqual([await inputAfter(1_999), await inputAfter(1_999)], ["signed-in", "signed-in"]);
+    assert.equal(await inputAfter(2_000), "ended");
+  });
+}
 
 for (const [login, options, outcome] of [
   ["a cookie", {}, "unauthenticated"],

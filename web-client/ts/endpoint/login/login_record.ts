@@ -17,6 +17,12 @@ const LOG_OUT_MS = 5_000;
 /** The events after which the login may have changed without the page noticing. */
 const RECHECK_EVENTS = ["visibilitychange", "focus", "pageshow", "resume", "online"];
 
+/** The events that precede anything that a person does on the page. A screen reader sends only `click`. */
+const INPUT_EVENTS = ["keydown", "pointerdown", "click"];
+
+/** A pause in input that is long enough for another person to have taken over the browser. */
+const INPUT_PAUSE_MS = 2_000;
+
 /**
  * Why a user is signed out:
  *
@@ -101,8 +107,9 @@ export class LoginRecord {
 }
 
 /**
- * Calls `listener` whenever the login may have changed: a record has changed, the user has returned to the page, or the
- * network has. The listener's argument tells the first case from the others. Returns a function that unregisters it.
+ * Calls `listener` whenever the login may have changed: a record has changed, someone has returned to the page or
+ * touches it after a pause, or the network is back. The listener's argument tells the first case from the others.
+ * Returns a function that unregisters it.
  */
 export function onPossibleLoginChange(listener: (isRecordChange: boolean) => void): () => void {
   const page = globalThis.document as Document | undefined;
@@ -110,10 +117,18 @@ export function onPossibleLoginChange(listener: (isRecordChange: boolean) => voi
   const onEvent = ({ type, target }: Event): void => {
     if (type === "focus" ? target === window : type !== "visibilitychange" || !page?.hidden) listener(false);
   };
+  let inputAt = Date.now();
+  const onInput = (): void => {
+    const pauseMs = Math.abs(Date.now() - inputAt);
+    inputAt = Date.now();
+    if (pauseMs >= INPUT_PAUSE_MS) listener(false);
+  };
   const stopWatchingNotes = onNoteChange(() => listener(true));
   for (const type of RECHECK_EVENTS) globalThis.addEventListener?.(type, onEvent, true);
+  for (const type of INPUT_EVENTS) globalThis.addEventListener?.(type, onInput, true);
   return () => {
     stopWatchingNotes();
     for (const type of RECHECK_EVENTS) globalThis.removeEventListener?.(type, onEvent, true);
+    for (const type of INPUT_EVENTS) globalThis.removeEventListener?.(type, onInput, true);
   };
 }

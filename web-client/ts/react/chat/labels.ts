@@ -203,7 +203,7 @@ export interface ChatLabels {
   readonly sendAnyway: string;
   /** The status of a post whose files cannot be uploaded until the device is back online. */
   readonly waitingToUpload: string;
-  /** Returns the reason shown for a post whose page was closed before the named files were uploaded. */
+  /** Returns the reason shown for a post whose chat was closed before the named files were uploaded. */
   readonly uploadInterrupted: (files: string) => string;
   /**
    * Returns the line below a picture's file name. It tells the reader that the picture and its name are not the post's
@@ -489,7 +489,7 @@ export const CHAT_LABELS: ChatLabels = {
   locationNotRemoved: (files) => `${files} may contain a location that cannot be removed.`,
   sendAnyway: "Send anyway",
   waitingToUpload: "This will be sent when you are back online. Keep this page open.",
-  uploadInterrupted: (files) => `The page was closed before the upload finished. Attach ${files} again.`,
+  uploadInterrupted: (files) => `The upload was interrupted. Attach ${files} again.`,
   pictureSize: (size) => `Picture · ${size}`,
   enlarge: "Enlarge",
   enlargedPictureNote: "Others may see this picture at a different size, which can hide or reveal details.",
