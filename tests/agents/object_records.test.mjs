@@ -158,6 +158,88 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     assert.deepEqual([second.files, second.missingFiles], [[["late.txt", "contents"]], stillMissing]);
   });
 
+  test("keeps the file of a post that is certified while an earlier download is retried", async (t) => {
+    await objects.call("racer", "start");
+    const kim = await newDevice(t, "kim");
+    const early = await kim.attach(new File(["one"], "early.txt"));
+    const { digest } = early.value;
+    await objects.call("racer", "setUnreachable", digest, true);
+    await kim.send("agent:racer", [early]);
+    await recordOf("racer", kim);
+    await objects.call("racer", "setStalled", digest, true);
+    await objects.call("racer", "setUnreachable", digest, false);
+    await eventually("the retry", () => objects.call("racer", "isDownloadWaiting", digest));
+    await kim.send("agent:racer", [await kim.attach(new File(["two"], "next.txt"))]);
+    await certified("racer", kim, 2);
+    await objects.call("racer", "setStalled", digest, false);
+    await recordOf("racer", kim, ({ posts }) => posts.length === 2);
+    await objects.call("racer", "pause");
+    const calls = await objects.call("racer", "calls", kim.address);
+    assert.deepEqual(
+      calls.flatMap(({ files }) => files.map(([name]) => name)),
+      ["early.txt", "next.txt"],
+    );
+  });
+
+  test("drops the export of a failed call once the app has forgotten the conversation", async (t) => {
+    await objects.call("forgetter", "start");
+    const lea = await newDevice(t, "lea");
+    await setFault("forgetter", lea, "throw");
+    await lea.send("agent:forgetter", "my secret");
+    await recordOf("forgetter", lea);
+    await objects.call("forgetter", "forget", lea.address);
+    await setFault("forgetter", lea, null);
+    await eventually("the retry", async () => !(await objects.call("forgetter", "isStored", "my secret")));
+    assert.ok((await objects.call("forgetter", "calls", lea.address)).every(({ fault }) => fault));
+  });
+
+  test("calls onErase only after a running call for that user has returned", async (t) => {
+    await objects.call("eraser", "start");
+    const max = await newDevice(t, "max");
+    await setFault("eraser", max, "stall");
+    await max.send("agent:eraser", "hello");
+    await recordOf("eraser", max);
+    const erase = async () =>
+      (await objects.call("eraser", "conclaveErase", { user: max.user, devices: [max.address] })).body.isDone;
+    assert.equal(await erase(), false);
+    await setFault("eraser", max, null);
+    await eventually("the late write", () => objects.call("eraser", "get", `profile:${max.user}`));
+    await eventually("the erasure", erase);
+    assert.equal(await objects.call("eraser", "isStored", "stored late"), false);
+  });
+
+  test("records a group, and names each post's user", async (t) => {
+    await objects.call("witness", "start");
+    const [ned, oli] = await Promise.all([newDevice(t, "ned"), newDevice(t, "oli")]);
+    const group = { address: `group:${[ned.name, oli.name, "witness"].sort()}` };
+    await ned.send(group.address, "offer");
+    await oli.send(group.address, "accepted");
+    const { posts } = await recordOf("witness", group, ({ posts }) => posts.length === 2);
+    assert.deepEqual(
+      posts.map(([from, text, , isReliable]) => [from, text, isReliable]),
+      [
+        ["user:ned", "offer", true],
+        ["user:oli", "accepted", true],
+      ],
+    );
+  });
+
+  test("reports the records that a successor cannot hand over, and records its conversations afresh", async (t) => {
+    await objects.call("heir", "start");
+    const pam = await newDevice(t, "pam");
+    await setFault("heir", pam, "throw");
+    await pam.send("agent:heir", "old");
+    await recordOf("heir", pam);
+    await objects.call("heir", "deploy", { name: "heir-2", previousNames: ["heir"] });
+    await assert.rejects(objects.call("heir", "reset"));
+    await objects.call("heir", "start");
+    assert.match(await objects.call("heir", "get", "last error"), /former agent.* no record/);
+    await setFault("heir", pam, null);
+    await pam.send("agent:heir-2", "new");
+    const { posts } = await recordOf("heir", pam, ({ fault }) => !fault);
+    assert.deepEqual(posts, [["user:pam", "new", true, true]]);
+  });
+
   test("pause() hands over a pending record first, and rejects if that fails", async (t) => {
     await objects.call("pauser", "start");
     const hal = await newDevice(t, "hal");

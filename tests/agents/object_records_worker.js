@@ -6,10 +6,16 @@ import app, { Agent as Base } from "../support/agent_objects/with_operator.js";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 
+const POLL_MS = 50;
+
 /** The digests of the files whose downloads fail. */
 const unreachable = new Set();
+/** The digests of the files whose downloads wait, and whether one is waiting. */
+const stalled = new Map();
 const { download } = Endpoint.prototype;
-Endpoint.prototype.download = function (file, options) {
+Endpoint.prototype.download = async function (file, options) {
+  if (stalled.has(file.digest)) stalled.set(file.digest, true);
+  while (stalled.has(file.digest)) await scheduler.wait(POLL_MS);
   return unreachable.has(file.digest) ? Promise.reject(new Error("offline")) : download.call(this, file, options);
 };
 
@@ -43,6 +49,10 @@ export class Agent extends Base {
     sql.exec("CREATE TABLE IF NOT EXISTS calls (address, summary)");
     sql.exec("INSERT INTO calls VALUES (?, ?)", address, JSON.stringify(summary));
     if (fault === "throw") throw new Error("the bucket is down");
+    if (fault === "stall") {
+      while (kv.get(`fault:${address}`)) await scheduler.wait(POLL_MS);
+      kv.put(`profile:${posts[0].from}`, "stored late");
+    }
     if (fault !== "reset") return;
     kv.delete(`fault:${address}`);
     await this.ctx.storage.sync();
@@ -52,6 +62,24 @@ export class Agent extends Base {
   setUnreachable(digest, isUnreachable) {
     if (isUnreachable) unreachable.add(digest);
     else unreachable.delete(digest);
+  }
+
+  setStalled(digest, isStalled) {
+    if (isStalled) stalled.set(digest, false);
+    else stalled.delete(digest);
+  }
+
+  isDownloadWaiting(digest) {
+    return stalled.get(digest);
+  }
+
+  onError(error, ids) {
+    this.ctx.storage.kv.put("last error", error.message);
+    super.onError(error, ids);
+  }
+
+  get(key) {
+    return this.ctx.storage.kv.get(key);
   }
 
   /** Returns the number of posts that the agent has certified in a conversation. */

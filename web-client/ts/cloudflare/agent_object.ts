@@ -217,6 +217,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * Calls run one at a time, and do not occupy a `concurrency` slot. If this method throws, takes more than a minute,
    * or is interrupted by an object reset, it is retried after ten seconds, with exponential backoff up to a day, until
    * it returns. Each error is reported to `onError`, and `conclave operate status` reports a record that keeps failing.
+   * Stop writing when `context.signal` aborts, or a call that has timed out could overwrite a later record.
+   *
+   * Pending records are lost if the agent forgets their conversation or gets a successor, so call `pause` first.
    *
    * @example
    * ```ts
@@ -230,8 +233,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /**
    * Deletes the app's own data about a user. `conclave operate erase-user` calls it after the agent has deleted that
-   * user's direct conversations, and after any running `onMessage` call for that user has finished or timed out. It
-   * does not occupy a `concurrency` slot, so timers and handlers for other users can run concurrently.
+   * user's direct conversations, and after any running `onMessage` or `onRecord` call for them has finished or timed
+   * out. It does not occupy a `concurrency` slot, so timers and handlers for other users can run concurrently. Groups
+   * are kept, so a later record of one still has the user's posts.
    *
    * **It must be idempotent,** and may be called for a user that the app has never seen. If it throws or takes more
    * than 20 seconds, the command fails and does not report the user as erased.
@@ -511,6 +515,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       // mistyped name destroys nothing.
       if (this.#agentHistory.recordOpened(agent, Date.now())) {
         restartMaintenance(storage);
+        if (this.#records.dueAt < Infinity)
+          this.#report(new Error("the former agent's pending records are lost, so some posts or files have no record"));
         this.#records.clear();
       }
       const budget = new ReplyBudget(storage);

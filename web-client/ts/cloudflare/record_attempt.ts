@@ -4,7 +4,7 @@ import { isDevice } from "../rules/users/principal.js";
 import { abortable } from "../rules/util/abort.js";
 import { withDeadline } from "../time/timer.js";
 import { citedFiles, downloadBatch, listMissingFiles } from "./record_downloads.js";
-import { describeVolume, exportVolume, readPost, type RecordSource, type RecordWithoutFiles } from "./record_export.js";
+import { describeVolume, exportVolume, type RecordSource, type RecordWithoutFiles } from "./record_export.js";
 import type { RecordQueue, RecordRow } from "./record_queue.js";
 import type { ConversationRecord, RecordContext } from "./record_types.js";
 import { admitFiles } from "./rules/record_files.js";
@@ -37,9 +37,9 @@ export async function handOverRecord(
 ): Promise<Handover> {
   const { endpoint, address, signal } = source;
   const { total } = await endpoint.history(address, { last: 1, signal });
-  const isSameHistory = await continuesFrom(source, row.progress, total);
-  if (!isSameHistory) queue.release(address);
-  const before = isSameHistory ? row.progress : NOTHING_RECORDED;
+  // The app has forgotten the conversation, which can never be resumed.
+  if (total === 0) return { total, progress: NOTHING_RECORDED };
+  const before = row.progress;
 
   // Without a new post, a download that fails again is not worth an export.
   const retried = total > before.posts ? undefined : await downloadBatch(source, before.files, DOWNLOAD_MS_MAX.alone);
@@ -50,13 +50,12 @@ export async function handOverRecord(
   const volume = held ?? (await exportVolume(source, before, total));
   const described = await describeVolume(source, volume, before.posts);
   if (held === undefined && row.attempts < NAMING_ATTEMPTS) requireUserNames(described);
-  const downloads =
-    retried ??
-    (await downloadBatch(source, admitFiles(before.files, citedFiles(described)), DOWNLOAD_MS_MAX.withPosts));
+  // The export can have new posts even after a retry, because they can be certified while it downloads.
+  const tracked = admitFiles(retried?.tracked ?? before.files, citedFiles(described));
+  const downloads = retried ? { ...retried, tracked } : await downloadBatch(source, tracked, DOWNLOAD_MS_MAX.withPosts);
   const record = { ...described, files: downloads.files, missingFiles: listMissingFiles(described, downloads) };
   const progress = {
     posts: volume.from + described.posts.length,
-    head: described.report.result?.head,
     volumeStart: volume.from,
     volumeBytes: volume.file.size,
     files: downloads.tracked,
@@ -71,11 +70,6 @@ export async function handOverRecord(
     throw error;
   }
   return { total, progress };
-}
-
-/** Returns whether the history still has the recorded posts. The app may have forgotten the conversation since. */
-async function continuesFrom(source: RecordSource, { posts, head }: RecordProgress, total: number): Promise<boolean> {
-  return posts === 0 || (posts <= total && (await readPost(source, posts - 1))?.recordHash === head);
 }
 
 /** Throws if a lookup of an active device's user has failed, because the app could not tell whose posts are new. */

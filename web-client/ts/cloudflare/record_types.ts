@@ -29,7 +29,7 @@ export interface ConversationRecord {
   readonly posts: readonly RecordedPost[];
   /** The attachments that no completed call has included, up to 8 MiB at a time. Each matches its signed hash. */
   readonly files: readonly RecordedFile[];
-  /** The attachments that neither this record nor an earlier one has included. */
+  /** The attachments of `posts` that no record has included yet, and any of earlier posts that have just failed. */
   readonly missingFiles: readonly MissingFile[];
 }
 

@@ -26,8 +26,6 @@ export const FAILING_ATTEMPTS = 6;
 export interface RecordProgress {
   /** The number of posts. */
   readonly posts: number;
-  /** The record hash of the last of those posts. */
-  readonly head: string | undefined;
   /** The position of the current volume's first post. */
   readonly volumeStart: number;
   /** The size of the current volume's latest file. */
@@ -37,7 +35,6 @@ export interface RecordProgress {
 
 export const NOTHING_RECORDED: RecordProgress = {
   posts: 0,
-  head: undefined,
   volumeStart: 0,
   volumeBytes: 0,
   files: [],
@@ -75,7 +72,7 @@ export function openVolume({ posts, volumeStart, volumeBytes }: RecordProgress, 
 export interface RecordIdentity {
   readonly conversationId: string;
   readonly from: number;
-  /** The record hash of the file's first post. Members who forget a conversation and start again reuse its id. */
+  /** The record hash of the file's first post. It tells apart two histories that have the same id. */
   readonly firstHash: string;
   readonly states: readonly Pick<SignerState, "agent" | "state">[];
   readonly warnings: readonly string[];
