@@ -96,15 +96,39 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     assert.deepEqual([late.hasWarnings, late.name === clean.name], [true, false]);
   });
 
-  test("retries a failed call with the same file, so that a retirement during an outage spoils nothing", async (t) => {
+  test("retries with the best export so far, so that a retirement during an outage spoils nothing", async (t) => {
+    await objects.call("outage", "start");
     const dan = await newDevice(t, "dan");
-    await setFault("desk", dan, "throw");
-    await dan.send("agent:desk", "I accept");
-    await recordOf("desk", dan);
+    await setFault("outage", dan, "throw");
+    await dan.send("agent:outage", "hello");
+    await recordOf("outage", dan);
+    await dan.send("agent:outage", "I accept");
+    await recordOf("outage", dan, ({ posts }) => posts.length === 2);
     await retireDevice(dan);
-    await setFault("desk", dan, null);
-    const retried = await recordOf("desk", dan, ({ fault }) => !fault);
-    assert.deepEqual([retried.hasWarnings, retried.posts], [false, [["user:dan", "I accept", true, true]]]);
+    await setFault("outage", dan, null);
+    await objects.call("outage", "pause");
+    const retried = await recordOf("outage", dan, ({ fault }) => !fault);
+    assert.deepEqual([retried.hasWarnings, retried.posts[1]], [false, ["user:dan", "I accept", true, true]]);
+  });
+
+  test("hands over the clean export of a failed call before a later one that has a warning", async (t) => {
+    await objects.call("holder", "start");
+    const quin = await newDevice(t, "quin");
+    await setFault("holder", quin, "throw");
+    await quin.send("agent:holder", "yes");
+    await recordOf("holder", quin);
+    await quin.send("agent:holder", "pay \u202e001");
+    await certified("holder", quin, 2);
+    await setFault("holder", quin, null);
+    await objects.call("holder", "pause");
+    const stored = (await objects.call("holder", "calls", quin.address)).filter(({ fault }) => !fault);
+    assert.deepEqual(
+      stored.map(({ hasWarnings, posts }) => [hasWarnings, posts.length]),
+      [
+        [false, 1],
+        [true, 2],
+      ],
+    );
   });
 
   test("repeats a call that a reset interrupted", async (t) => {

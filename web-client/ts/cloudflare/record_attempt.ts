@@ -5,7 +5,7 @@ import { abortable } from "../rules/util/abort.js";
 import { withDeadline } from "../time/timer.js";
 import { citedFiles, downloadBatch, listMissingFiles } from "./record_downloads.js";
 import { describeVolume, exportVolume, type RecordSource, type RecordWithoutFiles } from "./record_export.js";
-import type { RecordQueue, RecordRow } from "./record_queue.js";
+import type { NamedVolume, RecordQueue, RecordRow } from "./record_queue.js";
 import type { ConversationRecord, RecordContext } from "./record_types.js";
 import { admitFiles } from "./rules/record_files.js";
 import { NOTHING_RECORDED, type RecordProgress } from "./rules/records.js";
@@ -47,15 +47,13 @@ export async function handOverRecord(
     return { total, progress: { ...before, files: retried.tracked } };
 
   const held = queue.held(address);
-  const volume = held ?? (await exportVolume(source, before, total));
-  const described = await describeVolume(source, volume, before.posts);
-  if (held === undefined && row.attempts < NAMING_ATTEMPTS) requireUserNames(described);
+  const { volume, described } = await selectVolume(source, row, held, total);
   // The export can have new posts even after a retry, because they can be certified while it downloads.
   const tracked = admitFiles(retried?.tracked ?? before.files, citedFiles(described));
   const downloads = retried ? { ...retried, tracked } : await downloadBatch(source, tracked, DOWNLOAD_MS_MAX.withPosts);
   const record = { ...described, files: downloads.files, missingFiles: listMissingFiles(described, downloads) };
   const progress = {
-    posts: volume.from + described.posts.length,
+    posts: volume.end,
     volumeStart: volume.from,
     volumeBytes: volume.file.size,
     files: downloads.tracked,
@@ -66,10 +64,32 @@ export async function handOverRecord(
       abortable(Promise.resolve(handle(record, { endpoint, signal: calling })), calling),
     );
   } catch (error) {
-    if (held === undefined) await queue.hold(address, volume);
+    if (volume !== held) await queue.hold(address, volume);
     throw error;
   }
   return { total, progress };
+}
+
+/** Returns a new export, unless `held` has every post or proves something that the new one does not. */
+async function selectVolume(
+  source: RecordSource,
+  { progress, attempts }: RecordRow,
+  held: NamedVolume | undefined,
+  total: number,
+): Promise<{ volume: NamedVolume; described: RecordWithoutFiles }> {
+  const exportAnew = async () => {
+    const exported = await exportVolume(source, progress, total);
+    const described = await describeVolume(source, exported, progress.posts);
+    if (held !== undefined || attempts < NAMING_ATTEMPTS) requireUserNames(described);
+    return { volume: { ...exported, name: described.name, end: exported.from + described.posts.length }, described };
+  };
+  if (held === undefined) return exportAnew();
+  if (held.end < total) {
+    // Expected: the Registry is unavailable. The error recurs, and is reported, once `held` has been handed over.
+    const later = await exportAnew().catch(() => undefined);
+    if (later?.volume.name === held.name && later.volume.end > held.end) return later;
+  }
+  return { volume: held, described: await describeVolume(source, held, progress.posts) };
 }
 
 /** Throws if a lookup of an active device's user has failed, because the app could not tell whose posts are new. */

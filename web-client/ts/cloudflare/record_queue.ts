@@ -15,8 +15,8 @@ const SCHEMA = [
   `TABLE IF NOT EXISTS "${TABLE}" (address TEXT PRIMARY KEY, dueAt REAL, notBefore REAL NOT NULL,
      attempts INTEGER NOT NULL, isBehind INTEGER NOT NULL, progress TEXT NOT NULL) WITHOUT ROWID`,
   `INDEX IF NOT EXISTS "${TABLE}.due" ON "${TABLE}" (dueAt) WHERE dueAt IS NOT NULL`,
-  `TABLE IF NOT EXISTS "${HELD_TABLE}" (address TEXT, offset INTEGER, firstPost INTEGER NOT NULL, bytes BLOB NOT NULL,
-     PRIMARY KEY (address, offset))`,
+  `TABLE IF NOT EXISTS "${HELD_TABLE}" (address TEXT, offset INTEGER, firstPost INTEGER NOT NULL,
+     endPost INTEGER NOT NULL, name TEXT NOT NULL, bytes BLOB NOT NULL, PRIMARY KEY (address, offset))`,
 ];
 
 export interface RecordRow {
@@ -36,6 +36,12 @@ export interface RecordRow {
 export interface VolumeFile {
   readonly file: Blob;
   readonly from: number;
+}
+
+/** An export, with its record's name and the position that follows its last post. */
+export interface NamedVolume extends VolumeFile {
+  readonly name: string;
+  readonly end: number;
 }
 
 type StoredRow = Omit<RecordRow, "dueAt" | "progress"> & { readonly dueAt: number | null; readonly progress: string };
@@ -111,20 +117,26 @@ export class RecordQueue {
     for (const table of [HELD_TABLE, TABLE]) this.#query(`DELETE FROM "${table}"`);
   }
 
-  /** Keeps an export for the next attempt, unless the conversation's row has been deleted. */
-  async hold(address: Address, { file, from }: VolumeFile): Promise<void> {
+  /** Keeps an export for the next attempt in place of any other, unless the conversation's row has been deleted. */
+  async hold(address: Address, { file, from, end, name }: NamedVolume): Promise<void> {
     const bytes = await file.arrayBuffer();
     if (this.read(address) === undefined) return;
+    this.release(address);
     for (let offset = 0; offset < bytes.byteLength; offset += CHUNK_BYTES) {
       const chunk = bytes.slice(offset, offset + CHUNK_BYTES);
-      this.#sql.exec(`INSERT INTO "${HELD_TABLE}" VALUES (?, ?, ?, ?)`, address, offset, from, chunk);
+      this.#sql.exec(`INSERT INTO "${HELD_TABLE}" VALUES (?, ?, ?, ?, ?, ?)`, address, offset, from, end, name, chunk);
     }
   }
 
-  held(address: Address): VolumeFile | undefined {
-    const statement = `SELECT firstPost, bytes FROM "${HELD_TABLE}" WHERE address = ? ORDER BY offset`;
-    const chunks = this.#query<{ firstPost: number; bytes: ArrayBuffer }>(statement, address);
-    return chunks[0] && { file: new Blob(chunks.map(({ bytes }) => bytes)), from: chunks[0].firstPost };
+  held(address: Address): NamedVolume | undefined {
+    const statement = `SELECT * FROM "${HELD_TABLE}" WHERE address = ? ORDER BY offset`;
+    const chunks = this.#query<{ firstPost: number; endPost: number; name: string; bytes: ArrayBuffer }>(
+      statement,
+      address,
+    );
+    if (chunks[0] === undefined) return undefined;
+    const { firstPost: from, endPost: end, name } = chunks[0];
+    return { file: new Blob(chunks.map(({ bytes }) => bytes)), from, end, name };
   }
 
   release(address: Address): void {
