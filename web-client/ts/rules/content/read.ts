@@ -73,7 +73,7 @@ export interface PostContext {
  */
 export interface FilePart {
   /**
-   * The file name chosen by the author, which can be any text. Pass it through {@link safeFileName} before you display
+   * The file name chosen by the author, which can be any text. Pass it through `safeFileName` before you display
    * it or save the file.
    */
   readonly name: string;
