@@ -1,6 +1,6 @@
 //! Build steps shared by the npm packages: compiling the TypeScript, minifying it and packing the archive.
 
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
 
 use fs_err as fs;
 
@@ -48,15 +48,20 @@ pub(super) fn minify(workspace: &Workspace, tools: &Tools, folder: &Path) -> any
     let folder = folder.to_string_lossy();
     let mut scripts = stamp::input_files(workspace, &[&folder])?;
     scripts.retain(|file| file.extension().is_some_and(|extension| extension == "js"));
-    // Do not rename the error classes, because Node prints the class name of an uncaught error.
-    let (errors, others): (Vec<_>, _) = scripts.iter().partition(|file| file.ends_with("errors.js"));
-    for (scripts, rename) in [(errors, false), (others, true)] {
-        if scripts.is_empty() {
-            continue;
-        }
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for script in scripts {
+        // Do not rename the error classes, because Node prints the class name of an uncaught error.
+        let rename = !script.ends_with("errors.js");
+        // Minifying syntax joins adjacent `var` statements. webpack 5.75 then overlooks what the variables
+        // after a class expression use, and deletes it. The bundled libraries contain such expressions.
+        let join = !fs::read_to_string(&script)?.contains(" = class ");
+        groups.entry((rename, join)).or_default().push(script);
+    }
+    for ((rename, join), scripts) in groups {
         let mut esbuild = tools.esbuild()?;
         esbuild
-            .args(["--minify-syntax", "--minify-whitespace"])
+            .arg("--minify-whitespace")
+            .arg(format!("--minify-syntax={join}"))
             .arg(format!("--minify-identifiers={rename}"))
             .args(["--format=esm", "--target=es2022", "--allow-overwrite"])
             .args([format!("--outdir={folder}"), format!("--outbase={folder}")]);
