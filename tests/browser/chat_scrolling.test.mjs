@@ -280,6 +280,8 @@ describe("scrolling and read tracking in an embedded chat", () => {
     await act(
       `${FIND_CARD} scrollTo(0, 0); log.scrollTop += post.getBoundingClientRect().top - log.getBoundingClientRect().top - 180`,
     );
+    // A click makes the chat notice an earlier move now, instead of at its next poll.
+    await inPage(`${FIND_CARD} post.dispatchEvent(new MouseEvent("click", { detail: 1 }))`);
     await untilClickable();
     assert.equal(await isAtEnd(), false);
   }
@@ -302,8 +304,8 @@ describe("scrolling and read tracking in an embedded chat", () => {
     await act("window.setTimeout = held.setTimeout; held.calls.forEach((call) => call()); added.remove()");
     assert.ok(y > before.y + 10);
     assert.equal(isClicked, undefined);
-    await pay.click();
-    assert.equal(await inPage("window.isClicked"), true);
+    // Removing the added post has moved the card again.
+    await until("the card to accept a click", () => pay.click().then(() => inPage("window.isClicked")));
   });
 
   for (const [name, script] of Object.entries(MOVES))
