@@ -10,8 +10,8 @@ export interface ObjectStorage {
     put(key: string, value: unknown): void;
     /** Deletes the value stored under `key`, if any. */
     delete(key: string): unknown;
-    /** Returns the first `limit` entries whose keys start with `prefix`, in key order. */
-    list<T>(options: { prefix: string; limit: number }): Iterable<[key: string, value: T]>;
+    /** Returns the entries whose keys start with `prefix`, in key order, up to `limit` if there is one. */
+    list<T>(options: { prefix: string; limit?: number }): Iterable<[key: string, value: T]>;
   };
   readonly sql: {
     readonly databaseSize: number;
