@@ -97,6 +97,7 @@ test("`serve --exec`, `wait` and MCP's `receive` report a message's marks and th
   const { bot, ben } = await withCorrection(t);
   await (await bot.inbox().next()).value.acknowledge();
   const { hash } = await bot.send(ben.address, "The price is 500");
+  await bot.send(ben.address, "Plus delivery");
   await ben.send(bot.address, withContext("Yes", { at: ben.now(), after: null, replyTo: hash }));
   const expected = { marks: [{ kind: "crossed" }], quotation: { position: 1, text: "The price is 500" } };
   assert.partialDeepStrictEqual(await machine.command(bot.name, "wait"), expected);

@@ -270,7 +270,7 @@ export const MISTAKES = {
   },
   "reply-below-an-unseen-post-is-not-marked": {
     file: "web-client/ts/rules/display/post_order_warnings.ts",
-    right: "...marksForUnseenPostsAbove(transcript, index, anchor, new Set(announced)),",
+    right: "...marksForUnseenPostsAbove(transcript, index, anchor, seen),",
     wrong: "",
     foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,

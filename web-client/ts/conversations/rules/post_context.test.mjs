@@ -99,6 +99,28 @@ test("`crossed` and `reordered` marks identify exactly the inserted or reordered
   ]);
 });
 
+test("the post that a reply quotes counts as seen, but the posts around it do not", () => {
+  const history = [HELLO, FIVE, THREE];
+  for (const [context, unseen] of [
+    [{ after: FIVE.hash, replyTo: THREE.hash }, undefined],
+    [{ after: FIVE.hash, meanwhile: [THREE.hash], replyTo: THREE.hash }, undefined],
+    [{ after: null, announced: [HELLO.hash, THREE.hash], replyTo: FIVE.hash }, undefined],
+    [
+      { after: null, replyTo: THREE.hash },
+      { first: 1, last: 2 },
+    ],
+    [
+      { after: HELLO.hash, replyTo: FIVE.hash },
+      { first: 3, last: 3 },
+    ],
+  ]) {
+    const yes = post(ANN, "yes", context);
+    const marks = unseen ? [{ kind: "crossed", isWarning: false, ...unseen }] : [];
+    assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, marks);
+    assert.deepEqual(marksOf(yes, [...history, yes]), unseen ? ["crossed"] : []);
+  }
+});
+
 test("a restored draft's `after` ignores posts certified since typing began, whichever page is loaded", () => {
   const history = certified([HELLO, FIVE, THREE, ACCEPT]);
   const reachedUpTo = lastCertifiedBeforeGap(rowsOf([...history.slice(0, 2), ...announced([THREE])]));

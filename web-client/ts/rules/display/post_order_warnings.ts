@@ -37,8 +37,11 @@ export function postOrderMarks(transcript: Transcript, index: number, context: P
   const announced = indexesOf(transcript, context.announced);
   const meanwhile = indexesOf(transcript, context.meanwhile);
   if (announced === undefined || meanwhile === undefined) return notFound("missing");
+  // The post that a reply quotes counts as seen, or its author could accept an offer and deny having seen it.
+  const quoted = context.replyTo === undefined ? undefined : transcript.indexOf(context.replyTo);
+  const seen = new Set(quoted === undefined ? announced : [...announced, quoted]);
   return [
-    ...marksForUnseenPostsAbove(transcript, index, anchor, new Set(announced)),
+    ...marksForUnseenPostsAbove(transcript, index, anchor, seen),
     ...marksForSeenPostsBelow(transcript, index, [...announced, ...meanwhile]),
     ...marksForReorderedPosts(transcript, [anchor, ...announced]),
   ];
@@ -87,20 +90,20 @@ function indexesOf(transcript: Transcript, hashes: readonly string[] = []): numb
 
 /**
  * Returns a `crossed` mark if a post appears below other members' posts that its author had not seen: those that follow
- * its context's `after` post (at index `anchor`) and are not in `announced`. The search uses the per-author index,
- * because scanning the range would take quadratic time for a long monologue.
+ * its context's `after` post (at index `anchor`) and are not in `seen`. The search uses the per-author index, because
+ * scanning the range would take quadratic time for a long monologue.
  */
 function marksForUnseenPostsAbove(
   transcript: Transcript,
   index: number,
   anchor: number,
-  announced: ReadonlySet<number>,
+  seen: ReadonlySet<number>,
 ): MarkReason[] {
   const unreached = otherAuthors(transcript, index).flatMap((author) => {
     let first = transcript.nextIndexByAuthor(anchor, author);
-    while (announced.has(first)) first = transcript.nextIndexByAuthor(first, author);
+    while (seen.has(first)) first = transcript.nextIndexByAuthor(first, author);
     let last = transcript.previousIndexByAuthor(index, author);
-    while (announced.has(last)) last = transcript.previousIndexByAuthor(last, author);
+    while (seen.has(last)) last = transcript.previousIndexByAuthor(last, author);
     return first < index ? [first, last] : [];
   });
   if (unreached.length === 0) return [];
