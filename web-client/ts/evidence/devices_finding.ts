@@ -8,7 +8,14 @@ import { isDevice } from "../rules/users/principal.js";
 import { formatTime } from "../rules/content/text.js";
 import type { Finding } from "./finding_types.js";
 import { formatList, formatNames } from "./member_names.js";
-import { hasUnusualCharacters, formatUserId } from "../rules/users/format_user_id.js";
+import { isDisguisedUserId } from "./lookalike_names.js";
+import { formatUserId, toUnicodeEscapes } from "../rules/users/format_user_id.js";
+
+/** The maximum number of escapes that `userIdRemarks` explains. */
+const EXPLAINED_LETTERS_MAX = 12;
+
+/** Matches a non-ASCII letter that is visible on its own. */
+const ESCAPED_LETTER = /(?![\p{ASCII}\p{Default_Ignorable_Code_Point}])\p{L}/gu;
 
 const memberUserId = ({ user }: Member): string | undefined => user && toUserId(user);
 
@@ -45,6 +52,18 @@ export function deviceScopeCaveat(members: readonly Member[]): string | undefine
   return `The file covers only ${whose} may have others. Anything said on another phone or browser is not included.`;
 }
 
+/** Returns a remark that explains the escapes in the members' user ids, or an empty list if no id needs one. */
+export function userIdRemarks(members: readonly Member[]): string[] {
+  const userIds = members.flatMap((member) => memberUserId(member) ?? []).join(" ");
+  if (/^[ -~]*$/.test(userIds)) return [];
+  const letters = [...new Set(userIds.match(ESCAPED_LETTER))].slice(0, EXPLAINED_LETTERS_MAX);
+  const sentences = [
+    "Accented and other special characters in a user ID are written as codes, so that one ID cannot pass for another.",
+    ...letters.map((letter) => `${toUnicodeEscapes(letter)} stands for “${letter}”.`),
+  ];
+  return [sentences.join(" ")];
+}
+
 /** Returns the finding on which users the devices belong to, or an empty list if no member is a device. */
 export function devicesFinding(members: readonly Member[]): Finding[] {
   const devices = members.filter(isDevice);
@@ -57,8 +76,9 @@ export function devicesFinding(members: readonly Member[]): Finding[] {
   const userIds = devices.flatMap((device) => memberUserId(device) ?? []);
   if (userIds.length < devices.length)
     return [{ ...asked, support: "none", concerns: ["unclear-member"], answer: "Not every user is named", details }];
-  if (userIds.some(hasUnusualCharacters)) {
-    const answer = "Take care: a user ID contains spaces or unusual characters, so it could be mistaken for another";
+  if (userIds.some(isDisguisedUserId)) {
+    const answer =
+      "Take care: a user ID has hidden characters, look-alike letters or odd spacing, so it could pass for another";
     return [{ ...asked, support: "partial", concerns: ["unclear-member"], answer, details }];
   }
   const answer = `They belong to ${[...new Set(userIds)].sort().map(formatUserId).join(" and ")}, according to the server`;

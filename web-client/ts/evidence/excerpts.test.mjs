@@ -22,6 +22,14 @@ const memberOf = (name) => ({ agent: `agent:${name}`, agentId: `agt_${name}`, pr
 const SHOP = memberOf("shop");
 const ANN = { ...memberOf("laptop"), user: "user:ann" };
 const EVE = memberOf("eve");
+// The device's name and ids are taken from `crates/crypto/src/user.rs`.
+const JOSE = {
+  agent: "agent:u-aaaqeayeaudaocajbifqydiob4",
+  agentId: "agt_AAECAwQFBgcICQoLDA0ODw",
+  principalId: "prn_noeWwEfwqCxgsLPcNcukpw",
+  issuedAt: TIME,
+  user: "user:jos\u00e9@example.org",
+};
 
 /** Builds a history from posts given as an author and a context (or `null` for none). Post N has the hash `hash(N)`. */
 function historyOf(...posts) {
@@ -72,6 +80,7 @@ for (const [name, context] of [
   ["was certified", { after: hash(2) }],
   ["was uncertified and followed an omitted post", { after: hash(1), announced: [hash(2)] }],
   ["was uncertified and the first post that the user saw", { after: null, announced: [hash(2)] }],
+  ["followed posts that the user skipped", { after: hash(1) }],
 ]) {
   test(`an honest receipt is grey and its reply is unmarked if the proposal ${name}`, () => {
     const { verdict, headline, advice, kinds, messages } = receipt([ANN, { ...context, replyTo: hash(2) }]);
@@ -120,6 +129,53 @@ for (const [name, context, kinds, verdict] of [
     assert.match(explained.advice[1], /the (note|warning) on message 2\b/);
   });
 }
+
+test("the headline names every author, and then the members who vouch for the order", () => {
+  const [BEN, ONE, TWO] = ["ben", "wes", "zoe"].map(memberOf);
+  const members = [EVE, BEN, ONE, TWO];
+  const [offer, yes] = historyOf([EVE, {}], [BEN, { after: hash(1) }]);
+  const signedBy = (post, signers) => ({ ...post, actionSigners: signers, durabilitySigners: signers });
+  const claimOf = (posts, isKeyTrusted = true) =>
+    explainExport(excerptOf(posts, 0, posts.length - 1, members), isKeyTrusted).headline.split(", but ")[0];
+  const afterEveLeft = [signedBy(offer, members), signedBy(yes, [BEN, ONE, TWO])];
+  assert.equal(
+    claimOf(afterEveLeft),
+    "These 2 messages are signed by their authors, ben and eve. Their order is vouched for by ben, wes and zoe",
+  );
+  assert.equal(
+    claimOf(afterEveLeft, false),
+    "These 2 messages are signed in the name of ben and eve. Their order is vouched for in the name of ben, wes and zoe",
+  );
+  assert.equal(
+    claimOf([signedBy(offer, members)]),
+    "This message is signed by its author, eve. It is witnessed by ben, wes and zoe",
+  );
+});
+
+test("the headline names every author of a large group, and counts the other signers", () => {
+  const members = ["abe", "bea", "cem", "dan", "eve", "fay"].map(memberOf);
+  const posts = historyOf(...members.slice(0, 5).map((member) => [member, {}]));
+  const history = posts.map((post) => ({ ...post, actionSigners: members }));
+  assert.match(
+    report(excerptOf(history, 0, 4, members)).headline,
+    /by their authors, abe, bea, cem, dan and eve\. Their order is vouched for by all 6 members, but/,
+  );
+});
+
+test("a receipt is grey if the user's id has an accent, and explains the code that stands for it", () => {
+  const history = historyOf([JOSE, {}], PROPOSAL, [JOSE, YES[1]]);
+  const { verdict, headline, remarks } = report(excerptOf(history, 1, 2, [SHOP, JOSE]));
+  assert.equal(verdict, "open-ended");
+  assert.ok(headline.includes(String.raw`user "jos\u00e9@example.org"`), headline);
+  assert.match(remarks.join(), /cannot pass for another\. \\u00e9 stands for “é”\.$/);
+});
+
+test("a receipt is yellow if one member's id could pass for another's", () => {
+  const members = [SHOP, JOSE, { ...EVE, user: "user:jose@example.org" }];
+  const { verdict, headline } = report(excerptOf(historyOf(REQUEST, PROPOSAL, YES), 1, 2, members));
+  assert.equal(verdict, "has-warnings");
+  assert.match(headline, /it is not clear who took part$/);
+});
 
 test("an excerpt's messages are marked `left-out` until the first change of author", () => {
   const history = historyOf(REQUEST, [SHOP, { after: hash(1) }], [SHOP, null], [ANN, { after: hash(3) }]);

@@ -4,7 +4,7 @@
  */
 import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify.js";
 import { hasStrippedInvisibles } from "../rules/display/display.js";
-import { registrationText, deviceScopeCaveat } from "./devices_finding.js";
+import { registrationText, deviceScopeCaveat, userIdRemarks } from "./devices_finding.js";
 import { findingConcerns, concernsText } from "./concern_ranking.js";
 import { type FileMatchResult, type ReportedFile, emptyFileMatching } from "./attachment_matching.js";
 import type { Concern, Finding } from "./finding_types.js";
@@ -187,7 +187,11 @@ export function explainExport(
     summary: [contents, registrationText(members), deviceScopeCaveat(members), serverKeyTrustText(isKeyTrusted)]
       .filter(Boolean)
       .join(" "),
-    remarks: [...(posts.some(({ content }) => hasStrippedInvisibles(content)) ? [TIDIED] : []), ...remarks],
+    remarks: [
+      ...userIdRemarks(members),
+      ...(posts.some(({ content }) => hasStrippedInvisibles(content)) ? [TIDIED] : []),
+      ...remarks,
+    ],
     messages,
     files: matching.files,
     findings,

@@ -6,6 +6,7 @@ import type { Member } from "../rules/evidence/history_lines.js";
 import { toUserId } from "../rules/addresses.js";
 import type { AgentAddress } from "../rules/types.js";
 import { formatUserId } from "../rules/users/format_user_id.js";
+import { looksAlike } from "./lookalike_names.js";
 
 /**
  * Returns the name under which a report shows `agent`. A device is shown as its user, and the device's own name is
@@ -35,33 +36,17 @@ export function formatNames(
 }
 
 /**
- * Normalises a name so that easily confused names become equal. An agent's name contains only `a` to `z`, digits and
- * hyphens, but a user id can also contain capitals and punctuation. Characters outside ASCII need no handling, because
- * a report shows them as escapes and warns about them.
+ * Returns whether two members belong to different parties whose names look alike. A user cannot pass for an agent,
+ * because a report formats the two differently.
  */
-function normalizeConfusables(name: string): string {
-  return name
-    .toLowerCase()
-    .replace(/[\s._-]/g, "")
-    .replace(/[1i|]/g, "l")
-    .replaceAll("0", "o")
-    .replaceAll("rn", "m")
-    .replaceAll("vv", "w");
-}
-
-/**
- * Returns whether two names or user ids are equal or easily confused, such as "alice" and "A1ice".
- *
- * Exported for Conclave's own tools. It may change or be removed in any release.
- *
- * @beta
- */
-export function looksAlike(one: string, other: string): boolean {
-  return normalizeConfusables(one) === normalizeConfusables(other);
+function areConfusable(one: Member, other: Member): boolean {
+  if (one.user === undefined && other.user === undefined)
+    return one.agent !== other.agent && looksAlike(one.agent, other.agent);
+  if (one.user === undefined || other.user === undefined) return false;
+  return one.user !== other.user && looksAlike(toUserId(one.user), toUserId(other.user));
 }
 
 /** Returns the members whose name looks like another member's, such as "alice" and "a1ice". */
 export function findLookalikes(members: readonly Member[]): Member[] {
-  const shapes = members.map(({ agent }) => normalizeConfusables(memberDisplayName(members, agent)));
-  return members.filter((_, index) => shapes.some((shape, other) => other !== index && shape === shapes[index]));
+  return members.filter((member) => members.some((other) => areConfusable(member, other)));
 }

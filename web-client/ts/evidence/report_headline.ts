@@ -1,7 +1,7 @@
 /**
  * Writes the text of the report's coloured verdict box, which may be all that a reader looks at. The first line says
- * what the signatures prove and who signed, the second whether the file is complete, and the third what to read before
- * relying on it.
+ * who wrote the messages and who vouches for their order, the second whether the file is complete, and the third what
+ * to read before relying on it.
  */
 import type { VerifiedExport } from "./verify.js";
 import type { AgentAddress } from "../rules/types.js";
@@ -18,8 +18,8 @@ import {
 } from "./signature_coverage.js";
 
 /**
- * The maximum number of members that the headline lists by name. Above that, it gives only a count, and leaves the
- * names to the summary and the findings.
+ * The maximum number of members in a list of names, other than the list of authors. Above that, the headline gives only
+ * a count, and leaves the names to the summary and the findings.
  */
 const NAMES_MAX = 4;
 
@@ -29,19 +29,28 @@ function memberNamesText(some: readonly { readonly agent: AgentAddress }[], { me
 }
 
 /**
- * Returns the start of the headline, which says who signed the messages. It lists only the members whose own signatures
- * cover every message. Unless the server's key is trusted, it says "in the name of", because a name then proves
- * nothing.
+ * Returns the start of the headline, which names every author, and then the members who vouch for the order because
+ * their own signatures cover every message. If those are exactly the authors, it names them once. Unless the server's
+ * key is trusted, it says "in the name of", because a name then proves nothing.
  */
 export function signedByText(result: VerifiedExport, isKeyTrusted: boolean): string {
-  const { length } = result.posts;
-  if (length === 0) return "This file has no messages";
-  const signers = memberNamesText(
-    result.members.filter(({ agent }) => countCoveredPosts(agent, result) >= length),
-    result,
-  );
-  const what = length === 1 ? "This message is" : `These ${length} messages, in this order, are`;
-  return `${what} signed ${isKeyTrusted ? "by" : "in the name of"} ${signers}`;
+  const { posts, members } = result;
+  if (posts.length === 0) return "This file has no messages";
+  const authors = members.filter(({ agent }) => posts.some(({ author }) => author === agent));
+  const vouchers = members.filter(({ agent }) => countCoveredPosts(agent, result) >= posts.length);
+  const witnesses = vouchers.filter((member) => !authors.includes(member));
+  const by = isKeyTrusted ? "by" : "in the name of";
+  const authorNames = formatNames(authors, members);
+  const byAuthors = (role: string): string => (isKeyTrusted ? `by ${role}, ${authorNames}` : `${by} ${authorNames}`);
+
+  if (posts.length === 1) {
+    const signed = `This message is signed ${byAuthors("its author")}`;
+    return witnesses.length === 0 ? signed : `${signed}. It is witnessed ${by} ${memberNamesText(witnesses, result)}`;
+  }
+  if (witnesses.length === 0 && vouchers.length === authors.length)
+    return `These ${posts.length} messages, in this order, are signed ${by} ${authorNames}`;
+  const signed = `These ${posts.length} messages are signed ${byAuthors(authors.length === 1 ? "their author" : "their authors")}`;
+  return `${signed}. Their order is vouched for ${by} ${memberNamesText(vouchers, result)}`;
 }
 
 /**

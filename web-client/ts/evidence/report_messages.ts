@@ -58,8 +58,10 @@ export interface ReportedMessage {
    * context part, which is where that time is recorded.
    */
   readonly claimedTime: string | undefined;
-  /** The earlier message that this one replies to: a title that identifies it, and its quoted text. */
-  readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
+  /** The earlier message that this one replies to: its number, a title that identifies it, and its quoted text. */
+  readonly repliesTo:
+    | { readonly number: number | undefined; readonly title: string; readonly text: string }
+    | undefined;
   readonly parts: readonly DisplayPart[];
   /**
    * The message's warnings and notes. A program that acts on a message must check them, even if the file's verdict is
@@ -127,7 +129,7 @@ function fileMark({ number, status, text }: ReportedFile): Mark {
 
 function formatQuotation({ number, text, isShortened }: Quotation, author: string): ReportedMessage["repliesTo"] {
   const warning = isShortened ? " (shortened here, so read the full message)" : "";
-  return { title: `In reply to message ${number}, from ${author}${warning}`, text };
+  return { number, title: `In reply to message ${number}, from ${author}${warning}`, text };
 }
 
 function toDatedPost(post: HistoryEntry, transcript: Transcript): PostWithPredecessors {

@@ -8,11 +8,9 @@
  */
 const MAIL_ADDRESS = /^[\w.+-]+@[a-z\d.-]+$/i;
 
-/**
- * Returns whether a user id contains spaces or anything other than printable ASCII, which could make it look like
- * another id.
- */
-export const hasUnusualCharacters = (userId: string): boolean => /[^!-~]/.test(userId);
+/** Writes each UTF-16 code unit of `text` as a `\u` escape. */
+export const toUnicodeEscapes = (text: string): string =>
+  text.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /**
  * Formats a user id for display in a sentence, such as `dana@example.org` or `user "auth0|5f7c"`. Non-ASCII characters
@@ -20,6 +18,5 @@ export const hasUnusualCharacters = (userId: string): boolean => /[^!-~]/.test(u
  */
 export function formatUserId(userId: string): string {
   if (MAIL_ADDRESS.test(userId)) return userId;
-  const code = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return `user ${JSON.stringify(userId).replace(/[^ -~]|(?<= ) /g, code)}`;
+  return `user ${JSON.stringify(userId).replace(/[^ -~]|(?<= ) /g, toUnicodeEscapes)}`;
 }
