@@ -179,7 +179,7 @@ test("a Yes is handled during a model outage, but rejected if its proposal has b
   await say(cal, "rather a pie");
   const crossing = await say(cal, "Yes", cake);
   proposing("pie")(await model.next("rather a pie"));
-  assert.match((await replyTo(cal, crossing)).text, /not open/);
+  assert.match((await replyTo(cal, crossing)).text, /has replaced that one/);
   assert.doesNotMatch(objects.log, /not-found/);
 });
 
@@ -296,7 +296,7 @@ test("a prompt injection in a message or file name cannot place an order without
     reply = await exchange(jon, text, script);
     assert.deepEqual(reply.data, [], text);
   }
-  assert.match((await replyTo(jon, await say(jon, "Yes", reply))).text, /not open/);
+  assert.match((await replyTo(jon, await say(jon, "Yes", reply))).text, /does not answer one of my/);
   assert.deepEqual(await ordersOf("jon"), []);
 
   await replyTo(jon, await say(jon, "Yes", card));
@@ -320,6 +320,19 @@ test("a button press and its outcome are passed to the model only as a tool resu
   const [done, declined, unanswered] = from("tool").map((message) => JSON.parse(message.slice("tool: ".length)));
   assert.deepEqual(done, { button: "Yes", isFinal: true, outcome: "Done: Order a pizza" });
   assert.deepEqual([declined.button, unanswered.button], ["No", null]);
+});
+
+test("the model sees only the final outcome of a proposal that the app had to repeat", async () => {
+  await using jan = await deviceOf("jan");
+  const card = await exchange(jan, "a phone please", proposing("a phone"));
+  await exchange(jan, "iPhone\u044b");
+  const repeated = await replyTo(jan, await say(jan, "Yes", card));
+  await replyTo(jan, await say(jan, "Yes", repeated));
+  const { prompt } = await exchange(jan, "did that work");
+  assert.deepEqual(
+    prompt.filter((message) => message.startsWith("tool: ")),
+    [`tool: ${JSON.stringify({ button: "Yes", isFinal: true, outcome: "Done: Order a phone" })}`],
+  );
 });
 
 test("typing Yes after an open proposal prompts for a button press and does not call the model", async () => {
@@ -361,7 +374,7 @@ test("a Yes is rejected if the order was proposed only in an attempt whose reply
   proposing("a yacht")(await model.next("surprise me"));
   (await model.next("surprise me")).end("Do you like boats?");
   const yes = await say(kim, "Yes", await replyTo(kim, post));
-  assert.match((await replyTo(kim, yes)).text, /not open/);
+  assert.match((await replyTo(kim, yes)).text, /does not answer one of my/);
 });
 
 test("erasing a user waits for that user's running answer, and deletes only that user's orders and questions", async () => {

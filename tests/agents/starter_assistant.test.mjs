@@ -1,4 +1,4 @@
-// Tests the starter's approval flow in workerd, including the refund action that docs/ask.md adds. Only the tests of
+// Tests `Approvals` through the starter in workerd, with the refund action that docs/ask.md adds. Only the tests of
 // honest approvals use a slow network link, because in the others each step waits for the previous one.
 
 import assert from "node:assert/strict";
@@ -6,12 +6,13 @@ import http from "node:http";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
-import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
+import { conversation, retireDevice, withDisplay } from "../../target/client-package/dist/app.js";
 import { checkExport, fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";
 import { Relay } from "../support/relay.mjs";
+import { findSample } from "../support/samples.mjs";
 import { templateWorker } from "../support/template_worker.mjs";
 import { until } from "../support/until.mjs";
 
@@ -27,24 +28,37 @@ const VARIABLES = {
   CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN,
 };
 
+/** The request handler of the shop in docs/ask.md, which knows the purchase A-1001. */
+const { default: guideShop } = await import(
+  `data:text/javascript,${encodeURIComponent(
+    findSample("docs/ask.md", "createServer")
+      .replace("createServer(", "export default (")
+      .replace(/\.listen\(.*\)/, ""),
+  )}`
+);
+
 /**
  * The fake shop's purchases by number. The shop answers a refund request with the purchase's `status`, or hangs if that
  * is `undefined`.
  */
 const purchases = new Map();
 const shop = http.createServer((request, response) => {
+  if (request.url.includes("A-1001")) return guideShop(request, response);
   const purchase = purchases.get(request.url.split("/")[2]);
   if (request.method === "GET") return response.end(JSON.stringify({ user: purchase.user, euros: 80 }));
   purchase.attempts += 1;
+  purchase.response = response;
   if (purchase.status) response.writeHead(purchase.status).end();
 });
 
 const objects = new AgentObjects();
 const folder = temporaryFolder();
 const call = (...args) => objects.call("assistant", ...args);
+let shopUrl;
 let worker;
 before(async () => {
-  worker = templateWorker(["chat"], await listen(shop));
+  shopUrl = await listen(shop);
+  worker = templateWorker(["chat"], shopUrl);
   await objects.listen();
   await objects.start(VARIABLES, worker.entry, "Assistant");
   await call("start");
@@ -126,22 +140,18 @@ describe("the starter assistant's proposals", () => {
   test("an action runs only when the requesting user replies Yes to its proposal, and only once", async () => {
     await using ann = await deviceOf("ann");
     await using ben = await deviceOf("ben");
-    const address = `group:${[ann.name, ben.name, "assistant"].sort().join()}`;
-    const sayInGroup = async (device, text) =>
-      replyTo(device, await device.send(address, withContext(text, { at: Date.now(), after: null })), /./, address);
-    const proposal = await sayInGroup(ann, "order a pizza");
-    await sayInGroup(ben, "order a yacht");
-    for (const text of ["Yes", "No"]) assert.match((await say(ben, text, proposal)).text, /not open/);
-    assert.match((await sayInGroup(ann, "Yes")).text, /press a button/);
-    await say(ann, "Yes", { ...proposal.request, address });
+    const proposal = await say(ann, "order a pizza");
+    await say(ben, "order a yacht");
+    for (const text of ["Yes", "No"]) assert.match((await say(ben, text, proposal)).text, /does not answer one of my/);
+    assert.match((await say(ann, "Yes")).text, /press a button/);
+    await say(ann, "Yes", { ...proposal.request, address: ASSISTANT });
     await say(ann, "Yes, if it is free", proposal);
-    await say(ann, "Yes", { ...proposal, address: ASSISTANT });
     assert.deepEqual([...(await ordersOf(ann)), ...(await ordersOf(ben))], []);
 
     await call("repeatNext");
     const done = await say(ann, "Yes", proposal);
     assert.deepEqual([done.text, done.data], ["Done: Order a pizza", [{ order: done.request.hash, status: "done" }]]);
-    assert.match((await say(ann, "Yes", proposal)).text, /not open/);
+    assert.match((await say(ann, "Yes", proposal)).text, /already answered/);
     assert.deepEqual(await statusesOf(ann), ["done"]);
     assert.equal(objects.log.split(`Placed the order ${done.request.hash}`).length, 2);
   });
@@ -151,16 +161,53 @@ describe("the starter assistant's proposals", () => {
     const replaced = await say(cem, "order tea");
     const declined = await say(cem, "order coffee");
     assert.equal((await call("stored", questionsOf(cem))).length, 1);
-    await say(cem, "Yes", replaced);
+    assert.match((await say(cem, "Yes", replaced)).text, /^A newer question has replaced/);
     assert.match((await say(cem, "No", declined)).text, /will not/);
-    await say(cem, "Yes", declined);
+    assert.match((await say(cem, "Yes", declined)).text, /already answered/);
     const old = await say(cem, "order milk");
     await call("ageQuestion", questionsOf(cem), 25 * HOUR_MS);
-    await say(cem, "Yes", old);
+    assert.match((await say(cem, "Yes", old)).text, /more than a day old/);
     const distant = await say(cem, "order juice");
     for (let exchanges = 0; exchanges < 10; exchanges++) await say(cem, "hm");
     assert.match((await say(cem, "Yes", distant)).text, /^Too much has been said/);
     assert.deepEqual(await ordersOf(cem), []);
+  });
+
+  test("a Yes places no order if the action's description has changed since the proposal", async (t) => {
+    await using cyd = await deviceOf("cyd");
+    const proposal = await say(cyd, "order tea");
+    await call("reword");
+    t.after(() => call("undo"));
+    assert.match((await say(cyd, "Yes", proposal)).text, /^The app has changed/);
+    assert.deepEqual(await ordersOf(cyd), []);
+  });
+
+  test("nothing is proposed in a group", async () => {
+    await using laptop = await deviceOf("deb");
+    await using phone = await deviceOf("deb");
+    const address = `group:${[laptop.name, phone.name, "assistant"].sort().join()}`;
+    const { text, data } = await replyTo(laptop, await laptop.send(address, "order tea"), /./, address);
+    assert.match(text, /only in a direct conversation/);
+    assert.deepEqual([data, await call("stored", questionsOf(laptop))], [[], []]);
+  });
+
+  test("a program can neither get a proposal nor approve one", async (t) => {
+    await using bot = await deviceOf("bot");
+    const proposal = await say(bot, "order tea");
+    await call("setProgram", true);
+    t.after(() => call("setProgram", false));
+    assert.match((await say(bot, "order coffee")).text, /only from users/);
+    assert.match((await say(bot, "Yes", proposal)).text, /only from users/);
+    assert.deepEqual(await ordersOf(bot), []);
+  });
+
+  test("a typed yes or no is an ordinary message unless a proposal is open", async () => {
+    await using dot = await deviceOf("dot");
+    assert.match((await say(dot, "No problem, thanks")).text, /your 3 words/);
+    const proposal = await say(dot, "order tea");
+    assert.match((await say(dot, "no")).text, /press a button/);
+    await say(dot, "No", proposal);
+    assert.match((await say(dot, "yes")).text, /your word/);
   });
 
   test("a Yes that was certified before its proposal is rejected at once", async (t) => {
@@ -182,8 +229,17 @@ describe("the starter assistant's proposals", () => {
 
   test("the assistant does not propose an action with invalid or misleading terms", async () => {
     await using fay = await deviceOf("fay");
-    for (const text of ["order", "refund A-1 -5", "refund A-1 0.001", "refund ../admin 5"])
-      assert.match((await say(fay, text)).text, /missing or invalid/, text);
+    const wrongTerms = {
+      order: "item",
+      "refund A-1 €20": "euros",
+      "refund A-1 -5": "euros",
+      "refund A-1 0.001": "euros",
+      "refund ../admin 5": "purchase",
+    };
+    for (const [request, term] of Object.entries(wrongTerms)) {
+      const { text } = await say(fay, request);
+      assert.deepEqual([...new Set(text.match(/^\w+(?=: )/gm))], [term], text);
+    }
     assert.match((await say(fay, "order a p\u0430zza")).text, /could be misread/);
     assert.deepEqual(await call("stored", questionsOf(fay)), []);
   });
@@ -232,21 +288,60 @@ describe("the starter assistant's receipts", () => {
 
   test("the action is cancelled if a modified client causes a warning in the receipt for its Yes", async () => {
     await using ida = await deviceOf("ida");
-    const absent = `pit_${"A".repeat(43)}`;
     const spoilers = {
       "other-posts": (proposal) => send(ida, "Yes", proposal, { otherPosts: true }),
       missing: (proposal) => send(ida, "Yes", proposal, { announced: [proposal.request.hash] }),
-      "stray-reply": (proposal) => say(ida, "hm", proposal, { replyTo: absent }).then(() => send(ida, "Yes", proposal)),
-      spoofing: (proposal) => say(ida, "not \u202eyllaer").then(() => send(ida, "Yes", proposal)),
       date: (proposal) => send(ida, "Yes", proposal, { at: Date.now() + HOUR_MS }),
     };
     for (const [warning, spoil] of Object.entries(spoilers)) {
       const { purchase, proposal } = await proposeRefund(ida, 200);
       const yes = await spoil(proposal);
       assert.match((await replyTo(ida, yes)).text, /^Cancelled: .*Please ask again/s, warning);
-      await until(`${warning} in the log`, () => objects.log.match(`${yes.hash}, because .*: ${warning}\\n`));
+      await until(`${warning} in the log`, () => objects.log.match(`receipt unusable.*${yes.hash}.*${warning}`));
       assert.deepEqual([purchase.attempts, (await get(ida, `/receipt?order=${yes.hash}`)).status], [0, 404]);
     }
+  });
+
+  test("the action is cancelled if its receipt fails verification", async (t) => {
+    await using ike = await deviceOf("ike");
+    const { purchase, proposal } = await proposeRefund(ike, 200);
+    await call("corruptExcerpts");
+    t.after(() => call("undo"));
+    const yes = await send(ike, "Yes", proposal);
+    assert.match((await replyTo(ike, yes)).text, /^Cancelled: .*would not prove your approval/s);
+    assert.deepEqual([purchase.attempts, (await get(ike, `/receipt?order=${yes.hash}`)).status], [0, 404]);
+  });
+
+  test("the assistant proposes again if another post would put a warning on the receipt", async () => {
+    await using ivy = await deviceOf("ivy");
+    const spoilers = [
+      () => say(ivy, "iPhone\u044b"),
+      (proposal) => say(ivy, "hm", proposal, { replyTo: `pit_${"A".repeat(43)}` }),
+    ];
+    for (const spoil of spoilers) {
+      const { purchase, proposal } = await proposeRefund(ivy, 200);
+      await spoil(proposal);
+      const repeated = await say(ivy, "Yes", proposal);
+      assert.match(repeated.text, /^Refund €20\.00 .*\nAnother message .* must ask again/);
+      assert.deepEqual([repeated.data, purchase.attempts], [proposal.data, 0]);
+      const done = await say(ivy, "Yes", repeated);
+      assert.match(done.text, /^Done/);
+      assert.deepEqual([purchase.attempts, (await reportOn(ivy, done.request)).verdict], [1, "open-ended"]);
+    }
+    assert.deepEqual(await statusesOf(ivy), ["done", "done"]);
+  });
+
+  test("neither a Persian description nor a failure's message gives an outcome a warning", async () => {
+    await using ira = await deviceOf("ira");
+    assert.match((await say(ira, "Yes", await say(ira, "persian pay"))).text, /^بازپرداخت.*\nDone$/);
+    assert.match((await say(ira, "Yes", await say(ira, "persian fail"))).text, /\nFailed\n.*under "Your orders"/);
+    assert.equal((await ordersOf(ira))[0].reason, "We have no iPhone\u044b.");
+    const { entries } = await ira.history(ASSISTANT);
+    const marks = withDisplay(entries, new Set()).flatMap((post) => post.marks);
+    assert.deepEqual(
+      marks.filter(({ isWarning }) => isWarning),
+      [],
+    );
   });
 
   test("the action is cancelled if the device is retired just after sending its Yes", async () => {
@@ -259,7 +354,7 @@ describe("the starter assistant's receipts", () => {
     await retireDevice(phone, stolen.address);
     await call("release");
     await until("the cancellation", async () => (await statusesOf(phone))[0] === "cancelled");
-    assert.match((await ordersOf(phone))[0].reason, /in another conversation/);
+    assert.match((await ordersOf(phone))[0].reason, /retired or suspended/);
     assert.equal(purchase.attempts, 0);
   });
 
@@ -276,14 +371,6 @@ describe("the starter assistant's receipts", () => {
     await using mary = await deviceOf("mary ann");
     const { text, request } = await say(mary, "Yes", await say(mary, "order tea"));
     assert.deepEqual([text, (await reportOn(mary, request)).verdict], ["Done: Order tea", "has-warnings"]);
-  });
-
-  test("the action is cancelled if the group contains a member with a look-alike name", async () => {
-    await using alice = await deviceOf("alice");
-    await using twin = await deviceOf("a1ice");
-    const address = `group:${[alice.name, twin.name, "assistant"].sort().join()}`;
-    const proposal = await replyTo(alice, await alice.send(address, "order tea"), /./, address);
-    assert.match((await say(alice, "Yes", proposal)).text, /^Cancelled: .*names in this group.*another conversation/s);
   });
 });
 
@@ -333,6 +420,18 @@ describe("an honest approval over a slow network link", () => {
 });
 
 describe("the starter assistant's failure handling", () => {
+  test("the guide's refund reports a second approval as already refunded", async () => {
+    await using dana = await deviceOf("dana");
+    const refund = async () => (await say(dana, "Yes", await say(dana, "refund A-1001 20"))).text;
+    assert.match(await refund(), /^Done/);
+    assert.match(await refund(), /^Failed: .*already been refunded/s);
+
+    // A retry of the first approval has the same key, so it succeeds.
+    const [, { id }] = await ordersOf(dana);
+    const retry = { method: "PUT", headers: { "idempotency-key": id }, body: '{"euros":20}' };
+    assert.equal((await fetch(`${shopUrl}/purchases/A-1001/refund`, retry)).status, 200);
+  });
+
   test("an action that gets HTTP 402 fails without a retry, and still has a receipt", async () => {
     await using kim = await deviceOf("kim");
     const { purchase, yes } = await approveRefund(kim, 402);
@@ -352,22 +451,39 @@ describe("the starter assistant's failure handling", () => {
     recovering.purchase.status = 200;
     await retryLater(lea, hopeless.yes, HOUR_MS, /^Outcome unknown/);
     await retryLater(lea, recovering.yes, 0, /^Done/);
-    assert.deepEqual(await statusesOf(lea), ["unknown", "done"]);
+    assert.deepEqual((await statusesOf(lea)).sort(), ["done", "unknown"]);
   });
 
-  test("a hanging API call times out and is retried, and the order's timer does not block the chat", async (t) => {
+  test("an action that ignores its signal times out and is retried", async () => {
     await using max = await deviceOf("max");
-    await call("hold", "onTimer");
-    t.after(() => call("release"));
-    const { purchase, yes } = await approveRefund(max, undefined);
-    await call("whenHeld");
-    await assertChatWorks(max);
-    await call("release");
-    await until("the call", () => purchase.attempts === 1);
-    assert.deepEqual(await statusesOf(max), ["running"]);
-    purchase.status = 200;
+    const yes = await send(max, "Yes", await say(max, "stall forever"));
     await replyTo(max, yes, /taking longer/);
+    assert.deepEqual([await statusesOf(max), await call("stallAbortReason")], [["running"], "TimeoutError"]);
     await retryLater(max, yes, 0, /^Done/);
+  });
+
+  test("six actions run at once without blocking the chat or timers, and a seventh says that it waits", async () => {
+    await using stack = new AsyncDisposableStack();
+    const requests = await Promise.all(
+      Array.from({ length: 7 }, async (_, index) => {
+        const device = stack.use(await deviceOf(`queued${index}`));
+        return { device, ...(await proposeRefund(device, undefined)) };
+      }),
+    );
+    const seventh = requests.pop();
+    await Promise.all(requests.map(({ device, proposal }) => send(device, "Yes", proposal)));
+    await until("six calls", () => requests.every(({ purchase }) => purchase.attempts === 1));
+
+    seventh.purchase.status = 200;
+    const notice = await say(seventh.device, "Yes", seventh.proposal);
+    assert.match(notice.text, /^In progress: .*Other orders are ahead of yours/s);
+    await call("setOwnTimer", "order:42");
+    await until("the app's timer", async () => (await call("firedTimers")).includes("order:42"));
+    assert.equal(seventh.purchase.attempts, 0);
+
+    for (const { purchase } of requests) purchase.response.end();
+    await replyTo(seventh.device, notice.request, /^Done/);
+    assert.deepEqual(await call("firedTimers"), ["order:42"]);
   });
 
   test("the action waits for its receipt while the Registry is down, and is cancelled after an hour", async (t) => {

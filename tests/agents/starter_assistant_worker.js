@@ -4,10 +4,30 @@ import worker, {
   Assistant as RealAssistant,
   ConclaveRegistry as RealRegistry,
 } from "../../apps/cli/init/templates/chat/worker/index.ts";
+import { ActionFailure } from "../../apps/cli/init/templates/chat/worker/action.ts";
+import { ACTIONS } from "../../apps/cli/init/templates/chat/worker/actions.ts";
 
 export * from "../../apps/cli/init/templates/chat/worker/index.ts";
 
 let isRegistryDown = false;
+
+/** The signal that each attempt of `stall` received. */
+const stallSignals = [];
+/** Ignores its signal, and never finishes its first attempt. */
+ACTIONS.stall = {
+  ...ACTIONS.order,
+  run: (_terms, { signal }) => (stallSignals.push(signal) === 1 ? new Promise(() => {}) : undefined),
+};
+/**
+ * Has a description with a direction mark, as `Intl` formats a price in Persian, and fails with a look-alike letter.
+ */
+ACTIONS.persian = {
+  ...ACTIONS.order,
+  describe: () => "بازپرداخت \u200eریال\u00a0۱٬۲۳۵",
+  run({ item }) {
+    if (item === "fail") throw new ActionFailure("We have no iPhone\u044b.");
+  },
+};
 
 export class ConclaveRegistry extends RealRegistry {
   call(...args) {
@@ -19,6 +39,9 @@ export class ConclaveRegistry extends RealRegistry {
 export class Assistant extends RealAssistant {
   #repeats = false;
   #gate;
+  #isProgram = false;
+  #firedTimers = [];
+  #undo;
   /** Mock methods that override the endpoint's methods inside `withEndpoint`. */
   #overrides = {};
 
@@ -43,18 +66,9 @@ export class Assistant extends RealAssistant {
     return super.withEndpoint((endpoint) => action(new Proxy(endpoint, { get })));
   }
 
-  /**
-   * Makes the next call of `handler` block until `release` is called. The call blocks after the library's own checks
-   * have passed.
-   */
-  hold(handler = "onMessage") {
-    this.#gate = { handler, reached: Promise.withResolvers(), opened: Promise.withResolvers() };
-  }
-
-  async #passGate(handler) {
-    if (this.#gate?.handler !== handler) return;
-    this.#gate.reached.resolve();
-    await this.#gate.opened.promise;
+  /** Makes the next call of `onMessage` block until `release` is called, after the library's own checks have passed. */
+  hold() {
+    this.#gate = { reached: Promise.withResolvers(), opened: Promise.withResolvers() };
   }
 
   whenHeld() {
@@ -73,16 +87,58 @@ export class Assistant extends RealAssistant {
     this.#repeats = true;
   }
 
-  async onMessage(message, context) {
-    await this.#passGate("onMessage");
+  /** While `isProgram` is set, makes every message appear to come from an agent that is not a user's device. */
+  setProgram(isProgram) {
+    this.#isProgram = isProgram;
+  }
+
+  async onMessage(message, given) {
+    const context = this.#isProgram ? { ...given, from: message.author } : given;
+    this.#gate?.reached.resolve();
+    await this.#gate?.opened.promise;
     if (this.#repeats) await super.onMessage(message, context);
     this.#repeats = false;
     return super.onMessage(message, context);
   }
 
-  async onTimer(name, context) {
-    await this.#passGate("onTimer");
-    return super.onTimer(name, context);
+  onTimer(name) {
+    this.#firedTimers.push(name);
+  }
+
+  setOwnTimer(name) {
+    return this.setTimer(name, Date.now());
+  }
+
+  firedTimers() {
+    return this.#firedTimers;
+  }
+
+  /** Returns why the first attempt of `stall` was aborted. */
+  stallAbortReason() {
+    return stallSignals[0].reason?.name;
+  }
+
+  /** Changes the description of `order` until `undo` is called, as a deploy would. */
+  reword() {
+    const { order } = ACTIONS;
+    ACTIONS.order = { ...order, describe: ({ item }) => `Order ${item} for €100` };
+    this.#undo = () => void (ACTIONS.order = order);
+  }
+
+  /** Invalidates the signatures in every excerpt, until `undo` is called or the agent closes. */
+  corruptExcerpts() {
+    return this.withEndpoint((endpoint) => {
+      const { excerpt } = endpoint;
+      endpoint.excerpt = async (...args) => {
+        const { file } = await excerpt(...args);
+        return { file: new Blob([(await file.text()).replace(/"signature":"..../g, '"signature":"AAAA')]) };
+      };
+      this.#undo = () => void (endpoint.excerpt = excerpt);
+    });
+  }
+
+  undo() {
+    this.#undo();
   }
 
   hasCertified(address, hash) {
@@ -97,12 +153,12 @@ export class Assistant extends RealAssistant {
 
   /** Changes an order's stored description so that it no longer matches the one its action generates. */
   redescribeOrder(id) {
-    this.ctx.storage.sql.exec("UPDATE orders SET description = 'An older wording' WHERE id = ?", id);
+    this.ctx.storage.sql.exec(`UPDATE "conclave.orders" SET description = 'An older wording' WHERE id = ?`, id);
   }
 
   /** Makes the app's code throw whenever it resolves an order's action. */
   breakOrder(id) {
-    this.ctx.storage.sql.exec("UPDATE orders SET proposal = 'null' WHERE id = ?", id);
+    this.ctx.storage.sql.exec(`UPDATE "conclave.orders" SET proposal = 'null' WHERE id = ?`, id);
   }
 
   setRegistryDown(isDown) {
@@ -111,7 +167,7 @@ export class Assistant extends RealAssistant {
 
   /** Moves an order's approval into the past, and fires its timer now. */
   ageOrder(id, ms) {
-    this.ctx.storage.sql.exec("UPDATE orders SET approvedAt = approvedAt - ? WHERE id = ?", ms, id);
+    this.ctx.storage.sql.exec('UPDATE "conclave.orders" SET approvedAt = approvedAt - ? WHERE id = ?', ms, id);
     return this.setTimer(`order:${id}`, Date.now());
   }
 

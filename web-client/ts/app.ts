@@ -4,6 +4,7 @@
  * - Conversations: {@link conversation} returns a live view of a conversation, {@link conversations} lists them all,
  *   and {@link addressWith} finds the address for a set of members.
  * - Agents: {@link serve} replies to messages, and {@link checkAuthor} determines who a post is from.
+ * - Approvals: {@link readProposal}, {@link readChoice} and {@link parseOutcome} read the posts of an order.
  * - Users: {@link listDevices} and {@link retireDevice} manage a user's devices, one for each browser, and
  *   {@link signOut} signs the user out of every tab.
  *
@@ -13,6 +14,17 @@ export { ConclaveError } from "./rules/errors.js";
 export type { Live } from "./conversations/live_value.js";
 export { type JsonDifference, jsonDifferences } from "./rules/content/json_differences.js";
 export type { Reply } from "./agents/reply.js";
+export { isOrderPending, type OrderPage, type OrderStatus, type OrderSummary } from "./agents/rules/order.js";
+export {
+  type OrderOutcome,
+  parseOutcome,
+  parseProposal,
+  type Proposal,
+  PROPOSAL_LIMITS,
+  type ProposalChoice,
+  readChoice,
+  readProposal,
+} from "./agents/rules/order_posts.js";
 export { serve } from "./app/serve.js";
 export { readMarks } from "./agents/read_marks.js";
 export type * from "./agents/types.js";

@@ -1,5 +1,6 @@
 /**
  * Runs an agent in a Cloudflare Durable Object, where it sleeps until a post arrives. Start at {@link AgentObject}.
+ * {@link Approvals} lets it act with a user's provable approval.
  * {@link routeOperator} lets `conclave operate` check the agent's health and erase a user's data from it.
  *
  * This entry point can only be imported in Cloudflare's runtime. Import everything else, such as `contentText`, from
@@ -8,6 +9,15 @@
  * @module cloudflare
  */
 export { AgentObject, type AgentOptions } from "./cloudflare/agent_object.js";
+export { Approvals, type ApprovalsOptions } from "./cloudflare/approvals/approvals.js";
+export {
+  type Action,
+  type ActionContext,
+  ActionFailure,
+  type SchemaResult,
+  type TermsSchema,
+} from "./cloudflare/approvals/rules/actions.js";
+export type { ApprovalWording, TermIssue } from "./cloudflare/approvals/rules/wording.js";
 export {
   authenticateWithSecret,
   type Caller,

@@ -22,6 +22,7 @@ import { isUrl } from "../rules/util/type_guards.js";
 import { getClientServices } from "../app/client_services.js";
 import type { Reply } from "../agents/reply.js";
 import type { MessageContext } from "../agents/types.js";
+import { agentLinks, type AttachedApprovals } from "./approvals/agent_link.js";
 import { AwakeAgent, type AgentComponents } from "./awake_agent.js";
 import { getAwakeAgentMap } from "./awake_agent_map.js";
 import { eraseUser } from "./erasure.js";
@@ -141,6 +142,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   readonly #schedule = new AlarmSchedule(this.ctx.storage);
   readonly #timers = new Timers(this.ctx.storage);
   readonly #records = new RecordQueue(this.ctx.storage);
+  /** Set if the app's class has created an `Approvals`. */
+  #approvals: AttachedApprovals | undefined;
   /** The running agent, or `undefined` while it is asleep. */
   #awake: AwakeAgent | undefined;
   /** The agent name used in the most recent attempt to open, even if that attempt failed. */
@@ -158,6 +161,18 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     // After a hot reload, the previous instance's agent may still be open. Close it, because it runs stale code and
     // would miss this instance's webhooks and timers.
     getAwakeAgentMap().get(this.ctx.id)?.giveWay();
+    agentLinks.set(this, {
+      storage: this.ctx.storage,
+      attach: (approvals) => {
+        if (this.#approvals !== undefined) throw invalidOptionsError("an agent can have only one `Approvals`");
+        this.#approvals = approvals;
+      },
+      setTimer: (name, at) => this.#setTimer(name, at),
+      deleteTimer: (name) => this.#timers.delete(name),
+      withEndpoint: (action) => this.withEndpoint(action),
+      runTask: async (task, ids) => this.#awake?.runTask(task, ids),
+      onError: this.#report,
+    });
   }
 
   /**
@@ -263,6 +278,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    */
   protected async setTimer(name: string, at: number | Date): Promise<void> {
     if (this.onTimer === undefined) throw noTimerHandlerError();
+    return this.#setTimer(name, at);
+  }
+
+  async #setTimer(name: string, at: number | Date): Promise<void> {
     this.#timers.set(name, at);
     if (this.#awake?.isClosing === false) return this.#awake.onTimerSet();
     // The alarm handler does not open the agent unless an identity is stored.
@@ -379,6 +398,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     if ((await opened.records?.waitForForgotten(ERASE_WAIT_MS)) === false) return { ...erased, isDone: false };
     // Wait even without an `onErase`, because a running handler may still be caching one of the user's files.
     if (!(await agent.waitForMessagesOf(user, ERASE_WAIT_MS))) return { ...erased, isDone: false };
+    this.#approvals?.erase(user);
     if (this.onErase === undefined) return erased;
     const timeoutError = () => new Error(`\`onErase\` took longer than ${ON_ERASE_MS_MAX / 1000} s`);
     await withDeadline({ ms: ON_ERASE_MS_MAX, late: timeoutError }, undefined, (signal) =>
@@ -469,6 +489,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const agent = new AwakeAgent(this.#schedule, this.ctx.storage, this.#timers, {
       onMessage: (message, context) => this.onMessage?.(message, context),
       onTimer: async (name, context) => {
+        if (this.#approvals?.ownsTimer(name)) return this.#approvals.onTimer(name, context);
         // A stored timer can outlive `onTimer`, which a later deploy may have removed from the app's class.
         if (this.onTimer === undefined) throw noTimerHandlerError();
         await this.onTimer(name, context);

@@ -120,6 +120,8 @@ export class AwakeAgent {
    * out. Set once the agent is open.
    */
   #slots: HandlerSlots | undefined;
+  /** Tracks the calls of `runTask`, which are not limited here. */
+  readonly #tasks = new HandlerSlots(Infinity);
   /** The sleep until the earliest timer is due, interrupted whenever the app sets a timer. */
   readonly #timerWait = new InterruptibleSleep();
 
@@ -154,13 +156,13 @@ export class AwakeAgent {
   }
 
   /**
-   * Closes the agent once the app's running handlers have finished, either to pause it or so that another
+   * Closes the agent once the running handlers and tasks have finished, either to pause it or so that another
    * instance of the Durable Object can open it.
    */
   giveWay(): void {
     const close = (): void => this.#closing.abort(GAVE_WAY);
     if (this.#slots === undefined) close();
-    else void this.#slots.drain().then(close);
+    else void Promise.all([this.#slots.drain(), this.#tasks.drain()]).then(close);
   }
 
   /**
@@ -190,6 +192,21 @@ export class AwakeAgent {
       this.#schedule.resetCrashBackoff();
       return result;
     });
+  }
+
+  /**
+   * Runs `task` without a `concurrency` slot, and keeps the agent open until it finishes. The task must end when its
+   * signal aborts, and is skipped if the agent is closing. Never rejects, but reports an error with `ids`.
+   */
+  async runTask(task: (endpoint: Endpoint, closing: AbortSignal) => Promise<void>, ids: LogFields): Promise<void> {
+    const closing = this.#closing.signal;
+    try {
+      await this.#keepOpenDuring(() =>
+        this.#tasks.run(closing, async () => task((await this.#opened).endpoint, closing)),
+      );
+    } catch (error) {
+      if (!closing.aborted) this.#app.onError(error, ids);
+    }
   }
 
   /**
@@ -288,6 +305,7 @@ export class AwakeAgent {
       if (serving !== undefined) await whenSettled(serving);
       await firing;
       await recording;
+      await this.#tasks.drain();
       await opened?.endpoint.close();
       await watching;
     }

@@ -2,7 +2,7 @@
 import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
 import type { UserAddress } from "../../rules/types.js";
 import { COLUMNS, eraseKeyedOrders, FIELDS, openOrderTable, TABLE } from "./order_table.js";
-import type { Order, OrderPage, OrderStatus, OrderSummary } from "./rules/order.js";
+import type { Order, OrderPage, OrderStatus, OrderSummary } from "../../agents/rules/order.js";
 
 const PAGE_SIZE = 10;
 const PLACEHOLDERS = FIELDS.map(() => "?").join(", ");

@@ -1,11 +1,11 @@
 // The app's own agent, with a language model. It lives in a Durable Object, and sleeps until somebody writes to it.
 
 import type { Endpoint, Message, UserAddress } from "@conclave/client";
-import { AgentObject, type MessageContext, type Reply, type TimerContext } from "@conclave/client/cloudflare";
+import { readChoice } from "@conclave/client/app";
+import { AgentObject, Approvals, type MessageContext, type Reply } from "@conclave/client/cloudflare";
+import { ACTIONS } from "./actions.ts";
 import { DraftReply } from "./draft.ts";
 import { configuredModel, generate, isRejection, isTemporary, mayBePictureRejection, type Model } from "./model.ts";
-import { PRESS_A_BUTTON, readChoice } from "./order_posts.ts";
-import { OrderProcessor } from "./orders.ts";
 import { isPicture, PictureLoader, type PictureBytesByFile } from "./pictures.ts";
 import {
   isNewChat,
@@ -17,6 +17,7 @@ import {
   toMessages,
   type Turn,
 } from "./prompt.ts";
+import { PRESS_A_BUTTON, WORDING } from "./wording.ts";
 
 /**
  * The time limit for one answer. It is below the five-minute timeout of `onMessage`, so that a slow model's partial
@@ -31,10 +32,7 @@ const OUTAGE_MS_MAX = 3_600_000;
 const ONLY_ONE = "I can propose only one thing at a time, so please ask for the rest afterwards.";
 
 export class Assistant extends AgentObject<Env> {
-  readonly #orders = new OrderProcessor(this.ctx.storage, {
-    setTimer: (name, at) => this.setTimer(name, at),
-    onError: (error, ids) => this.onError(error, ids),
-  });
+  readonly #approvals = new Approvals(this, { actions: ACTIONS, wording: WORDING });
   readonly #pictures = new PictureLoader((error) => this.onError(error));
   /** The answers in progress, keyed by the hash of the post that they reply to. */
   readonly #drafts = new Map<string, DraftReply>();
@@ -49,9 +47,7 @@ export class Assistant extends AgentObject<Env> {
    */
   protected onMessage(message: Message, context: MessageContext) {
     // Orders are placed or declined by code, never by the model.
-    const choice = readChoice(message);
-    if (choice)
-      return this.withEndpoint((endpoint) => this.#orders.handleChoice(endpoint, context.from, message, choice));
+    if (readChoice(message)) return this.#approvals.answer(message, context);
 
     if (isNewChat(message)) return "This is a new chat. I will ignore the messages above.";
     const model = configuredModel(this.env);
@@ -59,21 +55,12 @@ export class Assistant extends AgentObject<Env> {
     return this.withEndpoint((endpoint) => this.#generateAnswer(endpoint, model, message, context));
   }
 
-  protected onTimer(name: string, context: TimerContext) {
-    return this.#orders.onTimer(name, context);
-  }
-
-  /** Called by `conclave operate erase-user`. */
-  protected onErase(user: UserAddress) {
-    this.#orders.erase(user);
-  }
-
   listOrders(user: UserAddress, before: string | null) {
-    return this.#orders.list(user, before);
+    return this.#approvals.list(user, before);
   }
 
   readReceipt(user: UserAddress, id: string) {
-    return this.#orders.receipt(user, id);
+    return this.#approvals.receipt(user, id);
   }
 
   /**
@@ -94,7 +81,8 @@ export class Assistant extends AgentObject<Env> {
     return draft?.user === user ? draft : undefined;
   }
 
-  async #generateAnswer(endpoint: Endpoint, model: Model, message: Message, { from, signal }: MessageContext) {
+  async #generateAnswer(endpoint: Endpoint, model: Model, message: Message, context: MessageContext) {
+    const { from, signal } = context;
     const draft = new DraftReply(from);
     this.#drafts.set(message.hash, draft);
     const cutOff = () => draft.end("cut-off");
@@ -111,7 +99,7 @@ export class Assistant extends AgentObject<Env> {
       const proposal = calls.find(Boolean);
       if (!proposal || draft.ending) return draftToReply(draft);
       // A proposal is posted without the model's text, so the user's "Yes" covers only the action's terms.
-      return this.#orders.propose(from, proposal, message, calls.length > 1 ? ONLY_ONE : undefined);
+      return await this.#approvals.propose(message, context, proposal, calls.length > 1 ? ONLY_ONE : undefined);
     } catch (error) {
       return draft.ending ? draftToReply(draft) : await this.#apologiseOrRetry(endpoint, message, error);
     } finally {

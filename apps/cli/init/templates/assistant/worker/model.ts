@@ -2,6 +2,7 @@
 
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import type { JsonValue } from "@conclave/client";
+import type { Proposal } from "@conclave/client/app";
 import {
   AISDKError,
   APICallError,
@@ -14,7 +15,6 @@ import {
 } from "ai";
 import { ACTIONS } from "./actions.ts";
 import type { DraftReply } from "./draft.ts";
-import type { Proposal } from "./order_posts.ts";
 import { ReasoningFilter } from "./reasoning.ts";
 import { byteLength } from "./utf8.ts";
 

@@ -10,11 +10,12 @@ import {
   readContent,
   readFiles,
 } from "@conclave/client";
+import { type Proposal, readChoice, readProposal } from "@conclave/client/app";
 import type { ModelMessage } from "ai";
 import { toToolName } from "./model.ts";
-import { PRESS_A_BUTTON, type Proposal, readChoice, readProposal } from "./order_posts.ts";
 import type { PictureBytesByFile } from "./pictures.ts";
 import { byteLength, truncate } from "./utf8.ts";
+import { PRESS_A_BUTTON } from "./wording.ts";
 
 /**
  * The limits on how much history the model reads in addition to the message that it is answering. They count UTF-8
@@ -109,14 +110,22 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
  * press is a line of JSON, because a small model repeats a sentence such as "The user pressed Yes" as its own answer.
  */
 async function readProposalResult(endpoint: Endpoint, address: Address, posts: Post[], request: Post): Promise<string> {
-  const proposal = posts.find(
-    ({ author, content }) => author === endpoint.address && readContent(content).context?.replyTo === request.hash,
-  );
+  const findProposal = ({ hash }: Post) =>
+    posts.find(
+      (post) =>
+        post.author === endpoint.address && readContent(post.content).context?.replyTo === hash && readProposal(post),
+    );
+  let proposal = findProposal(request);
   const presses: object[] = [];
   for (const post of posts) {
     const choice = readChoice(post);
     if (!choice || choice.replyTo !== proposal?.hash || post.author !== request.author) continue;
     const reply = await endpoint.findSent(address, post.hash);
+    // The app asks again if a Yes cannot get a clean receipt. Only the answer to the new card counts.
+    if (reply && readProposal(reply)) {
+      proposal = findProposal(post);
+      continue;
+    }
     const outcome = reply ? readContent(reply.content).text : "The app is still working on it.";
     presses.push({ button: choice.isYes ? "Yes" : "No", isFinal: true, outcome });
   }

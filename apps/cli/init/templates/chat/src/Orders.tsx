@@ -1,9 +1,9 @@
 // Lists the user's orders. They come from the app's own route, so every device shows all of them.
 
 import { markHidden, type UserAddress } from "@conclave/client";
+import { isOrderPending, type OrderPage } from "@conclave/client/app";
 import { useEndpoint } from "@conclave/client/react";
 import { useCallback, useEffect, useState } from "react";
-import { isPending, type OrderPage } from "../worker/order_posts.ts";
 import { ASSISTANT } from "./cards.tsx";
 import { ReceiptLink, StatusBadge } from "./order_parts.tsx";
 import { Time } from "./parts.tsx";
@@ -22,7 +22,7 @@ export function Orders({ user }: { user: UserAddress }) {
     <section className="card orders" aria-labelledby="orders">
       <h2 id="orders">Your orders</h2>
       <ul>
-        {orders.map(({ id, description, approvedAt, status, reason }) => (
+        {orders.map(({ id, description, approvedAt, status, reason, hasReceipt }) => (
           <li key={id}>
             <p dir="auto">{description}</p>
             <small>
@@ -31,7 +31,7 @@ export function Orders({ user }: { user: UserAddress }) {
             </small>
             <div className="row">
               <StatusBadge status={status} />
-              <ReceiptLink id={id} status={status} />
+              {hasReceipt && <ReceiptLink id={id} />}
             </div>
           </li>
         ))}
@@ -85,7 +85,7 @@ function useOrderPage(user: UserAddress, before: string | undefined) {
   }, [user, before, reloads]);
 
   useEffect(() => {
-    if (!state.page?.orders.some(({ status }) => isPending(status))) return;
+    if (!state.page?.orders.some(({ status }) => isOrderPending(status))) return;
     const timer = setTimeout(reload, POLL_MS);
     return () => clearTimeout(timer);
   }, [state, reload]);

@@ -1,28 +1,28 @@
 // Renders the data parts of the assistant's proposals and outcomes as cards. A card never repeats the terms: the chat
 // shows them as the post's signed text, so the two cannot disagree.
 
-import type { Row } from "@conclave/client/app";
-import { type DataCard, useConversation, useEndpoint, useSelectedConversation } from "@conclave/client/react";
-import { useEffect, useState } from "react";
 import {
-  hasReceipt,
-  OPEN_MS,
   type OrderOutcome,
   parseOutcome,
   parseProposal,
+  PROPOSAL_LIMITS,
   readProposal,
-} from "../worker/order_posts.ts";
-import { DISTANCE_MAX } from "../worker/receipt_range.ts";
+  type Row,
+} from "@conclave/client/app";
+import { type DataCard, useConversation, useEndpoint, useSelectedConversation } from "@conclave/client/react";
+import { useEffect, useState } from "react";
 import { ReceiptLink, StatusBadge } from "./order_parts.tsx";
 
 export const ASSISTANT = "agent:assistant";
+
+const hasReceipt = ({ status }: OrderOutcome) => status !== "cancelled";
 
 /** Returns the words that stand for a card in the conversation list and in quotations, after the post's text. */
 export function describeData(data: unknown, from: string) {
   if (from !== ASSISTANT) return undefined;
   if (parseProposal(data)) return "(Yes or No)";
   const outcome = parseOutcome(data);
-  return outcome && (hasReceipt(outcome.status) ? "(with receipt)" : "(no receipt)");
+  return outcome && (hasReceipt(outcome) ? "(with receipt)" : "(no receipt)");
 }
 
 export function renderData(card: DataCard) {
@@ -60,12 +60,12 @@ function ProposalCard({ row, replies, canReply, reply }: DataCard) {
   );
 }
 
-function OutcomeCard({ outcome: { order, status }, row }: { outcome: OrderOutcome; row: Row }) {
+function OutcomeCard({ outcome, row }: { outcome: OrderOutcome; row: Row }) {
   const isMine = useEndpoint()?.address === quotedPost(row)?.author;
   return (
     <div className="outcome row">
-      <StatusBadge status={status} />
-      {isMine && <ReceiptLink id={order} status={status} />}
+      <StatusBadge status={outcome.status} />
+      {isMine && hasReceipt(outcome) && <ReceiptLink id={outcome.order} />}
     </div>
   );
 }
@@ -76,7 +76,7 @@ function OutcomeCard({ outcome: { order, status }, row }: { outcome: OrderOutcom
  */
 function useProposalState(proposal: Row, answer: Row | undefined) {
   const { rows, isLoading, hasNewer, isEnded } = useConversation(useSelectedConversation().address);
-  const hasExpired = useHasTimePassed((proposal.at ?? 0) + OPEN_MS);
+  const hasExpired = useHasTimePassed((proposal.at ?? 0) + PROPOSAL_LIMITS.openMs);
   const asked = quotedPost(proposal)?.author;
   if (isLoading || !asked) return "loading";
   const fromAssistant = rows.filter(({ from }) => from === ASSISTANT);
@@ -87,7 +87,7 @@ function useProposalState(proposal: Row, answer: Row | undefined) {
   const latest = fromAssistant.findLast((row) => quotedPost(row)?.author === asked && readProposal(row));
   if (latest?.hash !== proposal.hash) return "replaced";
   const laterPosts = rows.length - 1 - rows.indexOf(latest);
-  return hasExpired || laterPosts >= DISTANCE_MAX ? "expired" : "open";
+  return hasExpired || laterPosts >= PROPOSAL_LIMITS.posts ? "expired" : "open";
 }
 
 /** Returns whether `time` has passed on the backend's clock, and re-renders the component when it does. */

@@ -1,6 +1,7 @@
 // The components that an outcome card and the list of orders share.
 
-import { hasReceipt, STATUS_LABELS, type OrderStatus } from "../worker/order_posts.ts";
+import type { OrderStatus } from "@conclave/client/app";
+import { STATUS_LABELS } from "../worker/wording.ts";
 
 export function StatusBadge({ status }: { status: OrderStatus }) {
   return (
@@ -10,9 +11,8 @@ export function StatusBadge({ status }: { status: OrderStatus }) {
   );
 }
 
-/** A link that saves the receipt of the order `id`. It shows nothing if the order has no receipt. */
-export function ReceiptLink({ id, status }: { id: string; status: OrderStatus }) {
-  if (!hasReceipt(status)) return null;
+/** A link that saves the receipt of the order `id`. */
+export function ReceiptLink({ id }: { id: string }) {
   return (
     <a href={`/api/orders/receipt?order=${encodeURIComponent(id)}`} download>
       Save receipt

@@ -1,54 +1,35 @@
 // The app's own agent. It lives in a Durable Object, and sleeps until somebody writes to it.
 
 import { contentText, type Message, type UserAddress } from "@conclave/client";
-import { AgentObject, type MessageContext, type TimerContext } from "@conclave/client/cloudflare";
+import { type Proposal, readChoice } from "@conclave/client/app";
+import { AgentObject, Approvals, type MessageContext } from "@conclave/client/cloudflare";
 import { ACTIONS } from "./actions.ts";
-import { PRESS_A_BUTTON, type Proposal, readChoice } from "./order_posts.ts";
-import { OrderProcessor } from "./orders.ts";
-import { getTermNames } from "./proposals.ts";
+import { PRESS_A_BUTTON, WORDING } from "./wording.ts";
 
 export class Assistant extends AgentObject<Env> {
-  readonly #orders = new OrderProcessor(this.ctx.storage, {
-    setTimer: (name, at) => this.setTimer(name, at),
-    onError: (error, ids) => this.onError(error, ids),
-  });
-
-  protected options() {
-    // An order's timer occupies one slot, so with the default of 1 a slow action would hold up every chat.
-    return { concurrency: 2 };
-  }
+  readonly #approvals = new Approvals(this, { actions: ACTIONS, wording: WORDING });
 
   /**
    * Receives each post once it is certified, and returns the reply. For a language model, see `--template assistant`.
    */
-  protected onMessage(message: Message, { from }: MessageContext) {
-    const choice = readChoice(message);
-    if (choice) return this.withEndpoint((endpoint) => this.#orders.handleChoice(endpoint, from, message, choice));
+  protected onMessage(message: Message, context: MessageContext) {
+    if (readChoice(message)) return this.#approvals.answer(message, context);
 
     const text = contentText(message.content);
     const proposal = parseCommand(text);
-    if (proposal) return this.#orders.propose(from, proposal, message);
-    if (/^(yes|no)\b/i.test(text)) return PRESS_A_BUTTON;
+    if (proposal) return this.#approvals.propose(message, context, proposal);
+    if (/^(yes|no)\b/i.test(text) && this.#approvals.hasOpenProposal(message, context)) return PRESS_A_BUTTON;
 
     const words = text.match(/\S+/g)?.length ?? 0;
     return `We have both signed and stored your ${words === 1 ? "word" : `${words} words`}. Try "order a pizza".`;
   }
 
-  protected onTimer(name: string, context: TimerContext) {
-    return this.#orders.onTimer(name, context);
-  }
-
-  /** Called by `conclave operate erase-user`. */
-  protected onErase(user: UserAddress) {
-    this.#orders.erase(user);
-  }
-
   listOrders(user: UserAddress, before: string | null) {
-    return this.#orders.list(user, before);
+    return this.#approvals.list(user, before);
   }
 
   readReceipt(user: UserAddress, id: string) {
-    return this.#orders.receipt(user, id);
+    return this.#approvals.receipt(user, id);
   }
 }
 
@@ -57,7 +38,7 @@ function parseCommand(text: string): Proposal | undefined {
   const [first, ...words] = text.trim().split(/\s+/);
   const action = first.toLowerCase();
   if (!Object.hasOwn(ACTIONS, action)) return undefined;
-  const names = getTermNames(action);
+  const names = Object.keys(ACTIONS[action].terms.shape);
   const valueAt = (index: number) => words.slice(index, index < names.length - 1 ? index + 1 : undefined).join(" ");
   return { action, terms: Object.fromEntries(names.map((name, index) => [name, valueAt(index)])) };
 }

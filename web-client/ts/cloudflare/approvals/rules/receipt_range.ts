@@ -1,9 +1,6 @@
-// Chooses the posts that a receipt includes.
-
-import type { PostContext } from "@conclave/client";
-
-/** The maximum distance between a receipt's first and last posts, so that the receipt fits into one database row. */
-export const DISTANCE_MAX = 20;
+/** Chooses the posts that a receipt includes. */
+import { PROPOSAL_LIMITS } from "../../../agents/rules/order_posts.js";
+import type { PostContext } from "../../../rules/content/read.js";
 
 interface CandidatePost {
   hash: string;
@@ -32,7 +29,7 @@ export function widenToCitedPosts(
   const cited = entries.filter((entry) => included.some((post) => cites(post, entry))).map(({ position }) => position);
   const wider = { from: Math.min(range.from, ...cited), to: Math.max(range.to, ...cited) };
   const distance = wider.to - wider.from;
-  if (distance > range.to - range.from && distance <= DISTANCE_MAX) return widenToCitedPosts(wider, entries);
+  if (distance > range.to - range.from && distance <= PROPOSAL_LIMITS.posts) return widenToCitedPosts(wider, entries);
   const isMissingPost = included
     .flatMap(shownPostHashes)
     .some((listed) => !entries.some(({ hash }) => hash === listed));

@@ -1,5 +1,5 @@
 /** Defines an order, which is a proposal that a user has approved, and the statuses that it passes through. */
-import type { Address, UserAddress } from "../../../rules/types.js";
+import type { Address, UserAddress } from "../../rules/types.js";
 
 export const ORDER_STATUSES = ["approved", "running", "done", "failed", "unknown", "cancelled"] as const;
 
@@ -47,4 +47,5 @@ export interface Order extends Omit<OrderSummary, "hasReceipt"> {
   readonly yesPosition: number;
 }
 
-export const isPending = (status: OrderStatus): boolean => status === "approved" || status === "running";
+/** Returns whether an order is still in progress. */
+export const isOrderPending = (status: OrderStatus): boolean => status === "approved" || status === "running";

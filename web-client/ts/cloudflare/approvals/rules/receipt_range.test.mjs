@@ -1,8 +1,6 @@
-// Tests which posts the starter includes in a receipt.
-
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { widenToCitedPosts } from "../../apps/cli/init/templates/chat/worker/receipt_range.ts";
+import { widenToCitedPosts } from "./receipt_range.ts";
 
 const hashOf = (position) => `pit_${String(position).padStart(43, "0")}`;
 
