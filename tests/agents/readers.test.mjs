@@ -19,12 +19,11 @@ import {
   useIsAutoDownload,
 } from "../../target/client-package/dist/react/chat/post/auto_downloads.js";
 import { useDebouncedGap } from "../../target/client-package/dist/react/chat/use_chat_state.js";
-import { checkExport, formatReport, severityOf } from "../../target/client-package/dist/verify.js";
+import { checkExport, formatReport, renderReport, severityOf } from "../../target/client-package/dist/verify.js";
 import { DELAYED_LINK, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { AGENT } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { root } from "../support/project.mjs";
-import { supportHtml } from "../support/support_page.mjs";
 import { until } from "../support/until.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 import { groupAddress } from "../support/views.mjs";
@@ -34,13 +33,13 @@ const offerOf = (price, sentences = 3) =>
   `${"On the terms that we have discussed. ".repeat(sentences)}I offer ${price}`;
 
 const folder = temporaryFolder();
-let deployment, ann, ben, model, postsView, renderPost, composerWarning;
+let deployment, ann, ben, model, renderPost, composerWarning;
 
 /** Bundles and imports a page's module, resolving its imports of `@conclave/client` to the built package. */
 async function importBundled(file) {
   const outfile = path.join(folder.path, `${path.basename(file)}.mjs`);
   const dist = path.join(root, "target/client-package/dist");
-  const alias = { "@conclave/client": `${dist}/node.js`, "@conclave/client/verify": `${dist}/verify.js` };
+  const alias = { "@conclave/client": `${dist}/node.js` };
   await build({
     entryPoints: [path.join(root, file)],
     bundle: true,
@@ -69,7 +68,6 @@ before(async (t) => {
   model = await connect(t, server, REVISIONS["2026-07-28"]);
   const window = new Window();
   Object.assign(globalThis, { window, document: window.document, innerWidth: 0, innerHeight: 0 });
-  ({ postsView } = await importBundled("www/verify/posts.ts"));
   ({ renderPost, composerWarning } = await importBundled("apps/cli/init/templates/plain/src/post.js"));
 });
 after(async () => {
@@ -109,24 +107,17 @@ const PAGES = {
     marks: ["mark, small:not(.receipt, .wait, [class=''])", "class"],
     note: "small",
   },
-  "the export verification page": {
-    readsReport: true,
-    draw: (report, position) => postsView(report, new Map())[0].querySelectorAll("li")[position],
-    parts: { text: ".text", data: "pre", file: ".file" },
-    quotation: ".replied",
-    marks: [".warning[data-kind], .noted[data-kind]", "data-kind"],
-    note: ".noted",
-  },
-  "the support staff's page": {
+  "the rendered report": {
     readsReport: true,
     async draw(report, position) {
-      const html = await supportHtml({ report, devices: [ann.address, ben.address], users: ["ann", "ben"] });
-      return Object.assign(document.createElement("div"), { innerHTML: html }).querySelectorAll("ol > li")[position];
+      const page = document.createElement("div");
+      await renderReport(page, report);
+      return page.querySelectorAll("[data-testid=post]")[position];
     },
-    parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: "[data-kind=file]" },
-    quotation: "blockquote",
-    marks: ["mark[data-kind], .note[data-kind]", "data-kind"],
-    note: ".note",
+    parts: { text: "[data-part=text]", data: "[data-part=data]", file: "[data-part=file]" },
+    quotation: "[data-testid=replied]",
+    marks: ["[data-testid=mark]", "data-kind"],
+    note: "[data-tone=note]",
   },
 };
 
@@ -173,6 +164,10 @@ function assertTerminal(report, position, { parts, quotation, marks }) {
     parts.flatMap(Object.values),
   );
   if (quotation) assertQuotes(lines.splice(0, 2).join(), quotation);
+  const hashes = report.files
+    .filter((file) => file.message === message.number)
+    .map(({ number, sha256 }) => `File ${number}, SHA-256 ${sha256}`);
+  assert.deepEqual(lines.splice(lines.length - hashes.length), hashes);
   if (marks.includes("retired")) assert.match(lines.pop() ?? "", /retired/);
   assert.deepEqual(
     lines,

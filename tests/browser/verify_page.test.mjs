@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { after, describe, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { fingerprintOf } from "../../target/client-package/dist/verify.js";
@@ -12,14 +12,14 @@ import { collectErrors } from "../support/browser.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
-import { loginToken, WITH_USERS } from "../support/users.mjs";
+import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");
 
 const press = (page, name) => page.getByRole("button", { name }).press("Enter");
 const verdict = (page, expected, hasText) =>
-  page.locator(`.outcome:focus [data-verdict="${expected}"]`, { hasText }).waitFor();
+  page.locator(`.report-outcome:focus [data-verdict="${expected}"]`, { hasText }).waitFor();
 /** Returns the lines of text in the verdict box. */
 const boxLines = async (page) => (await page.getByTestId("verdict").innerText()).split(/\n+/);
 /** Returns the name of the hue of an element's CSS colour property: grey, red, yellow, green or blue. */
@@ -35,7 +35,7 @@ const colourOf = (locator, property) =>
     return strongest === green ? "green" : "blue";
   }, property);
 const boxColour = (page) => colourOf(page.getByTestId("verdict"), "backgroundColor");
-const boxSign = (page) => page.locator("#headline").getAttribute("data-sign");
+const boxSign = (page) => page.getByTestId("verdict").locator("h2").getAttribute("data-sign");
 const choose = (page, text, name = "history.jsonl") =>
   page.getByTestId("file").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
 /** The part of a phone's screen that the browser's own bars leave visible. */
@@ -84,10 +84,8 @@ describe("the verify page", () => {
     await press(page, "Conversation");
     await verdict(page, "key-unchecked", "anyone could have made this file");
     assert.match(await page.getByTestId("completeness").textContent(), /according to all members/);
-    assert.match(
-      await page.getByTestId("post").nth(1).textContent(),
-      /^2\. supplier.*4,800.*Signed by buyer, courier and supplier\. Stored by buyer/,
-    );
+    assert.match(await page.getByTestId("post").nth(1).textContent(), /^2\. supplier.*4,800/);
+    assert.match(await page.getByTestId("signers").innerText(), /^buyer\s+all\s+all$/m);
     await assertAccessible(page);
     await press(page, "Price changed");
     await verdict(page, "failed", "was changed");
@@ -102,16 +100,16 @@ describe("the verify page", () => {
     await press(page, "Conversation");
     await verdict(page, "key-unchecked");
     await assertFirstMessageOnScreen(page);
-    assert.equal(await page.locator(".full").count(), 0);
+    assert.equal(await page.locator("[data-tone=full]").count(), 0);
     assert.deepEqual([await boxColour(page), await boxSign(page)], ["yellow", "!"]);
     await press(page, "Compare the fingerprint");
     await page.locator("#key:focus").waitFor();
     await press(page, "Use this fingerprint");
     await verdict(page, "verified");
-    assert.equal(await page.locator(".finding.full").count(), 6);
+    assert.equal(await page.locator(".report-finding[data-tone=full]").count(), 6);
     assert.deepEqual([await boxColour(page), await boxSign(page)], ["green", "✓"]);
     await assertFirstMessageOnScreen(page);
-    await page.locator(".outcome", { hasText: "Only the server vouches for the names." }).waitFor();
+    await page.locator(".report-outcome", { hasText: "Only the server vouches for the names." }).waitFor();
     await press(page, "Price changed");
     await verdict(page, "failed", "Do not rely on this file. Ask the sender for the original");
     assert.deepEqual([await boxColour(page), await boxSign(page)], ["red", "✕"]);
@@ -211,14 +209,14 @@ describe("the verify page", () => {
     await enterKey(page, await fingerprintOf(await bob.registryKey()));
     await verdict(page, "verified", /Complete as of .*Read the note on message 3 before you rely on that message/);
     assert.equal(await boxColour(page), "green");
-    assert.match(await page.locator("#summary .warnings").textContent(), /Check the note on message 3/);
+    assert.match(await page.getByTestId("warnings").textContent(), /Check the note on message 3/);
     assert.match(
       await page.getByTestId("post").last().textContent(),
       /Is the office open\?YesNote: Written without seeing message 2\./,
     );
     assert.equal(await colourOf(page.getByTestId("mark"), "color"), "blue");
-    assert.equal(await page.locator(".caution, .warning, .marked").count(), 0);
-    assert.doesNotMatch(await page.locator("#messages").textContent(), /conclave|\{/);
+    assert.equal(await page.locator("[data-tone=caution], .report-warned").count(), 0);
+    assert.doesNotMatch(await page.getByTestId("messages").textContent(), /conclave|\{/);
     await assertAccessibleInBothThemes(page);
 
     await t.test("without the other member's confirmation, the verdict box is grey and has no tick", async () => {
@@ -232,7 +230,7 @@ describe("the verify page", () => {
         "Read the note on message 3 before you rely on that message.",
       ]);
       assert.deepEqual([await boxColour(page), await boxSign(page)], ["grey", "?"]);
-      assert.equal(await page.locator(".caution, .warning, .marked").count(), 0);
+      assert.equal(await page.locator("[data-tone=caution], .report-warned").count(), 0);
       await assertAccessibleInBothThemes(page);
     });
   });
@@ -265,51 +263,164 @@ describe("the verify page", () => {
     }
     await enterKey(page, await fingerprintOf(await ann.registryKey()));
     await page.locator('[data-verdict="verified"]', { hasText: "These 3 messages" }).waitFor();
-    assert.deepEqual(await page.locator("#only-2 blockquote").allTextContents(), ["They will be a month late"]);
-    assert.deepEqual(await page.locator("#messages blockquote").allTextContents(), ["Ten chairs?", "Yes"]);
+    const sections = () => page.locator("[data-testid=messages] :is(h2, blockquote)").allTextContents();
+    assert.deepEqual(await sections(), [
+      ...["Only in file 2", "They will be a month late"],
+      ...["In both files", "Ten chairs?", "Yes"],
+    ]);
     await assertAccessible(page);
 
     await page.getByTestId("other-file").setInputFiles(await upload("sample.jsonl", new Blob([sample])));
-    await compared("unrelated", "The server does not match");
-    await page
-      .locator('[data-verdict="open-ended"]', { hasText: "ann has not confirmed that there are no later messages" })
-      .waitFor();
+    await compared("invalid", "File 2 did not pass the check");
+    await page.locator('[data-verdict="failed"]', { hasText: "The server does not match" }).waitFor();
+
+    // Ben's file is grey and Ann's is green.
+    const unconfirmed = await upload("ben.jsonl", await ben.export(ann.address));
+    for (const files of [
+      [unconfirmed, anns],
+      [anns, unconfirmed],
+    ]) {
+      await page.getByTestId("file").setInputFiles(files);
+      await page.locator('[data-verdict="key-unchecked"]:visible').waitFor();
+      await enterKey(page, await fingerprintOf(await ann.registryKey()));
+      await compared("same", `The report below covers file ${files.indexOf(anns) + 1}`);
+      await page.locator('[data-verdict="verified"]:visible').waitFor();
+    }
 
     const { file: excerpt } = await ann.excerpt(ben.address, { from: 1, to: 1 });
     await page.getByTestId("file").setInputFiles([await upload("excerpt.jsonl", excerpt), anns]);
     await compared("longer", "File 2 is longer by 2 messages");
-    assert.deepEqual(await page.locator(".messages :is(h2, blockquote)").allTextContents(), [
+    assert.deepEqual(await sections(), [
       ...["Only in file 2: earlier messages", "Ten chairs?"],
       ...["Only in file 2: later messages", "They will be a month late"],
       ...["In both files, numbered as in file 2", "Yes"],
     ]);
   });
 
-  test("the page warns when two files have different keys for the same user", async (t) => {
-    const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
-    t.after(() => deployment.stop());
+  test("an altered file is named and red in a comparison, and the other file's verdict is withheld", async () => {
+    const upload = (name, text) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
+    const files = [upload("ours.jsonl", sample), upload("theirs.jsonl", sample.replace("4,800", "3,800"))];
+    const page = await open();
+    for (const [number, chosen] of [
+      [2, files],
+      [1, files.toReversed()],
+    ]) {
+      await page.getByTestId("file").setInputFiles(chosen);
+      const box = page.locator("[data-comparison=invalid]:focus .report-verdict");
+      await box.filter({ hasText: `File ${number} did not pass the check` }).waitFor();
+      assert.deepEqual([await colourOf(box, "backgroundColor"), await boxColour(page)], ["red", "red"]);
+      assert.match(
+        await page.locator(".report-outcome:has([data-verdict])").textContent(),
+        new RegExp(`^File ${number}: theirs\\.jsonlThis file was changed`),
+      );
+    }
+    await assertAccessibleInBothThemes(page);
+  });
+
+  describe("with users", () => {
+    let deployment;
+    before(async () => {
+      deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" } });
+    });
+    after(() => deployment?.stop());
     const device = async (user, store) =>
       Endpoint.open({ url: deployment.url, credential: await loginToken(user), store: path.join(folder.path, store) });
-    await using ann = await device("ann", "ann.db");
-    await using ben = await device("ben", "ben.db");
-    await using impostor = await device("ben", "impostor.db");
-    const files = [];
-    for (const [seller, text] of [
-      [ben, "The price is 120"],
-      [impostor, "The price is 12"],
-    ]) {
-      await seller.send(ann.address, text);
-      const exported = await seller.export(ann.address);
-      files.push({ name: `${files.length}.jsonl`, mimeType: "text/plain", buffer: Buffer.from(await exported.text()) });
-    }
 
-    const page = await open();
-    await page.getByTestId("file").setInputFiles(files);
-    await page.locator('[data-comparison="two-keys"]:focus', { hasText: 'user "ben" has different keys' }).waitFor();
-    assert.equal(await colourOf(page.getByTestId("comparison").locator(".verdict"), "backgroundColor"), "yellow");
-    assert.equal(await page.getByTestId("verdict").count(), 0);
-    assert.deepEqual(await page.locator("blockquote").allTextContents(), ["The price is 120", "The price is 12"]);
-    await assertAccessibleInBothThemes(page);
+    test("the page warns when two files have different keys for the same user", async () => {
+      await using ann = await device("ann", "ann.db");
+      await using ben = await device("ben", "ben.db");
+      await using impostor = await device("ben", "impostor.db");
+      const files = [];
+      for (const [seller, text] of [
+        [ben, "The price is 120"],
+        [impostor, "The price is 12"],
+      ]) {
+        await seller.send(ann.address, text);
+        const exported = await seller.export(ann.address);
+        files.push({
+          name: `${files.length}.jsonl`,
+          mimeType: "text/plain",
+          buffer: Buffer.from(await exported.text()),
+        });
+      }
+
+      const page = await open();
+      await page.getByTestId("file").setInputFiles(files);
+      await page.locator('[data-comparison="two-keys"]:focus', { hasText: 'user "ben" has different keys' }).waitFor();
+      assert.equal(
+        await colourOf(page.getByTestId("comparison").locator(".report-verdict"), "backgroundColor"),
+        "yellow",
+      );
+      assert.equal(await page.getByTestId("verdict").count(), 0);
+      assert.deepEqual(await page.locator("blockquote").allTextContents(), ["The price is 120", "The price is 12"]);
+      await assertAccessibleInBothThemes(page);
+    });
+
+    test("a receipt of two posts prints on one page, here and in an app that adds names and statements", async () => {
+      await using dana = await device("dana@example.org", "dana.db");
+      await using shop = await Endpoint.open({
+        url: deployment.url,
+        name: "shop",
+        credential: PROGRAM_KEY,
+        store: ":memory:",
+      });
+      await dana.send(shop.address, withContext("I need a logo", { at: dana.now(), after: null }));
+      const after = (await shop.messages().next()).value.message.hash;
+      const terms = await shop.attach(new File(["%PDF"], "terms.pdf", { type: "application/pdf" }));
+      const offer = [
+        { type: "text", text: "A logo in three sizes for €400, delivered by 1 March. Do you accept?" },
+        terms,
+      ];
+      const { hash } = await shop.send(dana.address, withContext(offer, { at: shop.now(), after }));
+      await dana.send(shop.address, withContext("Yes", { at: dana.now(), after: hash, replyTo: hash }));
+      const receipt = await (await dana.excerpt(shop.address, { from: 1, to: 2 })).file.text();
+      const key = await fingerprintOf(await dana.registryKey());
+      async function assertOnePage(page) {
+        for (const format of ["A4", "Letter"]) {
+          const pdf = await page.pdf({ format, margin: { top: "1cm", right: "1cm", bottom: "1cm", left: "1cm" } });
+          assert.equal(pdf.toString("latin1").match(/\/Type \/Page\b/g).length, 1, format);
+        }
+      }
+
+      const page = await open();
+      await choose(page, receipt);
+      await verdict(page, "key-unchecked");
+      await enterKey(page, key);
+      await verdict(page, "open-ended");
+      await assertOnePage(page);
+
+      // This page has no styles of its own, and its policy forbids inline ones.
+      const app = await suite.browser.newPage();
+      const url = `${suite.deployment.url}/receipt`;
+      const body =
+        '<!doctype html><html lang="en"><title>Receipt</title><meta name="color-scheme" content="light dark"><main><h1>Your receipt</h1><div></div></main>';
+      await app.route(url, (route) =>
+        route.fulfill({ body, contentType: "text/html", headers: { "content-security-policy": "style-src 'none'" } }),
+      );
+      await app.goto(url);
+      await app.evaluate(
+        async ([receipt, key]) => {
+          const { checkExport, renderReport } = await import("/client/verify.js");
+          await renderReport(document.querySelector("div"), await checkExport(new Blob([receipt]), { key }), {
+            names: { "user:dana@example.org": "Dana Lee", "agent:shop": "Logo Studio" },
+            statements: [
+              { text: "Dana's device was retired on 9 May.", isWarning: true },
+              ...[1, 2].map((message) => ({ message, text: "Received on 6 January." })),
+            ],
+            attachmentUrl: ({ sha256 }) => `/files/${sha256}`,
+          });
+        },
+        [receipt, key],
+      );
+      assert.match(
+        await app.getByTestId("post").last().innerText(),
+        /^2\. dana@example\.org\s+Name in the app.*Dana Lee/,
+      );
+      assert.match(await app.getByTestId("signers").innerText(), new RegExp(`Dana Lee” on device ${dana.name}\\s+all`));
+      assert.equal(await boxColour(app), "grey");
+      await assertOnePage(app);
+      await assertAccessibleInBothThemes(app);
+    });
   });
 
   test("HTML in a post is rendered as plain text, and a long history is printed in full", async (t) => {
@@ -329,7 +440,10 @@ describe("the verify page", () => {
     await choose(page, await (await writer.export(reader.address)).text(), markup);
     await verdict(page, "key-unchecked");
     assert.equal(await page.locator("blockquote p").first().textContent(), `${markup}⟨U+202E⟩001`);
-    assert.match(await page.locator(".marked .warning").textContent(), /^Warning: Contains hidden characters/);
+    assert.match(
+      await page.locator(".report-warned [data-testid=mark]").textContent(),
+      /^Warning: Contains hidden characters/,
+    );
     assert.deepEqual([await page.locator("img").count(), await page.getByTestId("post").count()], [0, 50]);
     await assertAccessible(page);
     await press(page, "Show more messages (51 left)");

@@ -3,16 +3,11 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { registerHooks } from "node:module";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
 import { checkExport, fingerprintOf, formatReport, formatTime } from "../../target/client-package/dist/verify.js";
 import { explainExport } from "../../target/client-package/dist/evidence/explain_export.js";
-
-// The verification page's modules import the client by its package name, so resolve that name to the built package.
-const VERIFY = new URL("../../target/client-package/dist/verify.js", import.meta.url).href;
-registerHooks({ resolve: (name, context, next) => next(name === "@conclave/client/verify" ? VERIFY : name, context) });
-const { compare } = await import("../../www/verify/comparison.ts");
+import { compare } from "../../target/client-package/dist/evidence/comparison.js";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");
@@ -159,7 +154,7 @@ test("contradictory dates add a warning to the headline, but a soft hyphen only 
   assert.match(reportWith(text, backdated).headline, /but some dates contradict each other$/);
 });
 
-test("compare() classifies two exports as `same`, `longer`, `conflict` or `unrelated`", async () => {
+test("compare() classifies two exports as `same`, `longer`, `conflict`, `invalid` or `unrelated`", async () => {
   const whole = await check(sample);
   const { posts } = whole.result;
   const changed = (change) => ({ ...whole, result: { ...whole.result, ...change } });
@@ -171,12 +166,39 @@ test("compare() classifies two exports as `same`, `longer`, `conflict` or `unrel
     [whole, short, { kind: "longer", main: 0, shared: 1 }],
     [short, whole, { kind: "longer", main: 1, shared: 1 }],
     [whole, forked, { kind: "conflict", shared: 1 }],
-    [forged, short, { kind: "unrelated", main: 1 }],
-    [short, forged, { kind: "unrelated", main: 0 }],
+    [forged, short, { kind: "invalid", main: 0, headline: "File 1 did not pass the check" }],
+    [short, forged, { kind: "invalid", main: 1, headline: "File 2 did not pass the check" }],
+    [forged, forged, { kind: "invalid", headline: "Neither file passed the check" }],
+    [forged, await check(bare), { kind: "invalid", main: 1 }],
     [short, { ...whole, fingerprint: "another" }, { kind: "unrelated" }],
     [short, changed({ conversationId: "another" }), { kind: "unrelated" }],
   ])
     assert.partialDeepStrictEqual(compare(first, second), expected);
+});
+
+test("compare() picks the same one of two files with the same messages, whichever comes first", async () => {
+  const { result: whole, ...report } = await check(sample, { key });
+  const [exporter, ...others] = whole.completeness;
+  const later = new Date(Date.parse(whole.existedBefore) + 1_000).toISOString();
+  const retired = { states: [{ agent: exporter.agent, state: "retired", since: later }], existedBefore: later };
+  const unconfirmed = { completeness: [exporter] };
+  for (const isKeyTrusted of [true, false]) {
+    const reportWith = (change) => {
+      const result = { ...whole, ...change };
+      return { ...report, ...explainExport(result, isKeyTrusted), result };
+    };
+    for (const changes of [
+      [{}, { ...unconfirmed, existedBefore: later }],
+      [unconfirmed, retired],
+      [retired, { isExcerpt: true, completeness: [] }],
+      [{ completeness: [exporter, others[0]] }, { ...unconfirmed, existedBefore: later }],
+      [{ existedBefore: later }, {}],
+    ]) {
+      const [stronger, weaker] = changes.map(reportWith);
+      assert.partialDeepStrictEqual(compare(stronger, weaker), { kind: "same", main: 0 });
+      assert.partialDeepStrictEqual(compare(weaker, stronger), { kind: "same", main: 1 });
+    }
+  }
 });
 
 test("compare() aligns excerpts by record hash when the files start at different posts", async () => {

@@ -1,15 +1,17 @@
 /**
  * Verifies an exported history, in a browser or in Node, with no need for a deployment, a store or a network.
- * {@link verify} returns the results for a program to use, and {@link checkExport} explains them to people.
+ * {@link verify} returns the results for a program to use, {@link checkExport} explains them to people, and
+ * {@link renderReport} shows that explanation on a page.
  *
  * @module verify
  */
 export { checkExport, EXIT_BY_VERDICT } from "./evidence/check_export.js";
-export { drawPicture } from "./evidence/draw_picture.js";
+export { renderReport } from "./evidence/render/render_report.js";
+export { renderComparison } from "./evidence/render/render_comparison.js";
+export type { AppStatement, RenderOptions } from "./evidence/render/options.js";
 export type { ReportedFile, SuppliedFile } from "./evidence/attachment_matching.js";
 export type { Concern, Finding } from "./evidence/finding_types.js";
 export type { Mark, ReportedMessage } from "./evidence/report_messages.js";
-export { looksAlike } from "./evidence/lookalike_names.js";
 export { formatNames } from "./evidence/member_names.js";
 export { fileWarnings, type Objection } from "./evidence/reliance.js";
 export { formatReportChunks } from "./evidence/report_output.js";
@@ -36,7 +38,6 @@ export {
 } from "./evidence/verify.js";
 export { splitIntoBlocks } from "./rules/content/text_blocks.js";
 export { markHidden } from "./rules/content/hidden_text.js";
-export type { PictureCheck } from "./rules/content/picture.js";
 export { type DisplayPart, formatTime } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/history_lines.js";

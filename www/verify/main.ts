@@ -2,14 +2,9 @@
  * The page that verifies an exported history. Its inputs are the export, any attachments, the server's key and
  * optionally a second export to compare. The entry point is `check`.
  */
-import { checkExport, ConclaveError, type Report } from "@conclave/client/verify";
+import { checkExport, ConclaveError, renderComparison, renderReport, type Report } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
-import { compare, isDisputed } from "./comparison.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
-import { renderPictures } from "./pictures.js";
-import { postsView } from "./posts.js";
-import { type CheckedExport, comparedPostsView, comparisonView, type TwoExports } from "./two_files.js";
-import { detailsView, findingsView, isServerChecked, limitsView, summaryView, verdictView } from "./views.js";
 
 const picker = byId("file") as HTMLInputElement;
 const attachedPicker = byId("attached-files") as HTMLInputElement;
@@ -48,18 +43,23 @@ async function check(inputs: Inputs): Promise<void> {
     if (!isSecureContext) throw new Error("open this page over HTTPS, or save it and open the saved copy");
     const wasm = await verifierModule();
     const totalBytes = file.size + (other?.size ?? 0);
-    const checkOne = async (one: File, bytesBefore: number): Promise<CheckedExport> => {
+    const checkOne = async (one: File, bytesBefore: number) => {
       const onProgress = ({ bytes }: { bytes: number }): void => {
         progress.value = (bytesBefore + bytes) / totalBytes;
       };
       const report = await checkExport(one, { key: key || undefined, files: attached, wasm, signal, onProgress });
-      return { file: one, report, pictures: await renderPictures(report, attached, signal) };
+      return { report, fileName: one.name };
     };
     const first = await checkOne(file, 0);
     const second = other && (await checkOne(other, file.size));
+    const options = { files: attached, signal, onCompareFingerprint: focusKeyField };
+    let { report } = first;
+    if (second) report = await renderComparison(byId("outcome"), [first, second], options);
+    else await renderReport(byId("outcome"), report, { ...options, fileName: file.name });
     signal.throwIfAborted();
     reset();
-    const { files } = second ? showComparison([first, second]) : showSingleReport(first);
+    show(report, first.report, file === sample);
+    const { files } = report;
     shown = { ...inputs, matched: attached.filter((_, index) => files.some(({ supplied }) => supplied === index)) };
   } catch (error) {
     if (signal.aborted) return;
@@ -69,51 +69,33 @@ async function check(inputs: Inputs): Promise<void> {
   }
 }
 
-/** Displays the report for a single export, and returns it. */
-function showSingleReport({ file, report, pictures }: CheckedExport): Report {
-  const posts = postsView(report, pictures);
-  show(file, report, [verdictView(file, report), ...posts, ...summaryView(report)], findingsView(report));
-  return report;
+function focusKeyField(): void {
+  keyField.focus({ preventScroll: true });
+  keyField.scrollIntoView({ block: "center" });
 }
 
-/** Displays the comparison of two exports, and returns the main file's report, which appears below it. */
-function showComparison(both: TwoExports): Report {
-  const comparison = compare(both[0].report, both[1].report);
-  const { file, report } = both[comparison.main];
-  const verdict = isDisputed(comparison) ? [] : [verdictView(file, report)];
-  const posts = comparedPostsView(both, comparison);
-  const summary = summaryView(isDisputed(comparison) ? undefined : report, comparison.notes);
-  const findings = isDisputed(comparison) ? [] : findingsView(report);
-  show(file, report, [comparisonView(both, comparison), ...verdict, ...posts, ...summary], findings);
-  return report;
-}
-
-/** Puts the rendered report on the page and focuses the first element of `outcome`. */
-function show(
-  file: File,
-  report: Report,
-  outcome: readonly [HTMLElement, ...HTMLElement[]],
-  findings: readonly HTMLElement[],
-): void {
-  const { needsKey } = report;
-  const [verdict] = outcome;
-  byId("outcome").replaceChildren(...outcome);
-  byId("contents").replaceChildren(...findings, ...limitsView(report), detailsView(file, report));
+/**
+ * Reveals the rendered `report` with the forms that apply to it, and focuses its verdict. `first` is the report on the
+ * first file, which can be another one in a comparison.
+ */
+function show(report: Report, first: Report, isSample: boolean): void {
+  const { needsKey, findings } = report;
+  const isServerChecked = findings.some(({ topic, support }) => topic === "server" && support === "full");
   // Hide the fingerprint form once it is no longer needed.
-  byId("compare").hidden =
-    isServerChecked(report) || (report.verdict === "failed" && !needsKey && keyField.value === "");
+  byId("compare").hidden = isServerChecked || (report.verdict === "failed" && !needsKey && keyField.value === "");
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
     ? 'Paste the full key. It starts with {"crv":'
     : "Ask the server's operator, or a user other than the one who sent you the file. Users see the fingerprint when they export a conversation of their own.";
   byId("attached").hidden = report.verdict !== "wrong-file" && report.files.length === 0;
-  byId("other").hidden = report.result?.signaturesValid !== true;
-  byId("sample-key").hidden = file !== sample;
-  byId("sample-fingerprint").textContent = report.fingerprint ?? "";
+  byId("other").hidden = first.verdict === "failed";
+  byId("sample-key").hidden = !isSample;
+  byId("sample-fingerprint").textContent = first.fingerprint ?? "";
   byId("report").hidden = false;
   document.body.classList.add("checked");
-  verdict.focus({ preventScroll: true });
-  verdict.scrollIntoView();
+  const verdict = byId("outcome").querySelector("section");
+  verdict?.focus({ preventScroll: true });
+  verdict?.scrollIntoView();
 }
 
 function rejectKey(): void {
@@ -186,9 +168,6 @@ for (const [name, make] of Object.entries(SAMPLES)) {
   byId(`sample-${name}`).addEventListener("click", () => void make().then(checkSample, showError));
 }
 byId("print").addEventListener("click", () => window.print());
-window.addEventListener("beforeprint", () => {
-  for (const section of byId("contents").querySelectorAll("details")) section.open = true;
-});
 byId("cancel").addEventListener("click", () => {
   reset();
   byId("choose").focus();

@@ -57,8 +57,8 @@ export interface FileMatchResult {
  */
 const KEYS_PER_FILE_MAX = 32;
 /**
- * The maximum number of files of each status that the finding lists. The verification page also shows every file below
- * its message.
+ * The maximum number of files of each status that the finding lists. The report also shows every file with its
+ * message.
  */
 const LISTED_MAX = 20;
 
@@ -117,7 +117,7 @@ function* attachedFiles(posts: readonly HistoryEntry[]): Generator<readonly [Rep
   for (const [position, { content }] of posts.entries()) {
     for (const [index, part] of readFiles(content).entries()) {
       const { sha256 } = part;
-      const text = `It was not supplied, so it was not checked. Its SHA-256 checksum is ${sha256}.`;
+      const text = "It was not supplied, so it was not checked.";
       yield [
         { message: position + 1, number: index + 1, sha256, status: "not-supplied", supplied: undefined, text },
         part,

@@ -17,20 +17,7 @@ const ENLARGED_SIDE_MAX = 2_560;
 /** Limits a page to decoding one picture at a time, because decoding the largest permitted picture takes 208 MB. */
 const decoding = /* @__PURE__ */ new Semaphore(1);
 
-/**
- * A `<canvas>` element. It is declared structurally, because a program for Node does not have the DOM types.
- * @inline
- */
-interface Canvas {
-  width: number;
-  height: number;
-  getContext(kind: "2d", settings: object): unknown;
-}
-
-/**
- * The size at which a canvas is displayed, in CSS pixels.
- * @inline
- */
+/** The size at which a canvas is displayed, in CSS pixels. */
 interface DisplaySize {
   readonly width: number;
   readonly height: number;
@@ -48,7 +35,7 @@ function shrink(bitmap: ImageBitmap, box: DisplaySize, sideMax: number): Promise
   return createImageBitmap(bitmap, { resizeWidth, resizeHeight, resizeQuality: "high" }).finally(() => bitmap.close());
 }
 
-function paint(bitmap: ImageBitmap, canvas: Canvas): void {
+function paint(bitmap: ImageBitmap, canvas: HTMLCanvasElement): void {
   canvas.width = bitmap.width;
   canvas.height = bitmap.height;
   // `willReadFrequently` keeps the pixels off the GPU, where they can be lost.
@@ -61,25 +48,26 @@ function paint(bitmap: ImageBitmap, canvas: Canvas): void {
 /**
  * Draws an untrusted PNG, JPEG, GIF or WebP file the way `<Chat>` does: uncropped, on a white background, and with only
  * its first frame. The format is detected from the file's bytes. The canvas is resized to the picture's aspect ratio,
- * with at most 800 pixels per side. Nothing is drawn unless the result is `picture`. Requires a browser. In a report,
- * draw only files whose `status` is `matches`.
+ * with at most 800 pixels per side. Nothing is drawn unless the result is `picture`.
  *
- * `box` is the space that your page gives the canvas. It matters because a browser shrinks a larger canvas by skipping
+ * `box` is the space that the page gives the canvas. It matters because a browser shrinks a larger canvas by skipping
  * pixels, and a dishonest sender can hide a different picture in the pixels that remain.
  *
- * Exported for Conclave's own tools. It may change or be removed in any release.
- *
  * @throws the signal's reason, or `invalid-options` if the file cannot be read.
- * @beta
  */
-export function drawPicture(file: Blob, canvas: Canvas, box: DisplaySize, signal: AbortSignal): Promise<PictureCheck> {
+export function drawPicture(
+  file: Blob,
+  canvas: HTMLCanvasElement,
+  box: DisplaySize,
+  signal: AbortSignal,
+): Promise<PictureCheck> {
   return draw(file, canvas, box, DRAWN_SIDE_MAX, signal);
 }
 
 /** Like {@link drawPicture}, with enough pixels to fill a window. Use it for only one picture at a time. */
 export function drawEnlargedPicture(
   file: Blob,
-  canvas: Canvas,
+  canvas: HTMLCanvasElement,
   box: DisplaySize,
   signal: AbortSignal,
 ): Promise<PictureCheck> {
@@ -88,7 +76,7 @@ export function drawEnlargedPicture(
 
 function draw(
   file: Blob,
-  canvas: Canvas,
+  canvas: HTMLCanvasElement,
   box: DisplaySize,
   sideMax: number,
   signal: AbortSignal,

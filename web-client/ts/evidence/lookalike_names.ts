@@ -50,10 +50,6 @@ const canPassFor = (character: string, other: string): boolean =>
 /**
  * Returns whether two names or user ids are equal or easily confused, such as "alice" and "A1ice", or "josé" and
  * "jose".
- *
- * Exported for Conclave's own tools. It may change or be removed in any release.
- *
- * @beta
  */
 export function looksAlike(one: string, other: string): boolean {
   const first = skeletonOf(one);

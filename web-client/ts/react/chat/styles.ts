@@ -2,6 +2,7 @@
  * The chat's built-in styles, so that it looks right in an app that adds no CSS. The light and dark themes follow the
  * page's `color-scheme`.
  */
+import { adoptStyles } from "../../evidence/adopt_styles.js";
 
 /**
  * The theme variables. An app sets `--conclave-NAME` on any ancestor, and `--_NAME` resolves to that value or the
@@ -394,21 +395,7 @@ const CHAT_STYLES = /* @__PURE__ */ [
   FORCED_COLOURS,
 ].join("");
 
-const sheets = new WeakSet<CSSStyleSheet>();
-
-/**
- * A `ref` callback for a component's outer element, which adds the chat's styles once to that element's document or
- * shadow root. Unlike a `<style>` element, this works under any Content Security Policy.
- */
+/** A `ref` callback for a component's outer element, which adds the chat's styles to its document or shadow root. */
 export function injectStyles(node: HTMLElement | null): void {
-  if (node === null) return;
-  const root = node.getRootNode() as Partial<DocumentOrShadowRoot>;
-  const page = node.ownerDocument;
-  const adopted = root.adoptedStyleSheets ?? (page.adoptedStyleSheets as CSSStyleSheet[] | undefined);
-  // A test runner's DOM may not implement `adoptedStyleSheets`.
-  if (adopted === undefined || adopted.some((sheet) => sheets.has(sheet))) return;
-  const sheet = new (page.defaultView ?? window).CSSStyleSheet();
-  sheet.replaceSync(CHAT_STYLES);
-  sheets.add(sheet);
-  adopted.push(sheet);
+  if (node !== null) adoptStyles(node, CHAT_STYLES);
 }

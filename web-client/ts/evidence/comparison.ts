@@ -5,15 +5,15 @@
  * A record's hash covers all earlier records, so two files agree up to the last hash that they share. Records are
  * matched by their predecessor's hash rather than by number, because each file numbers its messages from 1.
  */
-import {
-  type Finding,
-  looksAlike,
-  type Member,
-  formatNames,
-  type Report,
-  formatTime,
-  type VerifiedExport,
-} from "@conclave/client/verify";
+import { formatTime } from "../rules/content/text.js";
+import type { Member } from "../rules/evidence/history_lines.js";
+import { findingConcerns } from "./concern_ranking.js";
+import type { Finding } from "./finding_types.js";
+import { looksAlike } from "./lookalike_names.js";
+import { formatNames } from "./member_names.js";
+import type { Report } from "./report.js";
+import { type Severity, severityOf } from "./severity.js";
+import type { VerifiedExport } from "./verify.js";
 
 /**
  * The result of comparing two exports. Its text refers to them as "file 1" and "file 2", because file names are
@@ -27,9 +27,10 @@ export interface Comparison {
    * - `conflict`: they contain different messages with the same predecessor.
    * - `two-keys`: the same name, or two look-alike names, have different keys in the two files, so the authors may
    *   differ.
-   * - `unrelated`: they come from different conversations, one of them is invalid, or neither contains the other.
+   * - `invalid`: one or both failed the check.
+   * - `unrelated`: they come from different conversations, or neither contains the other.
    */
-  readonly kind: "same" | "longer" | "conflict" | "two-keys" | "unrelated";
+  readonly kind: "same" | "longer" | "conflict" | "two-keys" | "invalid" | "unrelated";
   readonly headline: string;
   readonly summary: string;
   /**
@@ -41,21 +42,35 @@ export interface Comparison {
   readonly starts: readonly [number, number];
   /** The number of consecutive messages, counted from `starts`, that both files contain. */
   readonly shared: number;
-  /** The index of the file whose report is the most relevant: the more complete file, or the only valid one. */
+  /** The index of the file whose report is the most relevant: the one that proves more, or an invalid one. */
   readonly main: 0 | 1;
 }
 
 const messagesText = (count: number): string => `${count} ${count === 1 ? "message" : "messages"}`;
 
-function unrelatedComparison(headline: string, summary: string, main: 0 | 1 = 0): Comparison {
+function unrelatedComparison(headline: string, summary: string): Comparison {
   return {
     kind: "unrelated",
     headline,
-    summary: `${summary} The report below covers only file ${main + 1}.`,
+    summary: `${summary} The report below covers only file 1.`,
     notes: [],
     starts: [0, 0],
     shared: 0,
-    main,
+    main: 0,
+  };
+}
+
+/** Builds the result for two files of which at least one failed the check. */
+function invalidComparison(reports: readonly [Report, Report]): Comparison {
+  // Prefer a file that lacks only a key, because the reader can supply one.
+  const main = reports[0].verdict !== "failed" || (reports[1].needsKey && !reports[0].needsKey) ? 1 : 0;
+  const common = { kind: "invalid", notes: [], starts: [0, 0], shared: 0, main } as const;
+  if (reports.every(({ verdict }) => verdict === "failed"))
+    return { ...common, headline: "Neither file passed the check", summary: "The files cannot be compared." };
+  return {
+    ...common,
+    headline: `File ${main + 1} did not pass the check`,
+    summary: `The files cannot be compared. To see the verdict for file ${2 - main}, check it on its own.`,
   };
 }
 
@@ -137,21 +152,11 @@ function twoKeysComparison(members: readonly Member[], reports: readonly Report[
   };
 }
 
-/**
- * Whether one of the files may be forged. If so, both verdicts must be hidden, because each file can still pass when
- * checked on its own.
- */
-export const isDisputed = ({ kind }: Comparison): boolean => kind === "conflict" || kind === "two-keys";
-
+/** Compares the reports on two exports. */
 export function compare(first: Report, second: Report): Comparison {
   const one = first.result;
   const other = second.result;
-  if (!one?.signaturesValid) {
-    const main = other?.signaturesValid ? 1 : 0;
-    return unrelatedComparison("The files cannot be compared", `File 1 failed the check. ${first.headline}.`, main);
-  }
-  if (!other?.signaturesValid)
-    return unrelatedComparison("The files cannot be compared", `File 2 failed the check. ${second.headline}.`);
+  if (!one?.signaturesValid || !other?.signaturesValid) return invalidComparison([first, second]);
   if (first.fingerprint !== second.fingerprint)
     return unrelatedComparison(
       "The files come from different servers",
@@ -215,6 +220,39 @@ function conflictComparison(reports: readonly Report[], overlap: Overlap): Compa
   };
 }
 
+const SEVERITIES: readonly Severity[] = ["note", "open-end", "warning"];
+
+/**
+ * Returns how serious a file's own doubts are. An unchecked server is ignored, because it applies to both files and
+ * would hide their difference, and entering the fingerprint would then switch the report to the other file.
+ */
+function doubtLevel({ findings }: Report): number {
+  const concerns = findings
+    .flatMap(findingConcerns)
+    .filter((one) => one !== "unchecked-server" && one !== "wrong-file");
+  return SEVERITIES.indexOf(severityOf(concerns));
+}
+
+const timestampMs = ({ existedBefore }: VerifiedExport): number => (existedBefore ? Date.parse(existedBefore) : 0);
+
+/**
+ * Ranks two files with the same records, so that the verdict does not depend on which one the reader chose first.
+ * Returns a positive number if the second proves more. A full export beats an excerpt, because it also states where the
+ * conversation ends. Next come the better verdict, more confirmations of the ending, and the later timestamp.
+ */
+function compareStrength(
+  [first, second]: readonly [Report, Report],
+  one: VerifiedExport,
+  other: VerifiedExport,
+): number {
+  return (
+    Number(one.isExcerpt) - Number(other.isExcerpt) ||
+    doubtLevel(first) - doubtLevel(second) ||
+    other.completeness.length - one.completeness.length ||
+    timestampMs(other) - timestampMs(one)
+  );
+}
+
 /** Builds the result for the case where one file contains every record of the other. */
 function containedComparison(
   reports: readonly [Report, Report],
@@ -223,9 +261,8 @@ function containedComparison(
   other: VerifiedExport,
 ): Comparison {
   const surplus = other.posts.length - one.posts.length;
-  // If the records are identical, prefer a full export to an excerpt, because it also states where the conversation
-  // ends.
-  const main = surplus > 0 || (surplus === 0 && one.isExcerpt && !other.isExcerpt) ? 1 : 0;
+  const advantage = surplus === 0 ? compareStrength(reports, one, other) : surplus;
+  const main = advantage > 0 ? 1 : 0;
   const lesser = main === 0 ? 1 : 0;
   const covers = `The report below covers file ${main + 1}.`;
   const common = { notes: [fileNote(reports[lesser], lesser)], ...overlap, main } as const;
