@@ -128,7 +128,7 @@ test("the headline names the signers, then notes any missing confirmation, key c
   };
   assert.match(
     headlineWith({ completeness: others, posts: posts.with(-1, unsigned) }),
-    /signed by buyer and courier, but not every/,
+    /vouched for by buyer and courier, but not every/,
   );
 });
 

@@ -120,11 +120,11 @@ const SUMMARY = `
 /** Fits a receipt of two posts on one A4 or Letter page, with the messages in larger type than the explanations. */
 const PRINT = `
 @media print {
-  .conclave-report { --_background: white; --_text: black; font-size: 9.5pt; line-height: 1.3; }
+  .conclave-report { --_background: white; --_text: black; font-size: 9pt; line-height: 1.25; }
   .conclave-report.conclave-report :is(.report-screen, .report-button) { display: none; }
   .conclave-report > * + * { margin-top: 0.625em; }
   .conclave-report :is(h2, summary) { break-after: avoid; }
-  .conclave-report h2, .conclave-report .report-verdict h2[data-sign] { font-size: 1.15em; }
+  .conclave-report h2, .conclave-report .report-verdict h2[data-sign] { font-size: 1.1em; }
   .conclave-report .report-verdict { padding: 0.5em 0.75em; }
   .conclave-report .report-messages > ol > li { margin-top: 0.75em; }
   .conclave-report .report-byline > p { flex-basis: auto; }
@@ -146,6 +146,7 @@ const PRINT = `
   .conclave-report .report-sign { display: inline-block; width: 1.25em; height: auto; border: 0; background: none; line-height: 1; text-align: start; text-indent: 0; }
   .conclave-report .report-limits :is(ul, li) { display: inline; padding: 0; }
   .conclave-report :is(.report-limits li, .report-app li + li)::before { content: " • "; }
+  .conclave-report dl { grid-template-columns: max-content auto max-content auto; column-gap: 0.5em; }
   .conclave-report :is(.report-limits, .report-identifiers) { break-inside: avoid; }
 }
 `;
