@@ -91,6 +91,8 @@ describe("the demo's playground", () => {
     await shows("member-ben", "away");
     await click("end-experiment");
     await certified("Ring twice");
+    const written = post(/Are you there\?|bike on Friday|Ring twice/);
+    assert.deepEqual([await written.count(), await written.locator("[data-mark]").allTextContents()], [3, []]);
     await everybodyHasAll();
   });
 

@@ -127,8 +127,11 @@ export class Playground {
         worker: false,
       } as const;
       const endpoint = await Endpoint.open(options);
+      // A scripted member reads every post in its store, so it has seen everything up to the last one.
+      const { entries } = await endpoint.history(roomAddress(), { last: 1 });
+      const after = entries[0]?.hash ?? null;
       // Expected: closing the endpoint rejects these calls, but the posts are already stored.
-      for (const text of texts) sendScriptedPost(endpoint, roomAddress(), text, null).catch(() => undefined);
+      for (const text of texts) sendScriptedPost(endpoint, roomAddress(), text, after).catch(() => undefined);
       await endpoint.settled({ signal: AbortSignal.timeout(SETTLE_WAIT_MS) }).finally(() => endpoint.close());
     } finally {
       this.setLink({ isCut: false });
