@@ -280,12 +280,15 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * DEFA
 
 // This test must not run concurrently with the others. The compiler blocks this process, and their sends would fail
 // with `delivery-pending` if it were blocked for ten seconds.
-test("the Cloudflare agent example passes type checking", (t) => {
-  const read = (file) => fs.readFileSync(path.join(root, EXAMPLE, file));
-  const files = ["worker.ts", "tsconfig.json", "../tsconfig.json"];
-  const project = makeProject(Object.fromEntries(files.map((file) => [`agent/${file}`, read(file)])));
+test("the examples that run an agent in their own Worker pass type checking", (t) => {
+  const cwd = path.join(root, "examples");
+  const read = (file) => fs.readFileSync(path.join(cwd, file));
+  const sources = fs.globSync("{auction,cloudflare-agent}/{*.ts,tsconfig.json}", { cwd });
+  const project = makeProject(Object.fromEntries([...sources, "tsconfig.json"].map((file) => [file, read(file)])));
   t.after(() => project.remove());
   fs.symlinkSync(path.join(root, "node_modules/@cloudflare"), path.join(project.path, "node_modules/@cloudflare"));
-  const { status, stdout } = spawnSync(tool("tsc"), ["--project", "agent"], { cwd: project.path, encoding: "utf8" });
-  assert.equal(status, 0, stdout);
+  for (const name of ["auction", "cloudflare-agent"]) {
+    const { status, stdout } = spawnSync(tool("tsc"), ["--project", name], { cwd: project.path, encoding: "utf8" });
+    assert.equal(status, 0, stdout);
+  }
 });

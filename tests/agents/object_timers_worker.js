@@ -2,16 +2,27 @@
 // tests record a note when they fire.
 
 import { contentText } from "@conclave/client";
-import { Auctioneer } from "../../examples/auction/auctioneer.js";
+import auction, { Auctioneer } from "../../examples/auction/worker.ts";
+import calls from "../support/agent_objects/worker.js";
 
-export { default } from "../support/agent_objects/worker.js";
+export default {
+  /** Passes a lot's requests to the example's Worker, except for calls to the methods that are added below. */
+  fetch(request, env) {
+    const isAuction = /^\/lot-\d+\/(start|status|webhook)$/.test(new URL(request.url).pathname);
+    if (!isAuction) return calls.fetch(request, env);
+    return auction.fetch(request, { ...env, AUCTIONEER: env.AGENT, SELLER_TOKEN: "seller" });
+  },
+};
 
 const CONCURRENCY = { parallel: 2, idle: 0 };
 
+/** Makes `catchUp` fail for one bidder, as it does if that bidder floods their conversation. */
+const failingFor = (bidder, catchUp) => (address) =>
+  address === bidder ? Promise.reject(new Error("flooded")) : catchUp(address);
+
 export class Agent extends Auctioneer {
   options(name) {
-    const concurrency = CONCURRENCY[name];
-    return { name, url: this.env.CONCLAVE_URL, webhook: `${this.env.PUBLIC_URL}/${name}/webhook`, concurrency };
+    return { ...super.options(name), credential: this.env.CREDENTIAL, concurrency: CONCURRENCY[name] };
   }
 
   notes() {
@@ -41,6 +52,20 @@ export class Agent extends Auctioneer {
     await setting;
   }
 
+  /** Moves the auction's deadlines. A timer applies the change, so that it cannot race with the "close" handler. */
+  changeTerms(change) {
+    this.ctx.storage.kv.put("change", change);
+    return this.setTimer("change the terms", 0);
+  }
+
+  receivedAt(address, hash) {
+    return this.withEndpoint(async (endpoint) => (await endpoint.receivedAt(address, [hash]))[0]);
+  }
+
+  hasSent(address, key) {
+    return this.withEndpoint(async (endpoint) => (await endpoint.findSent(address, key)) !== undefined);
+  }
+
   alarmAt() {
     return this.ctx.storage.getAlarm();
   }
@@ -51,10 +76,13 @@ export class Agent extends Auctioneer {
    */
   async onTimer(name, context) {
     if (name === "always fails") throw new Error("planted");
-    if (name === "close") return super.onTimer(name, context);
-    // This runs in a timer because a direct call could race with the "close" handler, which would then set its next
-    // timer from the old auction terms.
-    if (name === "end the grace") return this.startAuction({ ...this.ctx.storage.kv.get("terms"), graceEndsAt: 0 });
+    if (name === "invite") return super.onTimer(name, context);
+    if (name === "close") return super.onTimer(name, { ...context, catchUp: failingFor("agent:flo", context.catchUp) });
+    if (name === "change the terms") {
+      const { kv } = this.ctx.storage;
+      kv.put("terms", { ...kv.get("terms"), ...kv.get("change") });
+      return this.setTimer("close", 0);
+    }
     if (name.startsWith("agent:")) {
       const posts = await context.catchUp(name);
       return this.#note(posts.map(({ content }) => contentText(content)).join());
@@ -66,7 +94,8 @@ export class Agent extends Auctioneer {
   }
 
   async onMessage(message) {
-    if (contentText(message.content) !== "set a timer") return super.onMessage(message);
+    if (this.ctx.id.name?.startsWith("lot-")) return super.onMessage(message);
+    if (contentText(message.content) !== "set a timer") return;
     await this.setTimer("timer", 0);
     // The timer is already due, and sending takes several network round trips, so it would have time to fire here.
     await this.withEndpoint((endpoint) => endpoint.send(message.address, "it is set"));
