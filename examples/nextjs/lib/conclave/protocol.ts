@@ -1,0 +1,53 @@
+// What the app's server and the Worker share: signed tokens, the witnesses' names and the format of a delivery.
+import type { RecordedPost } from "@conclave/client/cloudflare";
+import { errors, type JWTPayload, jwtVerify, SignJWT } from "jose";
+
+/** What a token is good for. One secret signs all three kinds, so this keeps a user's token out of the other routes. */
+type Audience = "login" | "deals" | "records";
+
+const SECRET_LENGTH_MIN = 32;
+
+/** A token cannot be revoked, so this is also how long a copy of a login token outlives its session. */
+const LIFETIME = "5 minutes";
+
+/** Some or all of a record's new, reliable posts. The same delivery can arrive more than once. */
+export interface Delivery {
+  readonly dealId: string;
+  /** The name under which `readEvidence` finds the export that contains the posts. */
+  readonly name: string;
+  /** The posts, oldest first. It can be empty. */
+  readonly posts: readonly RecordedPost[];
+}
+
+/** Returns the names of a deal's two witnesses. They use a hash of its id, because a name has at most 32 characters. */
+export async function witnessNames(dealId: string): Promise<[string, string]> {
+  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(dealId)));
+  const hex = Array.from(digest.subarray(0, 12), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return [`deal-${hex}-a`, `deal-${hex}-b`];
+}
+
+function toKey(secret: string | undefined): Uint8Array {
+  if (secret === undefined || secret.length < SECRET_LENGTH_MIN)
+    throw new Error(`WORKER_SECRET must have at least ${SECRET_LENGTH_MIN} characters`);
+  return new TextEncoder().encode(secret);
+}
+
+export function signToken(secret: string | undefined, audience: Audience, claims: JWTPayload = {}): Promise<string> {
+  const token = new SignJWT(claims).setProtectedHeader({ alg: "HS256" });
+  return token.setAudience(audience).setExpirationTime(LIFETIME).sign(toKey(secret));
+}
+
+/** Returns the claims of a request's bearer token, or `null` if the token is missing, invalid or expired. */
+export async function verifyToken(
+  secret: string | undefined,
+  audience: Audience,
+  { headers }: Request,
+): Promise<JWTPayload | null> {
+  const token = headers.get("authorization")?.replace(/^Bearer /, "") ?? "";
+  try {
+    return (await jwtVerify(token, toKey(secret), { audience, algorithms: ["HS256"] })).payload;
+  } catch (error) {
+    if (error instanceof errors.JOSEError) return null;
+    throw error;
+  }
+}
