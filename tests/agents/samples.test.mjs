@@ -222,6 +222,11 @@ const SCRIPTS = {
       await stage.run(code.replace("alice", "invited"), { admissionToken: token });
     },
   },
+  "docs/nextjs.md": {
+    "<Conclave": ["release/nextjs", "an offer, its PDF and its acceptance reach the app's server"],
+    "await startDeal": ["release/nextjs", "an offer, its PDF and its acceptance reach the app's server"],
+    saveDelivery: ["release/nextjs", "a delivery fails unless the route itself confirms it"],
+  },
   "docs/operations.md": {
     routeCommands: async (code) => {
       const call = await stage.startObject(
