@@ -24,7 +24,7 @@ export async function closeDeal(dealId: string): Promise<void> {
   await callWorker("DELETE", dealId);
 }
 
-/** Returns an export, by its delivery's `name`, or an attachment, by its SHA-256 hash. Returns `null` if it is missing. */
+/** Returns an export by its delivery's `name`, or an attachment by its SHA-256 hash, or `null` if it is missing. */
 export async function readEvidence(dealId: string, name: string): Promise<Blob | null> {
   const response = await callWorker("GET", dealId, `?name=${encodeURIComponent(name)}`);
   return response.status === 204 ? null : response.blob();
