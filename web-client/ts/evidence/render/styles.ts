@@ -95,7 +95,7 @@ const SUMMARY = `
 .conclave-report caption { font-weight: 600; text-align: start; }
 .conclave-report :is(th, td) { padding: 0.25em 0.75em 0.25em 0; border-bottom: 1px solid var(--_line); font-weight: 400; text-align: start; vertical-align: top; }
 .conclave-report thead th { color: var(--_muted); overflow-wrap: normal; }
-.conclave-report tbody th { font-weight: 600; }
+.conclave-report tbody th { min-width: 9em; font-weight: 600; }
 .conclave-report .report-device { display: inline-block; color: var(--_muted); font-weight: 400; }
 .conclave-report > details { border-top: 1px solid var(--_line); }
 .conclave-report > details + details { margin-top: 0; }
@@ -146,7 +146,6 @@ const PRINT = `
   .conclave-report .report-sign { display: inline-block; width: 1.25em; height: auto; border: 0; background: none; line-height: 1; text-align: start; text-indent: 0; }
   .conclave-report .report-limits :is(ul, li) { display: inline; padding: 0; }
   .conclave-report :is(.report-limits li, .report-app li + li)::before { content: " • "; }
-  .conclave-report dl { grid-template-columns: max-content auto max-content auto; column-gap: 0.5em; }
   .conclave-report :is(.report-limits, .report-identifiers) { break-inside: avoid; }
 }
 `;
