@@ -14,6 +14,8 @@ const PROJECT: &str = "www/reference";
 const INPUTS: &[&str] = &[
     "web-client/ts",
     "web-client/tsconfig.json",
+    "apps/cli/testing/index.d.mts",
+    "apps/cli/worker/index.d.ts",
     "www/reference",
     "package-lock.json",
 ];
