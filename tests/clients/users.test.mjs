@@ -170,6 +170,12 @@ test("the operator can list, retire, back up and restore devices, and suspend a 
   }
   assert.deepEqual(await operate(deployment.url, "retire-device", `agent:${lost.name}`), { changed: false });
 
+  for (const mistyped of ["Hana", "hana "]) {
+    const { code, stdout } = await runOperator(deployment.url, ["suspend-caller", `user:${mistyped}`]);
+    assert.match(stdout, new RegExp(`^warning: no such user is known: "${mistyped}"`));
+    assert.equal(code, 3);
+  }
+  assert.equal((await expectFailure(() => newDevice("Hana"))).code, Code.PermissionDenied);
   await operate(deployment.url, "suspend-caller", "user:hana");
   assert.equal((await expectFailure(() => newDevice("hana"))).code, Code.PermissionDenied);
 });

@@ -109,7 +109,7 @@ describe("the operator commands", () => {
 
   test("a suspended caller is rejected until it is resumed, even across a restart", async () => {
     assert.deepEqual(await operate(url, "suspend-caller", "api_key:other"), { changed: true });
-    assert.deepEqual(await operate(url, "suspend-caller", "api_key:other"), { changed: false });
+    assert.deepEqual(await operate(url, "suspend-caller", "api_key:other "), { changed: false });
     assert.equal((await expectFailure(() => query(as("other")))).code, Code.PermissionDenied);
     await deployment.killRuntime();
     await until("other callers to be served", () => query(as("app")));

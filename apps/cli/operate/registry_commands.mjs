@@ -2,9 +2,10 @@
 
 /** @import { Context } from "./commands.mjs" */
 import { Failure } from "../shared/failure.mjs";
-import { formatUtcMinute, formatTable } from "../shared/terminal.mjs";
+import { formatUtcMinute, formatTable, quoteUntrusted } from "../shared/terminal.mjs";
 
 const DAY_SECONDS = 24 * 60 * 60;
+const HASHED_USER_ID = /^~[\w-]{43}$/;
 
 /** Creates the handler for one of the four commands that suspend or resume a name or a caller. */
 export function suspensionCommand(
@@ -12,11 +13,26 @@ export function suspensionCommand(
   /** @type {"name" | "caller"} */ subject,
 ) {
   return async (/** @type {Context} */ { deployment, argument }) => {
-    const json = await deployment.call(`${action}-${subject}`, { [subject]: argument });
+    const user = subject === "caller" ? /^user:(.+)$/s.exec(argument)?.[1] : undefined;
+    // A user id is never trimmed, because it can contain any character.
+    const target = user === undefined ? argument.trim() : argument;
+    const json = await deployment.call(`${action}-${subject}`, { [subject]: target });
+    if (action === "suspend" && user !== undefined && (await isUnknownUser(deployment, user)))
+      return { json: { ...json, isKnown: false }, text: unknownUserWarning(user), hasWarnings: true };
     const [changed, unchanged] = action === "suspend" ? ["is now", "was already"] : ["is no longer", "was not"];
-    return { json, text: `The ${subject} ${argument} ${json.changed ? changed : unchanged} suspended.` };
+    return { json, text: `The ${subject} ${quoteUntrusted(target)} ${json.changed ? changed : unchanged} suspended.` };
   };
 }
+
+/** Returns whether the Registry has no device of `user`. Returns `false` for a hashed id, which it cannot look up. */
+async function isUnknownUser(/** @type {Context["deployment"]} */ deployment, /** @type {string} */ user) {
+  return !HASHED_USER_ID.test(user) && (await deployment.call("devices", { user })).devices.length === 0;
+}
+
+/** The suspension stays in place, because someone who can sign in can make calls without registering a device. */
+const unknownUserWarning = (/** @type {string} */ user) =>
+  `warning: no such user is known: ${quoteUntrusted(user)} has no devices. Ids must match exactly, including capitals and spaces.
+The id is blocked in case someone signs in with it. If you mistyped it, undo that with \`resume-caller\`, and suspend the right one.`;
 
 /** Runs the `suspended` command, which lists the suspended names and callers. */
 export async function listSuspended(/** @type {Context} */ { deployment }) {
@@ -30,7 +46,7 @@ export async function listSuspended(/** @type {Context} */ { deployment }) {
  * Registry cannot look up a user by that hash.
  */
 export function requireUnhashedUserId(/** @type {string} */ user) {
-  if (/^~[\w-]{43}$/.test(user))
+  if (HASHED_USER_ID.test(user))
     throw new Failure(`user:${user} is the hash of an id; use the original id from your login`);
 }
 
