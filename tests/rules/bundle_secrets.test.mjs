@@ -16,8 +16,10 @@ const CONFIG = `  bindings = [
     # (name = "CONCLAVE_METRICS_TOKEN", fromEnvironment = "CONCLAVE_METRICS_TOKEN"),
   ]`;
 
+const folder = createTempFolder();
+
 function check(secrets) {
-  const cwd = createTempFolder();
+  const cwd = fs.mkdtempSync(path.join(folder, "server-"));
   fs.writeFileSync(path.join(cwd, "config.capnp"), CONFIG);
   if (secrets !== undefined) fs.writeFileSync(path.join(cwd, "secrets.env"), secrets);
   const script = path.join(root, "apps/cli/bundle/check_secrets.sh");
@@ -53,6 +55,20 @@ for (const [reason, line, advice] of [
     assert.doesNotMatch(output, /hunter2/);
   });
 }
+
+test("rejects a file with a byte order mark, in UTF-16, or with a name in lower case", () => {
+  const line = "CONCLAVE_OPERATOR_TOKEN=hunter2\n";
+  for (const [secrets, advice] of [
+    [`\ufeff${line}`, /save it as UTF-8/],
+    [Buffer.from(`\ufeff${line}`, "utf16le"), /save it as UTF-8/],
+    [line.toLowerCase(), /conclave_operator_token in .*capitals/],
+  ]) {
+    const { status, output } = check(secrets);
+    assert.equal(status, 1);
+    assert.match(output, advice);
+    assert.doesNotMatch(output, /hunter2/);
+  }
+});
 
 test("names every ignored secret, and fails even if the last one is listed", () => {
   const { status, output } = check("CONCLAVE_A=1\nCONCLAVE_B=2\nCONCLAVE_OPERATOR_TOKEN=3\n");

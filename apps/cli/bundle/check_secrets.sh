@@ -21,8 +21,15 @@ reject() {
   status=1
 }
 
+# systemd reads only plain UTF-8, and would ignore the first variable after a byte order mark, or all of them in UTF-16.
+if [ "$(head -c 3 "$secrets" | tr -d '\000')" = "$(printf '\357\273\277')" ] || [ "$(tr -cd '\000' <"$secrets" | wc -c)" -gt 0 ]; then
+  printf 'error: variables in %s would be ignored; save it as UTF-8 without a byte order mark\n' "$secrets" >&2
+  exit 1
+fi
+
 status=0
 while read -r line || [ -n "$line" ]; do
+  case $line in [Cc]onclave_*=*) name=${line%%[=[:space:]]*}; reject "write its name in capitals"; continue ;; esac
   case $line in CONCLAVE_*=* | export[[:space:]]*CONCLAVE_*=*) ;; *) continue ;; esac
   name=CONCLAVE_${line#*CONCLAVE_}
   name=${name%%[=[:space:]]*}
