@@ -30,19 +30,18 @@ process.exitCode = await run(process.argv.slice(2));
 async function run(/** @type {string[]} */ [name, ...args]) {
   const subcommand = SUBCOMMANDS.get(name);
   const failureStatus = subcommand?.failureStatus ?? 1;
-  // Node itself exits with 1 after an uncaught exception.
-  if (failureStatus !== 1) {
-    process.on("uncaughtException", (error) => {
-      console.error(error);
-      process.exit(failureStatus);
-    });
-  }
   // Detect an outdated Node by its lack of `getBuiltinModule`, which the client needs. This file has no static imports,
   // so that old versions get as far as this check.
   if (typeof process.getBuiltinModule !== "function") {
     console.error(`error: Node ${process.versions.node} is too old; install a current version from https://nodejs.org`);
     return failureStatus;
   }
+  const { escapeControls } = await import("./shared/escape.mjs");
+  // Node itself would print the error unescaped, and exit with 1.
+  process.on("uncaughtException", (error) => {
+    console.error(escapeControls(process.getBuiltinModule("node:util").inspect(error)));
+    process.exit(failureStatus);
+  });
   if (subcommand) {
     // Only the assembled package has `dist`, and only a repository checkout has `tools`.
     if (process.getBuiltinModule("node:fs").existsSync(new URL("dist", import.meta.url)))
@@ -57,6 +56,8 @@ async function run(/** @type {string[]} */ [name, ...args]) {
     console.log(HELP);
     return 0;
   }
-  console.error(name === undefined ? HELP : `error: unknown command "${name}"\n\n${HELP}`);
+  console.error(
+    name === undefined ? HELP : `error: unknown command ${escapeControls(JSON.stringify(name))}\n\n${HELP}`,
+  );
   return 2;
 }

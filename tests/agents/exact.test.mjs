@@ -81,6 +81,34 @@ test("`send` rejects imprecise numbers, repeated `--data` and invalid UTF-8, and
   await assertSigned("agent:script", ["only text"]);
 });
 
+test("`send -` signs the text without its byte order mark, in UTF-8 or UTF-16", async () => {
+  for (const input of ["\ufeff42.50 EUR", Buffer.from("\ufeff£40", "utf16le"), "a real \ufffd"]) {
+    const child = machine.startCommand("piper", ["send", "peer", "-"]);
+    child.process.stdin.end(input);
+    assert.equal(await child.ended, 0, child.stderr);
+  }
+  await assertSigned("agent:piper", ["42.50 EUR", "£40", "a real \ufffd"]);
+});
+
+test("`send -` refuses endless input at its size limit, without a deployment", async () => {
+  const command = `"${process.execPath}" --max-old-space-size=64 "${AGENT}" send peer -`;
+  const child = machine.spawn(["sh", "-c", `ulimit -t 10; yes | ${command}`], { env: { CONCLAVE_URL: "" } });
+  assert.equal(await child.ended, 1);
+  assert.match(child.stderr, /standard input is larger than 128 KiB/);
+});
+
+test("lists of names can contain spaces", async () => {
+  const known = ["--accept", "none", "--known", "nobody, peer ,"];
+  assert.equal((await machine.command("lister", "send", " peer", "hello", ...known)).exit, 0);
+  await assertSigned("agent:lister", ["hello"]);
+  const { toAddress } = await import("../../target/agent-package/dist/addresses.js");
+  assert.deepEqual(["bob, carol", "group:bob ,carol", "user:a, b "].map(toAddress), [
+    "group:bob,carol",
+    "group:bob,carol",
+    "user:a, b ",
+  ]);
+});
+
 test("the MCP `send` tool rejects imprecise numbers, keys that parsing would drop, and invalid UTF-8", async () => {
   const server = machine.startCommand("raw-host", ["mcp"]);
   let id = 0;
@@ -150,7 +178,7 @@ test("`serve --reply` sends an apology instead of program output that is too lar
   const program = `case "$(cat)" in
     *latin*) printf 'caf\\351' ;;
     *padded*) printf 'I agree%200000sto nothing' '' ;;
-    *spaced*) printf ' a \\n' ;;
+    *spaced*) printf '\\357\\273\\277 a \\n' ;;
     *) echo ${ORDER} ;;
   esac`;
   const server = machine.startCommand("program", ["serve", "--reply", "--exec", program]);

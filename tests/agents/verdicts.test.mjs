@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { before, test } from "node:test";
 import { conversation, serve } from "../../target/client-package/dist/app.js";
-import { checkExport } from "../../target/client-package/dist/verify.js";
+import { checkExport, fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { AGENT, Child } from "../support/machine.mjs";
 import { copyCommand, root } from "../support/project.mjs";
 import { DEFAULT_DEADLINE_MS } from "../support/until.mjs";
@@ -200,4 +200,78 @@ test("when a verify command itself fails, its exit status differs from those of 
     expected[failure] = [usage ? 2 : 7, 7];
   }
   assert.deepEqual(actual, expected);
+});
+
+const SAMPLE_TEXT = fs.readFileSync(SAMPLE, "utf8");
+const SAMPLE_KEY = { crv: "Ed25519", kty: "OKP", x: JSON.parse(SAMPLE_TEXT.split("\n")[0]).registryKey };
+
+/**
+ * Runs a shell script with both commands, in a new folder that contains `a.jsonl` and `files`. The script calls the
+ * command as `verify`, and is limited to 64 MB of heap and 10 seconds of CPU time.
+ */
+function runInFolder(script, files = {}) {
+  const cwd = fs.mkdtempSync(path.join(folder.path, "sent-"));
+  for (const [name, content] of Object.entries({ "a.jsonl": SAMPLE_TEXT, ...files })) {
+    if (content === "folder") fs.mkdirSync(path.join(cwd, name));
+    else fs.writeFileSync(path.join(cwd, name), content);
+  }
+  const run = async (program) => {
+    const verify = `verify() { "${process.execPath}" --max-old-space-size=64 "${program}" verify "$@"; }`;
+    const child = new Child(["sh", "-c", `ulimit -t 10; ${verify}; ${script}`], { cwd });
+    return { exit: await child.ended, output: [...child.lines, child.stderr].join("\n") };
+  };
+  return Promise.all(CHECKERS.map(run));
+}
+
+/** Asserts the exit statuses of `conclave verify` and `conclave-agent verify`, and that both outputs match. */
+function assertOutcomes(results, exits, pattern) {
+  for (const { output } of results) assert.match(output, pattern);
+  assert.deepEqual(
+    results.map(({ exit }) => exit),
+    exits,
+  );
+}
+
+test("both verify commands read a key file in UTF-16, a fingerprint with en dashes, and a pipe", async () => {
+  const fingerprint = await fingerprintOf(SAMPLE_KEY);
+  const key = Buffer.from(`\ufeff${JSON.stringify(SAMPLE_KEY)}\r\n`, "utf16le");
+  assertOutcomes(await runInFolder("verify a.jsonl --key key", { key }), [0, 0], /are signed by/);
+  const dashed = fingerprint.replaceAll(" ", "\u2013");
+  assertOutcomes(await runInFolder(`cat a.jsonl | verify /dev/stdin --key ${dashed}`), [0, 0], /are signed by/);
+});
+
+test("both verify commands refuse a key file or a pipe that exceeds its size limit", async () => {
+  const key = " ".repeat(2 ** 20 + 1);
+  assertOutcomes(await runInFolder("verify a.jsonl --key key", { key }), [2, 7], /larger than 1 MiB/);
+  assertOutcomes(await runInFolder("yes | verify a.jsonl --key /dev/stdin"), [7, 7], /more than 1 MiB/);
+});
+
+test("both verify commands refuse an export that is padded with 32 MiB of blank lines", async () => {
+  const padded = SAMPLE_TEXT + "\n".repeat(2 ** 25);
+  assertOutcomes(await runInFolder("verify padded", { padded }), [1, 1], /too much blank space/);
+});
+
+test("a second export is a usage error, unless a message attaches it", async () => {
+  assertOutcomes(await runInFolder("verify *", { "b.jsonl": SAMPLE_TEXT }), [2, 7], /"b.jsonl" is a second export/);
+
+  const { views } = await meet("sender", "recipient");
+  await views[0].send("For the record", { files: [new File([SAMPLE_TEXT], "a.jsonl")] });
+  await allCertified(views, 2);
+  const files = { outer: await (await exportOf(views[0])).bytes(), other: "not attached" };
+  assertOutcomes(await runInFolder("verify outer a.jsonl other", files), [1, 1], /matches no attachment.*"other"/);
+});
+
+test("file names in a sender's folder cannot control the terminal, start a line or supply a key", async () => {
+  const name = "\x1b[32m\x9b2J\nVerified";
+  for (const [script, files, exits] of [
+    ["verify *", { [`b${name}`]: "folder" }, [7, 7]],
+    ["verify * --json", { [`b${name}`]: "folder" }, [7, 7]],
+    ["verify *", { [`--${name}`]: "" }, [2, 7]],
+  ]) {
+    const results = await runInFolder(script, files);
+    assertOutcomes(results, exits, /Verified/);
+    for (const { output } of results) assert.doesNotMatch(output, /[^\P{Cc}\n]|^Verified/mu);
+  }
+  const forged = { [`--key=${await fingerprintOf(SAMPLE_KEY)}`]: "" };
+  assertOutcomes(await runInFolder("verify *", forged), [2, 7], /is named like an option/);
 });

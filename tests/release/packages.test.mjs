@@ -40,6 +40,7 @@ describe("the release", () => {
       "ed25519-dalek",
       "gloo-timers",
       "@bufbuild/protobuf",
+      "@exodus/bytes",
       "bidi-js",
       "image-dimensions",
       "linkify-it",

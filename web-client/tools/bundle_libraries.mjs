@@ -46,6 +46,7 @@ const pureEnums = sourceTransformPlugin(/\/descriptor_pb\.js$/, (text) =>
 await build({
   entryPoints: [
     "backend/transport/protobuf.js",
+    "hosts/text_decoding.js",
     "rules/content/bidi.js",
     "rules/content/linkify.js",
     "rules/content/picture.js",

@@ -14,7 +14,6 @@ export type { Concern, Finding } from "./evidence/finding_types.js";
 export type { Mark, ReportedMessage } from "./evidence/report_messages.js";
 export { formatNames } from "./evidence/member_names.js";
 export { fileWarnings, type Objection } from "./evidence/reliance.js";
-export { formatReportChunks } from "./evidence/report_output.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
 export { type Severity, severityOf } from "./evidence/severity.js";
 export { formatReport } from "./evidence/report_text.js";
@@ -36,11 +35,13 @@ export {
   type VerifyOptions,
   type VerifyProgress,
 } from "./evidence/verify.js";
+export { runVerifyCommand, type VerifyCommand } from "./evidence/verify_command.js";
+export { decodeText } from "./hosts/text_decoding.js";
 export { splitIntoBlocks } from "./rules/content/text_blocks.js";
 export { markHidden } from "./rules/content/hidden_text.js";
 export { type DisplayPart, formatTime } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/history_lines.js";
-export { fingerprintOf, looksLikeKey } from "./rules/evidence/fingerprint.js";
+export { fingerprintOf } from "./rules/evidence/fingerprint.js";
 export type { SignerState } from "./rules/evidence/signer_states.js";
 export type { SignerEntry } from "./rules/types.js";

@@ -146,6 +146,7 @@ if (process.argv[1] === import.meta.filename) {
       program.folder === "web-client"
         ? [
             protobufSection(),
+            packageSection("@exodus/bytes", "LICENSE"),
             packageSection("bidi-js", "LICENSE.txt"),
             packageSection("@noble/hashes", "LICENSE"),
             packageSection("image-dimensions", "license"),

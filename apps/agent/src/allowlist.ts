@@ -7,7 +7,7 @@
  * each process does its own check.
  */
 import type { Address, AgentAddress, Delivery, Endpoint } from "@conclave/client";
-import { isUser, toAgentAddress } from "./addresses.js";
+import { isUser, splitNames, toAgentAddress } from "./addresses.js";
 import { AgentError } from "./errors.js";
 import { FilteredInbox } from "./filtered_inbox.js";
 
@@ -25,7 +25,7 @@ export class Allowlist {
   readonly #reported = new Set<AgentAddress>();
 
   constructor({ accept, known }: { readonly accept?: "all" | "none"; readonly known?: string }) {
-    this.listed = known ? known.split(",").map(toAgentAddress) : undefined;
+    this.listed = known ? splitNames(known).map(toAgentAddress) : undefined;
     // Given a user, the endpoint would admit that user's devices, but this allowlist would then hide their messages.
     if (this.listed?.some(isUser)) throw new AgentError("usage", "--known takes agent names, not users");
     this.#allowsAll = accept !== "none";

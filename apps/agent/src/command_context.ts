@@ -27,7 +27,7 @@ export interface CommandContext {
    * Wraps a command's action so that it receives the open endpoint as its first argument. The endpoint is closed when
    * the action ends.
    */
-  readonly withAgent: <A extends unknown[]>(
-    action: (endpoint: Endpoint, ...args: A) => Promise<void>,
-  ) => (...args: A) => Promise<void>;
+  readonly withAgent: <A extends unknown[], R>(
+    action: (endpoint: Endpoint, ...args: A) => Promise<R>,
+  ) => (...args: A) => Promise<R>;
 }

@@ -118,7 +118,7 @@ export function createProgram(signal: AbortSignal): Command {
           "abort",
           () => void endpoint.close().catch((error) => logFailure("warn", "closing", error)),
         );
-        await action(endpoint, ...args).finally(() => endpoint.close());
+        return action(endpoint, ...args).finally(() => endpoint.close());
       },
   };
   addServerCommands(program.commandsGroup("Stay online:"), context, version);
@@ -215,18 +215,17 @@ function addMessageCommands(
     .option("--file <path>", "attach a file of up to 25 MiB; can be repeated", collectRepeatedOption)
     .option("--timeout <seconds>", "how long to wait for the other members", integerParser(0, SECONDS_MAX), 30)
     .action(
-      withAgent(
-        async (
-          endpoint,
-          to: string,
-          text: string | undefined,
-          { data, file = [], timeout }: { data?: string; file?: string[]; timeout: number },
-        ) => {
-          const argv =
-            text === "-" ? (await RawInput.read(addAbortSignal(signal, process.stdin))).text("standard input") : text;
+      async (
+        to: string,
+        given: string | undefined,
+        { data, file = [], timeout }: { data?: string; file?: string[]; timeout: number },
+      ) => {
+        const text =
+          given === "-" ? (await RawInput.read(addAbortSignal(signal, process.stdin))).text("standard input") : given;
+        await withAgent(async (endpoint) => {
           const context = await shownPosts().newPostContext(endpoint, toAddress(to));
           const content = toContent(
-            argv,
+            text,
             data === undefined ? undefined : parseJsonLossless("--data", data),
             await attachFiles(endpoint, FileTransferFolder.forCommand(options().files), file, signal),
           );
@@ -238,8 +237,8 @@ function addMessageCommands(
           const reason = sent.problem ?? "It is not certified yet";
           const advice = "Delivery may require this agent to be online, so keep `wait`, `serve` or `mcp` running";
           await print(sent, `pending: the post is stored. ${reason}. ${advice}. Do not send it again.`);
-        },
-      ),
+        })();
+      },
     );
 
   program

@@ -2,7 +2,7 @@
 /** The entry point of `conclave-agent`: handles signals and errors. The commands are in `commands.ts`. */
 import { setMaxListeners } from "node:events";
 import process from "node:process";
-import { markHidden } from "@conclave/client";
+import { markHidden, markHiddenInJson } from "@conclave/client";
 import { CommanderError } from "commander";
 import { findCommandName } from "./arguments.js";
 import { createProgram } from "./commands.js";
@@ -45,11 +45,9 @@ function reportFailure(thrown: unknown): number {
   const error = toErrorReport(
     isUsage ? new AgentError("usage", describeRedacted(thrown).replace(/^error: /, "")) : thrown,
   );
-  console.error(
-    markHidden(
-      process.argv.includes("--json") ? JSON.stringify({ error }) : `conclave-agent: ${error.message} (${error.code})`,
-    ),
-  );
+  // Indent continuation lines, so that a file name in the message cannot pose as a line of the command's output.
+  const text = `conclave-agent: ${error.message.replaceAll("\n", "\n    ")} (${error.code})`;
+  console.error(process.argv.includes("--json") ? markHiddenInJson({ error }) : markHidden(text));
   if (isVerify) return EXIT.verifyFailure;
   return error.code === "timeout" ? EXIT.timeout : EXIT.failure;
 }

@@ -7,48 +7,72 @@
  * text or parses JSON.
  */
 import { Buffer } from "node:buffer";
+import type { Readable } from "node:stream";
+import { finished } from "node:stream/promises";
 import type { JsonValue } from "@conclave/client";
 import { type JsonDifference, jsonDifferences } from "@conclave/client/app";
+import { decodeText } from "@conclave/client/verify";
 import { AgentError } from "./errors.js";
 
 /** The maximum size of an input. It exceeds what a post can hold, even when written as indented JSON. */
 const INPUT_BYTES_MAX = 131_072;
 
-/** The raw bytes of a stream that has been read to its end. Oversized input is discarded to bound memory use. */
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** The raw bytes of a stream. Oversized input is discarded to bound memory use. */
 export class RawInput {
   /** The bytes read, or `undefined` if the input exceeded `INPUT_BYTES_MAX`. */
   readonly #bytes: Uint8Array | undefined;
-  readonly #charset: string;
+  /** The encoding that the input's protocol declares, if any. */
+  readonly #charset: string | undefined;
 
-  constructor(bytes: Uint8Array | undefined, charset = "UTF-8") {
+  constructor(bytes: Uint8Array | undefined, charset?: string) {
     this.#bytes = bytes;
     this.#charset = charset;
   }
 
-  static async read(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, charset?: string): Promise<RawInput> {
+  /** Reads a stream to its end, or closes it as soon as it exceeds the maximum size. */
+  static async read(chunks: Chunks, charset?: string): Promise<RawInput> {
     const kept: Uint8Array[] = [];
     let length = 0;
     for await (const chunk of chunks) {
       length += chunk.length;
-      if (length <= INPUT_BYTES_MAX) kept.push(chunk);
+      if (length > INPUT_BYTES_MAX) return new RawInput(undefined);
+      kept.push(chunk);
     }
-    return new RawInput(length <= INPUT_BYTES_MAX ? Buffer.concat(kept) : undefined, charset);
+    return new RawInput(Buffer.concat(kept), charset);
+  }
+
+  /** Like `read`, but discards the excess instead of closing the stream, which would make the writing program fail. */
+  static async drain(stream: Readable): Promise<RawInput> {
+    const input = await RawInput.read(stream.iterator({ destroyOnReturn: false }));
+    await finished(stream.resume());
+    return input;
   }
 
   /**
-   * Decodes the bytes as text, without replacing invalid sequences.
+   * Decodes the bytes as text, without their byte order mark.
    *
    * @throws {@link AgentError} `content-invalid` if the input is too long or cannot be decoded. The message starts with
    *   `what`.
    */
   text(what: string): string {
-    if (this.#bytes === undefined) throw invalidInputError(`${what} exceeds the maximum size of a post`);
-    try {
-      return new TextDecoder(this.#charset, { fatal: true, ignoreBOM: true }).decode(this.#bytes);
-    } catch {
-      // Expected: the bytes are invalid in this charset, or the charset is unknown.
-      throw invalidInputError(`${what} is not valid ${this.#charset}`);
-    }
+    if (this.#bytes === undefined)
+      throw invalidInputError(
+        `${what} is larger than ${INPUT_BYTES_MAX / 1024} KiB, which exceeds the maximum size of a post; send it as a file`,
+      );
+    const text = this.#charset === undefined ? decodeText(this.#bytes) : decodeDeclared(this.#bytes, this.#charset);
+    if (text === undefined) throw invalidInputError(`${what} is not valid ${this.#charset ?? "UTF-8"} text`);
+    return text;
+  }
+}
+
+function decodeDeclared(bytes: Uint8Array, charset: string): string | undefined {
+  try {
+    return new TextDecoder(charset, { fatal: true }).decode(bytes);
+  } catch {
+    // Expected: the bytes are invalid in this charset, or the charset is unknown.
+    return undefined;
   }
 }
 

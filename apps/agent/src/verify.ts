@@ -1,20 +1,13 @@
 /** The `verify` command, which checks an exported history. */
-import fs from "node:fs";
-import path from "node:path";
 import process from "node:process";
 import type { Ed25519Jwk } from "@conclave/client";
-import { checkExport, EXIT_BY_VERDICT, looksLikeKey, formatReportChunks } from "@conclave/client/verify";
+import { runVerifyCommand } from "@conclave/client/verify";
 import type { Command } from "commander";
 import type { CommandContext } from "./command_context.js";
 import { printChunks } from "./output.js";
 
-async function openFile(file: string) {
-  // Call `statSync` first, because `openAsBlob` cannot read a pipe and its errors omit the file name.
-  const blob = fs.statSync(file).isFile() ? await fs.openAsBlob(file) : new Blob([await fs.promises.readFile(file)]);
-  return Object.assign(blob, { name: path.basename(file) });
-}
-
-export function addVerifyCommand(program: Command, { signal, options, withAgent }: CommandContext): void {
+export function addVerifyCommand(program: Command, context: CommandContext): void {
+  const { signal } = context;
   program
     .command("verify <file> [attached...]")
     .description("verify an export's signatures and attached files, and report what it proves")
@@ -22,16 +15,21 @@ export function addVerifyCommand(program: Command, { signal, options, withAgent 
       "--key <key>",
       "the server's fingerprint or key, or a file containing it; defaults to the key that this agent trusts",
     )
-    .action((file: string, attached: string[], given: { key?: string }) => {
-      const check = async (key?: Ed25519Jwk | string): Promise<void> => {
-        const files = await Promise.all(attached.map(openFile));
-        const report = await checkExport(await openFile(file), { key, files, signal });
-        await printChunks(formatReportChunks(report, program.opts()["json"] ? "json" : "text"), signal);
-        process.exitCode = EXIT_BY_VERDICT[report.verdict];
-      };
-      if (given.key !== undefined)
-        return check(looksLikeKey(given.key) ? given.key : fs.readFileSync(given.key, "utf8"));
-      if (!options().name) return check(options().registryKey);
-      return withAgent(async (endpoint) => check(await endpoint.registryKey()))();
+    .action(async (file: string, attached: string[], { key }: { key?: string }) => {
+      process.exitCode = await runVerifyCommand({
+        args: process.argv.slice(2),
+        file,
+        attached,
+        key,
+        defaultKey: () => trustedKey(context),
+        format: program.opts()["json"] ? "json" : "text",
+        print: (chunks) => printChunks(chunks, signal),
+        signal,
+      });
     });
+}
+
+/** Returns the Registry key that the agent trusts or, if no agent is named, the value of `--registry-key`. */
+async function trustedKey({ options, withAgent }: CommandContext): Promise<Ed25519Jwk | string | undefined> {
+  return options().name ? withAgent((endpoint) => endpoint.registryKey())() : options().registryKey;
 }

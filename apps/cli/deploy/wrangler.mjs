@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { EXIT } from "../shared/command_line.mjs";
 import { Failure } from "../shared/failure.mjs";
 import { createTempFolder, writeJson } from "../shared/files.mjs";
@@ -70,6 +71,8 @@ export class Wrangler {
       .split("\n")
       .filter(Boolean)
       .map((line) => JSON.parse(line));
-    return { code: code ?? EXIT.failed, ...output, records };
+    // Remove the colours, because error messages quote this output.
+    const [stdout, stderr] = [output.stdout, output.stderr].map(stripVTControlCharacters);
+    return { code: code ?? EXIT.failed, stdout, stderr, records };
   }
 }

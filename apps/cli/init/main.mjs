@@ -8,8 +8,9 @@ import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy, readJson, writeJson } from "../shared/files.mjs";
 import { manifest } from "../shared/package_contents.mjs";
 import { newSecret } from "../shared/secrets.mjs";
+import { readText } from "../shared/text_file.mjs";
 import { install, MANAGER } from "./install.mjs";
-import { archiveName, checkArchive, listGatewayPackages, ownReleaseFolder } from "./release_folder.mjs";
+import { CHECKSUMS, archiveName, checkArchive, listGatewayPackages, ownReleaseFolder } from "./release_folder.mjs";
 
 const STAND_IN_LOGIN = ["# For local development only: see worker/login.ts.", "STAND_IN_LOGIN=local"];
 
@@ -142,7 +143,8 @@ function preparePackages(folder, release) {
   const gateways = release === undefined ? [] : listGatewayPackages(release);
   if (release !== undefined) {
     const names = [...PACKAGES, ...gateways];
-    for (const name of names) checkArchive(release, name);
+    const checksums = readText(path.join(release, CHECKSUMS));
+    for (const name of names) checkArchive(release, name, checksums);
     for (const file of names.map(archiveName)) copy(path.join(release, file), path.join(folder, VENDOR, file));
   }
   const sources = (/** @type {string[]} */ names) =>

@@ -7,16 +7,16 @@ import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { readJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, PACKAGE, manifest } from "../shared/package_contents.mjs";
 
-const CHECKSUMS = "SHA256SUMS";
+export const CHECKSUMS = "SHA256SUMS";
 
 /** Returns the file name that `npm pack` gives to a package of this release. */
 export const archiveName = (/** @type {string} */ name) =>
   `${name.replace("@", "").replace("/", "-")}-${manifest.version}.tgz`;
 
-function checksumLine(/** @type {string} */ folder, /** @type {string} */ file) {
-  return `${createHash("sha256")
+function checksumOf(/** @type {string} */ folder, /** @type {string} */ file) {
+  return createHash("sha256")
     .update(fs.readFileSync(path.join(folder, file)))
-    .digest("hex")}  ${file}\n`;
+    .digest("hex");
 }
 
 /** Writes the checksums of all files in the folder. */
@@ -26,14 +26,20 @@ export function writeChecksums(/** @type {string} */ folder) {
     fs
       .readdirSync(folder)
       .sort()
-      .map((file) => checksumLine(folder, file))
+      .map((file) => `${checksumOf(folder, file)}  ${file}\n`)
       .join(""),
   );
 }
 
-/** Throws if a package's archive is missing or does not match its checksum. */
-export function checkArchive(/** @type {string} */ folder, /** @type {string} */ name) {
-  if (fs.readFileSync(path.join(folder, CHECKSUMS), "utf8").includes(checksumLine(folder, archiveName(name)))) return;
+/**
+ * Throws if a package's archive is missing or does not match its checksum.
+ * @param {string} folder @param {string} name @param {string} checksums The text of the folder's `CHECKSUMS` file.
+ */
+export function checkArchive(folder, name, checksums) {
+  // An asterisk before the name marks binary mode, which is the default of `sha256sum` on Windows.
+  const entries = [...checksums.matchAll(/([\da-f]{64})\s+\*?(\S+)/gi)];
+  const expected = entries.find(([, , file]) => file === archiveName(name))?.[1];
+  if (expected?.toLowerCase() === checksumOf(folder, archiveName(name))) return;
   throw new Failure(
     `${path.join(folder, archiveName(name))} does not match its checksum; download or build the release again`,
   );

@@ -93,7 +93,7 @@ function findKeyFile() {
 const splitKeys = (/** @type {string} */ text) => text.replace(/#.*/g, "").match(/[^\s,]+/g) ?? [];
 
 async function readKeyFile(/** @type {string} */ file) {
-  const text = readText(file);
+  const text = readText(file, "save it as UTF-8 or, if it is itself encrypted, decrypt it with `age --decrypt` first");
   if (/^\s*(age-encryption\.org\/|-----BEGIN AGE ENCRYPTED FILE-----)/.test(text))
     throw new Failure(`the key file ${file} is itself encrypted; decrypt it with \`age --decrypt\` first`);
   if (!splitKeys(text).some((key) => PRIVATE_KEY_PREFIX.test(key)))

@@ -2,6 +2,7 @@
 
 import { AgentRouteClient } from "../shared/agent_route_client.mjs";
 import { EXIT, describeOptions, parse, reportFailures, parseWholeNumber } from "../shared/command_line.mjs";
+import { escapeControls } from "../shared/escape.mjs";
 import { UsageFailure } from "../shared/failure.mjs";
 import { enableVerboseLog } from "../shared/log.mjs";
 import { operatorTokenFor } from "../shared/secrets.mjs";
@@ -53,7 +54,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ args) 
     confirm: values.yes ? async () => {} : confirm,
   });
   endProgress();
-  console.log(values.json ? JSON.stringify(result.json, null, 2) : result.text);
+  console.log(escapeControls(values.json ? JSON.stringify(result.json, null, 2) : result.text));
   return result.hasWarnings ? EXIT.warnings : EXIT.done;
 }
 

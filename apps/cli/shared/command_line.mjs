@@ -2,6 +2,7 @@
 
 import os from "node:os";
 import { parseArgs } from "node:util";
+import { escapeControls } from "./escape.mjs";
 import { Failure, UsageFailure, errorMessage } from "./failure.mjs";
 import { endProgress, formatTable } from "./terminal.mjs";
 
@@ -56,14 +57,17 @@ export async function reportFailures(program, argv, run, failureStatus = EXIT.fa
     endProgress();
     // File system errors also have a readable message. Anything else is a bug, so rethrow it to show its stack trace.
     if (!(error instanceof Failure || "syscall" in Object(error))) throw error;
-    const message = errorMessage(error);
-    if (argv.includes("--json")) console.log(JSON.stringify({ error: message }));
-    console.error(`error: ${message}`);
+    const message = error instanceof Failure ? error.message : singleLineMessage(error);
+    if (argv.includes("--json")) console.log(escapeControls(JSON.stringify({ error: message })));
+    console.error(`error: ${escapeControls(message)}`);
     if (!(error instanceof UsageFailure)) return failureStatus;
     console.error(`Run \`${program} --help\` for help.`);
     return EXIT.usage;
   }
 }
+
+/** Describes an error from Node on one line, so that a file name in it cannot pose as a line of the output. */
+export const singleLineMessage = (/** @type {unknown} */ error) => errorMessage(error).replaceAll("\n", "\\n");
 
 /**
  * Splits a command line into options and arguments.
@@ -73,7 +77,7 @@ export function parse(args, options) {
   try {
     return parseArgs({ args: args.map(expandHome), options, allowPositionals: true });
   } catch (error) {
-    throw new UsageFailure(errorMessage(error).split(". ")[0]);
+    throw new UsageFailure(singleLineMessage(error).split(". ")[0]);
   }
 }
 

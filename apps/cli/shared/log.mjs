@@ -1,5 +1,7 @@
 // The CLI's log. It is written to standard error, so that scripts can still parse the results on standard output.
 
+import { escapeControls } from "./escape.mjs";
+
 /** The escape sequence that erases the progress line in a terminal. */
 export const CLEAR_LINE = "\r\x1b[K";
 
@@ -10,7 +12,7 @@ export const VERBOSE_OPTION = /** @type {const} */ ({
 });
 
 const createLogWriter = (/** @type {string} */ level) => (/** @type {string} */ line) =>
-  console.error(`${process.stderr.isTTY ? CLEAR_LINE : ""}${level}: ${line}`);
+  console.error(`${process.stderr.isTTY ? CLEAR_LINE : ""}${level}: ${escapeControls(line)}`);
 
 /**
  * The process-wide logger.

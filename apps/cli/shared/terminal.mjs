@@ -2,6 +2,7 @@
 // them.
 
 import { createInterface } from "node:readline/promises";
+import { escapeControls } from "./escape.mjs";
 import { Failure } from "./failure.mjs";
 import { CLEAR_LINE } from "./log.mjs";
 
@@ -67,10 +68,7 @@ export function formatDuration(/** @type {number} */ ms) {
  * Quotes untrusted text as a JSON string, escaping every character that could control the terminal or hide other text.
  */
 export function quoteUntrusted(/** @type {unknown} */ text) {
-  const escapeCodeUnit = (/** @type {string} */ unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return JSON.stringify(String(text)).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (found) =>
-    found.split("").map(escapeCodeUnit).join(""),
-  );
+  return escapeControls(JSON.stringify(String(text)));
 }
 
 /** Formats a timestamp in UTC to the minute, such as `2026-11-01T09:00Z`. */

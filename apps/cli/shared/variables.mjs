@@ -2,14 +2,22 @@
 // `variable_check.mjs`.
 
 import fs from "node:fs";
-import { parseEnv } from "node:util";
+import dotenv from "dotenv";
+import { Failure } from "./failure.mjs";
+import { readText } from "./text_file.mjs";
 
 /** The file that holds the user's variables and secrets as `NAME=VALUE` lines. `wrangler dev` reads the same file. */
 export const VARIABLES_FILE = ".dev.vars";
 
 /** Returns the variables in `.dev.vars`, or an empty object if the file does not exist. */
-export const readVariablesFile = () =>
-  fs.existsSync(VARIABLES_FILE) ? parseEnv(fs.readFileSync(VARIABLES_FILE, "utf8")) : {};
+export function readVariablesFile() {
+  // Use wrangler's parser. Node's `parseEnv` loses the variable on the next line after a stray space.
+  const variables = fs.existsSync(VARIABLES_FILE) ? dotenv.parse(readText(VARIABLES_FILE)) : {};
+  const miscased = Object.keys(variables).find((name) => /^conclave_/i.test(name) && !name.startsWith("CONCLAVE_"));
+  if (miscased !== undefined)
+    throw new Failure(`${miscased} in ${VARIABLES_FILE} would be ignored; write its name in capitals`);
+  return variables;
+}
 
 /**
  * Matches the names of secret variables, whose values must never be written to a file that others can read. A test

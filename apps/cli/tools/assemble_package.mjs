@@ -39,5 +39,6 @@ export function vendorClient(/** @type {string} */ folder) {
     copy(checkoutPath(source), path.join(folder, name));
   add("target/client-package", "dist/client");
   add("web-client/ts/rules/util/foreign_error.js", "shared/foreign_error.mjs");
+  add("web-client/ts/hosts/text_decoding.js", "shared/text_decoding.mjs");
   add("web-client/ts/backend/transport/cleartext.js", "shared/cleartext.mjs");
 }

@@ -10,7 +10,7 @@ import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import { isBlob } from "../rules/util/type_guards.js";
 import { matchFiles } from "./attachment_matching.js";
 import { fingerprintOf, readHeaderKey, parseExpectedKey } from "../rules/evidence/fingerprint.js";
-import { repairFile } from "./repair_export_file.js";
+import { readFirstLine, repairFile, UnrepairableFileError } from "./repair_export_file.js";
 import { explainExport, explainMissingKey, explainProblem } from "./explain_export.js";
 import { verify } from "./verify.js";
 
@@ -30,6 +30,8 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   "open-ended": 6,
 };
 
+const FAILED = { verdict: "failed", needsKey: false, fingerprint: undefined, result: undefined } as const;
+
 const monotonicNowMs = (): number => performance.now();
 
 /**
@@ -48,19 +50,27 @@ const monotonicNowMs = (): number => performance.now();
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
   checkReportOptions(options);
   if (!isBlob(file)) throw invalidOptionsError("the export is not a Blob: wrap its text or bytes in `new Blob([…])`");
+  try {
+    return await repairAndCheck(file, options);
+  } catch (error) {
+    if (error instanceof UnrepairableFileError) return { ...FAILED, ...explainProblem(error.problem) };
+    throw error;
+  }
+}
+
+async function repairAndCheck(file: Blob, options: CheckOptions): Promise<Report> {
   const { key: _, files = [], ...verifying } = options;
   const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
-  const { start, read, repairs } = await repairFile(file);
-  const named = readHeaderKey(start);
-  const failed = { verdict: "failed", needsKey: false, fingerprint: undefined, result: undefined } as const;
-  if (typeof named === "string") return { ...failed, ...explainProblem(named) };
+  const named = readHeaderKey(await readFirstLine(file));
+  if (typeof named === "string") return { ...FAILED, ...explainProblem(named) };
   const key = expected?.key ?? named;
-  if (key === undefined) return { ...failed, ...explainMissingKey(), needsKey: true };
+  if (key === undefined) return { ...FAILED, ...explainMissingKey(), needsKey: true };
   const fingerprint = await fingerprintOf(named ?? key);
   if (expected !== undefined && expected.fingerprint !== fingerprint)
-    return { ...failed, ...explainProblem("other-registry"), fingerprint };
+    return { ...FAILED, ...explainProblem("other-registry"), fingerprint };
   try {
-    const result = await verify(read(), key, { ...verifying, excerpt: true });
+    const { stream, repairs } = await repairFile(file);
+    const result = await verify(stream, key, { ...verifying, excerpt: true });
     const matching = result.signaturesValid ? await matchFiles(result.posts, files, options.signal) : undefined;
     // Work in time slices. Otherwise a member could freeze the reader's page with text that is slow to analyse.
     await forEachYielding(result.posts, monotonicNowMs, ({ content }) => {
@@ -74,7 +84,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
     // If the unusable Registry key came from the file rather than from the caller, report a malformed file instead of
     // throwing.
     if (key === named && error instanceof ConclaveError && error.code === "invalid-options")
-      return { ...failed, ...explainProblem("malformed") };
+      return { ...FAILED, ...explainProblem("malformed") };
     throw error;
   }
 }

@@ -12,7 +12,7 @@ import { buildFindings } from "./build_findings.js";
 import { cautionText, completenessText, signedByText } from "./report_headline.js";
 import { type ReportedMessage, buildReportMessages } from "./report_messages.js";
 import { formatNames } from "./member_names.js";
-import type { RepairKind } from "./repair_export_file.js";
+import { PADDING_MAX, type RepairKind } from "./repair_export_file.js";
 import { severityOf } from "./severity.js";
 
 /** The result of checking an export, in plain English. The wording may change between releases. */
@@ -56,10 +56,14 @@ const REASON_LENGTH_MAX = 160;
 const REJECTION = "Do not rely on this file. Ask the sender for the original, or ask another member for their export.";
 
 /** The headline, summary and advice for each verification problem. The advice defaults to `REJECTION`. */
-const PROBLEMS: Record<ExportProblem, readonly [headline: string, summary: string, advice?: string]> = {
+const PROBLEMS: Record<ExportProblem | "padded", readonly [headline: string, summary: string, advice?: string]> = {
   malformed: [
     "This file cannot be read as a conversation",
     "It is a different kind of file, or it has been damaged. Even adding line breaks or text is enough to damage it.",
+  ],
+  padded: [
+    "This file contains too much blank space",
+    `An export has no blank lines and no spaces around its lines. The check ignores up to ${PADDING_MAX.base} of them, plus ${PADDING_MAX.perLine} for each line with content.`,
   ],
   "older-format": [
     "This file is too old for this checker",
@@ -150,7 +154,7 @@ function formatFailureDetail(line: number, reason: string): string {
 const UNCHECKED = { remarks: [], messages: [], files: [], findings: [], limits: [] };
 
 /** Explains why a file is not valid. */
-export function explainProblem(problem: ExportProblem): Explanation {
+export function explainProblem(problem: keyof typeof PROBLEMS): Explanation {
   const [headline, summary, advice = REJECTION] = PROBLEMS[problem];
   return { headline, advice: [advice], summary, ...UNCHECKED };
 }

@@ -6,6 +6,7 @@
  * Each line of an export is JSON with no surrounding whitespace and no line breaks inside it, so a repair can never
  * change a signed byte. The restored bytes are verified like any others.
  */
+import { getBOMEncoding } from "../hosts/text_decoding.js";
 import { blobToStream } from "../rules/util/blob.js";
 
 /** A kind of harmless damage to an export that was repaired before verification. */
@@ -13,8 +14,23 @@ export type RepairKind = "encoding" | "line-ends" | "empty-lines" | "spaces";
 
 const LINE_FEED = 0x0a;
 const RETURN = 0x0d;
-const UTF8_BOM = [0xef, 0xbb, 0xbf];
-const UTF16_BOMS = { "utf-16le": [0xff, 0xfe], "utf-16be": [0xfe, 0xff] };
+const BOM_BYTES_MAX = 3;
+
+/**
+ * The limit on a file's padding, counted in blank lines and in spaces around lines: `base` in total, plus `perLine` for
+ * each line with content so far. It bounds the time that a file can waste, without limiting the size of an export.
+ */
+export const PADDING_MAX = { base: 65_536, perLine: 64 };
+
+/** The error with which a repaired file's stream fails if the damage is not harmless. */
+export class UnrepairableFileError extends Error {
+  readonly problem: "malformed" | "padded";
+
+  constructor(problem: UnrepairableFileError["problem"]) {
+    super(`the file is ${problem}`);
+    this.problem = problem;
+  }
+}
 
 /**
  * The limit on buffering a line, far above the length of any valid line. A longer line is passed through unchanged, and
@@ -22,38 +38,32 @@ const UTF16_BOMS = { "utf-16le": [0xff, 0xfe], "utf-16be": [0xfe, 0xff] };
  */
 const LINE_BYTES_MAX = 4 * 1024 * 1024;
 
-const startsWith = (bytes: Uint8Array, mark: readonly number[]): boolean =>
-  mark.every((byte, at) => bytes[at] === byte);
 const isBlank = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x09;
 
 /** Repairs a file's encoding, line endings and whitespace, one chunk at a time. */
 class FileRepairer {
   readonly repairs = new Set<RepairKind>();
-  /** The decoder for a UTF-16 file, such as Windows PowerShell writes. `undefined` for UTF-8. */
+  /**
+   * The decoder for a file with a byte order mark. `decodeText` cannot be used, because it needs the whole file in
+   * memory. Any other file is UTF-8, which the verifier validates itself.
+   */
   readonly #decoder: InstanceType<typeof TextDecoder> | undefined;
-  /** How many bytes of a UTF-8 byte order mark are still to be skipped. */
-  #bomBytes: number;
+  /** The amount of padding that the rest of the file can still have. */
+  #paddingLeft = PADDING_MAX.base;
   #line = new Uint8Array(0);
   /** Whether the previous byte was a carriage return, so that CRLF counts as a single line ending. */
   #isAfterReturn = false;
 
-  /**
-   * `start` is the start of the file, used to detect a byte order mark. It must be at least three bytes long, unless
-   * the file is shorter.
-   */
-  constructor(start: Uint8Array) {
-    const [encoding] = Object.entries(UTF16_BOMS).find(([, mark]) => startsWith(start, mark)) ?? [];
-    this.#decoder = encoding === undefined ? undefined : new TextDecoder(encoding);
-    this.#bomBytes = startsWith(start, UTF8_BOM) ? UTF8_BOM.length : 0;
-    if (encoding !== undefined || this.#bomBytes > 0) this.repairs.add("encoding");
+  /** `encoding` is the encoding that the file's byte order mark names, if it has one. */
+  constructor(encoding: string | null) {
+    if (encoding === null) return;
+    this.#decoder = new TextDecoder(encoding, { fatal: true });
+    this.repairs.add("encoding");
   }
 
   /** Consumes a chunk, and yields the repaired lines that it completes. */
   *pushChunk(chunk: Uint8Array): Generator<Uint8Array> {
-    const bytes = this.#decoder
-      ? new TextEncoder().encode(this.#decoder.decode(chunk, { stream: true }))
-      : chunk.subarray(this.#bomBytes);
-    this.#bomBytes = Math.max(0, this.#bomBytes - chunk.length);
+    const bytes = this.#toUtf8(chunk);
     let start = 0;
     for (let at = 0; at < bytes.length; at += 1) {
       const byte = bytes[at];
@@ -80,12 +90,25 @@ class FileRepairer {
     yield* this.#endLine();
   }
 
+  #toUtf8(chunk: Uint8Array): Uint8Array {
+    if (this.#decoder === undefined) return chunk;
+    try {
+      return new TextEncoder().encode(this.#decoder.decode(chunk, { stream: true }));
+    } catch {
+      // Expected: a TypeError, which means that the bytes are invalid in this encoding.
+      throw new UnrepairableFileError("malformed");
+    }
+  }
+
   *#endLine(): Generator<Uint8Array> {
     const line = this.#takeLine();
     let start = 0;
     let end = line.length;
     while (start < end && isBlank(line[start])) start += 1;
     while (start < end && isBlank(line[end - 1])) end -= 1;
+    this.#paddingLeft += start === end ? -1 : PADDING_MAX.perLine;
+    this.#paddingLeft -= line.length - (end - start);
+    if (this.#paddingLeft < 0) throw new UnrepairableFileError("padded");
     if (start === end) return void this.repairs.add("empty-lines");
     if (end - start < line.length) this.repairs.add("spaces");
     yield line.subarray(start, end);
@@ -119,37 +142,42 @@ function looksTruncated(line: Uint8Array): boolean {
   }
 }
 
-/**
- * The number of bytes to read in order to obtain the start of a file's first line, allowing for any harmless damage.
- */
-const START_BYTES = 4_096;
-
-/** A file from which the changes made by editors and mail programs have been removed. */
+/** A file from which the changes made by editors and mail programs are being removed. */
 export interface RepairedFile {
-  /** The file's first line, truncated to a few kilobytes. */
-  readonly start: string;
-  /** Returns a stream of the whole restored file. */
-  readonly read: () => ReadableStream<Uint8Array>;
+  /** The restored bytes. The stream can fail with an `UnrepairableFileError`. */
+  readonly stream: ReadableStream<Uint8Array>;
   /** The kinds of damage repaired so far. The set grows as the file is read. */
   readonly repairs: ReadonlySet<RepairKind>;
 }
 
-/** Reads the start of a file, and prepares to restore the rest. */
+/** Starts restoring a file. */
 export async function repairFile(file: Blob): Promise<RepairedFile> {
-  const first = new Uint8Array(await file.slice(0, START_BYTES).arrayBuffer());
-  const peek = new FileRepairer(first);
-  const whole = new FileRepairer(first);
-  const line = [...peek.pushChunk(first), ...peek.end()].at(0);
-  const read = () =>
-    blobToStream(file).pipeThrough(
-      new TransformStream<Uint8Array, Uint8Array>({
-        transform(chunk, output) {
-          for (const piece of whole.pushChunk(chunk)) output.enqueue(piece);
-        },
-        flush(output) {
-          for (const piece of whole.end()) output.enqueue(piece);
-        },
-      }),
-    );
-  return { start: new TextDecoder().decode(line).trimStart(), read, repairs: whole.repairs };
+  const repairer = new FileRepairer(getBOMEncoding(await file.slice(0, BOM_BYTES_MAX).arrayBuffer()));
+  const stream = blobToStream(file).pipeThrough(
+    new TransformStream<Uint8Array, Uint8Array>({
+      transform(chunk, output) {
+        for (const piece of repairer.pushChunk(chunk)) output.enqueue(piece);
+      },
+      flush(output) {
+        for (const piece of repairer.end()) output.enqueue(piece);
+      },
+    }),
+  );
+  return { stream, repairs: repairer.repairs };
+}
+
+/** How much of a file `readFirstLine` reads: enough for the start of a line after the maximum padding, in UTF-16. */
+const START_BYTES = 5 * PADDING_MAX.base;
+
+/**
+ * Returns a file's first line after repair, which may be truncated.
+ *
+ * @throws `UnrepairableFileError`
+ */
+export async function readFirstLine(file: Blob): Promise<string> {
+  const start = new Uint8Array(await file.slice(0, START_BYTES).arrayBuffer());
+  const repairer = new FileRepairer(getBOMEncoding(start));
+  for (const line of repairer.pushChunk(start)) return new TextDecoder().decode(line);
+  const [unterminated] = repairer.end();
+  return new TextDecoder().decode(unterminated).trimStart();
 }

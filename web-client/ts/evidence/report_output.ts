@@ -72,10 +72,6 @@ function* textChunks(report: Report): Generator<string> {
 /**
  * Yields what the command-line tools print for a report, in chunks that each contain at most one message. Hidden
  * characters are marked.
- *
- * Exported for Conclave's own tools. It may change or be removed in any release.
- *
- * @beta
  */
 export function formatReportChunks(report: Report, format: "text" | "json"): Iterable<string> {
   return format === "json" ? jsonChunks(toJsonReport(report)) : textChunks(report);

@@ -52,7 +52,7 @@ export function programHandler(
     child.stdin?.on("error", () => undefined).end(`${markHiddenInJson(message)}\n`);
     try {
       const [output, [status, killer]] = await Promise.all([
-        RawInput.read(child.stdout ?? []),
+        child.stdout ? RawInput.drain(child.stdout) : RawInput.read([]),
         once(child, "close", { signal }),
       ]);
       if (status !== 0) throw new Error(`the program exited with ${killer ?? `status ${status}`}`);

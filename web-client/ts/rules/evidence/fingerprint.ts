@@ -2,7 +2,7 @@
  * Finds the Registry key that an export claims, and shortens keys to *fingerprints* that people can compare. An export
  * proves something only if the reader trusts its Registry key.
  */
-import { keyJson, parseJwk } from "./registry_key.js";
+import { keyJson, parseFingerprint, parseJwk } from "./registry_key.js";
 import { ConclaveError, invalidOptionsError } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
@@ -47,13 +47,9 @@ export function readHeaderKey(start: string): Ed25519Jwk | undefined | "older-fo
 /**
  * Returns whether `text` looks like a key, a thumbprint URI or a fingerprint. A command must never treat such text as a
  * file path, because a forger can send a file that is named after the real fingerprint.
- *
- * Exported for Conclave's own tools. It may change or be removed in any release.
- *
- * @beta
  */
 export function looksLikeKey(text: string): boolean {
-  return /^\s*(\{|urn:|[\da-f\s:-]{32,}$)/i.test(text);
+  return /^\s*(\{|urn:|[\da-f\s:-]{32,}$)/i.test(text) || parseFingerprint(text) !== undefined;
 }
 
 /**
@@ -62,8 +58,8 @@ export function looksLikeKey(text: string): boolean {
  */
 export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fingerprint: string; key?: Ed25519Jwk }> {
   const text = typeof given === "string" ? given.trim() : JSON.stringify(given);
-  const digits = text.replace(/[\s:-]/g, "");
-  if (/^[\da-f]{32}$/i.test(digits)) return { fingerprint: groupHexDigits(digits) };
+  const digits = parseFingerprint(text);
+  if (digits !== undefined) return { fingerprint: groupHexDigits(digits) };
   const thumbprint = /^urn:ietf:params:oauth:jwk-thumbprint:sha-256:([\w-]{43})$/.exec(text)?.[1];
   if (thumbprint !== undefined) return { fingerprint: thumbprintToFingerprint(fromBase64url(thumbprint)) };
   const key = parseJwk(text);

@@ -12,6 +12,14 @@ export function keyJson(key: unknown): string | undefined {
   return JSON.stringify({ crv, kty, x });
 }
 
+/** Matches the punctuation and invisible characters that people and word processors add to a fingerprint. */
+const SEPARATORS = /[\s\p{Pd}\p{Pi}\p{Pf}\p{Cf}\u2212:.,'"]/gu;
+
+/** Parses a fingerprint into 32 lower-case hexadecimal digits, or returns `undefined` if the text is anything else. */
+export function parseFingerprint(text: string): string | undefined {
+  return /^[\da-f]{32}$/.exec(text.replace(SEPARATORS, "").toLowerCase())?.[0];
+}
+
 /** Parses a JWK from JSON, or returns `undefined` if the text is anything else. */
 export function parseJwk(text: string): Ed25519Jwk | undefined {
   try {
@@ -34,8 +42,8 @@ export function parseJwk(text: string): Ed25519Jwk | undefined {
 export function encodeRegistryKey(key: string | Ed25519Jwk | undefined): string | undefined {
   if (key === undefined) return undefined;
   const text = typeof key === "string" ? key.trim() : "";
-  const digits = text.replace(/[\s:-]/g, "").toLowerCase();
-  if (/^[\da-f]{32}$/.test(digits)) return digits;
+  const digits = parseFingerprint(text);
+  if (digits !== undefined) return digits;
   if (/^urn:ietf:params:oauth:jwk-thumbprint:sha-256:[\w-]{43}$/.test(text)) return text;
   const json = keyJson(parseJwk(typeof key === "string" ? text : (keyJson(key) ?? "")));
   if (json !== undefined) return json;
