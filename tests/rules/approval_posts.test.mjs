@@ -23,6 +23,10 @@ test("an outcome starts with its status, and ends with its reason", () => {
   assert.equal(outcomePost(WORDING, orderWith({ reason: "Sold out." }))[0].text, "Failed: Order tea\nSold out.");
 });
 
+test("none of the starter's texts has a warning", () => {
+  for (const text of TEXTS) assert.ok(!hasWarnings([{ type: "text", text }]), text);
+});
+
 for (const description of DESCRIPTIONS)
   test(`no post about "${description}" has a warning or loses the description`, () => {
     const posts = [

@@ -99,10 +99,9 @@ export class OrderRunner {
     const timer = TIMER_PREFIX + id;
     const order = this.#parts.store.get(id);
     if (order !== undefined && isOrderPending(order.status)) {
-      const now = Date.now();
-      await this.#agent.setTimer(timer, Math.min(nextAttemptAt(order, now), retryDeadline(order)));
-      if (isDelayed(order, now)) await poster.postNotice(order, "delayed");
-      return;
+      if (isDelayed(order, Date.now())) await poster.postNotice(order, "delayed");
+      // This comes last, because a timer that fires while its order is still in the queue is only set again.
+      return this.#agent.setTimer(timer, Math.min(nextAttemptAt(order, Date.now()), retryDeadline(order)));
     }
     if (order !== undefined) await poster.postOutcome(order);
     this.#agent.deleteTimer(timer);
