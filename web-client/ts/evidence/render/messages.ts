@@ -116,7 +116,7 @@ function quotationView({ repliesTo }: ReportedMessage, above: ReportedMessage | 
   return element("div", { class: "report-reply report-small", "data-testid": "replied" }, ...contents);
 }
 
-/** Splits a part's text into several elements, because a maliciously crafted text could take seconds to lay out as one. */
+/** Renders a part in several blocks, because a malicious text could take seconds to lay out as one element. */
 function textView({ kind, text }: DisplayPart): HTMLElement {
   const blocks = splitIntoBlocks(text).map((block) => element("span", { class: "report-block" }, block));
   return element(

@@ -1,4 +1,4 @@
-/** Draws the supplied attachments that are pictures. They are not drawn lazily, because printing cannot wait for one. */
+/** Draws the supplied attachments that are pictures, all at once, because printing cannot wait for one. */
 import { sha256 } from "../../rules/content/cipher.js";
 import { readBlobBytes } from "../../rules/content/file_metadata.js";
 import type { PictureCheck } from "../../rules/content/picture.js";
