@@ -8,6 +8,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import { archiveName, checkArchive, writeChecksums } from "../../apps/cli/init/release_folder.mjs";
 import { createTempFolder } from "../../apps/cli/shared/files.mjs";
+import { readSecrets, saveSecrets, secretsFile } from "../../apps/cli/shared/secrets.mjs";
 import { readVariablesFile } from "../../apps/cli/shared/variables.mjs";
 import { root } from "../support/project.mjs";
 
@@ -45,6 +46,13 @@ for (const [variant, content, message] of [
 ]) {
   test(`refuses .dev.vars with ${variant}`, () => assert.throws(() => readVariables(content), { message }));
 }
+
+test("reads saved secrets that an editor has rewritten with a byte order mark", () => {
+  const saved = { origins: ["https://example.org"], secrets: { CONCLAVE_OPERATOR_TOKEN: "token" } };
+  saveSecrets("app", saved);
+  fs.writeFileSync(secretsFile("app"), `\ufeff${fs.readFileSync(secretsFile("app"), "utf8")}`);
+  assert.deepEqual(readSecrets("app"), saved);
+});
 
 test("accepts a release's checksums as Windows tools write them, and rejects a changed archive", () => {
   const folder = createTempFolder();

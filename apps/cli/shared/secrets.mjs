@@ -6,6 +6,7 @@ import path from "node:path";
 import { cleartextProblem } from "./cleartext.mjs";
 import { Failure } from "./failure.mjs";
 import { PRIVATE_FOLDER, createPrivateFolder, readJson, writeJson, writePrivately } from "./files.mjs";
+import { readText } from "./text_file.mjs";
 import { VARIABLES_FILE, readVariablesFile } from "./variables.mjs";
 
 /**
@@ -30,7 +31,8 @@ export const secretsFile = (/** @type {string} */ name) => path.join(FOLDER, `${
 
 /** @returns {SavedSecrets} The saved secrets of the deployment `name`, or an empty record if there are none. */
 export function readSecrets(/** @type {string} */ name) {
-  return fs.existsSync(secretsFile(name)) ? readJson(secretsFile(name)) : { origins: [], secrets: {} };
+  const file = secretsFile(name);
+  return fs.existsSync(file) ? readJson(file, readText(file)) : { origins: [], secrets: {} };
 }
 
 /** Saves the secrets of the deployment `name`, replacing any saved earlier. */

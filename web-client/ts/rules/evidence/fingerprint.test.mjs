@@ -22,3 +22,10 @@ test("a fingerprint with a missing, extra or invalid digit is rejected", async (
     assert.throws(() => encodeRegistryKey(text), { code: "invalid-options" });
   }
 });
+
+test("a damaged JWK is rejected instead of being compared", async () => {
+  const key = { crv: "Ed25519", kty: "OKP", x: "A".repeat(43) };
+  assert.deepEqual((await parseExpectedKey(key)).key, key);
+  for (const damage of [{ crv: "ed25519" }, { kty: undefined }, { x: key.x.slice(1) }])
+    await assert.rejects(parseExpectedKey({ ...key, ...damage }), { code: "invalid-options" });
+});

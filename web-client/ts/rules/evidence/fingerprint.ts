@@ -63,7 +63,8 @@ export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fi
   const thumbprint = /^urn:ietf:params:oauth:jwk-thumbprint:sha-256:([\w-]{43})$/.exec(text)?.[1];
   if (thumbprint !== undefined) return { fingerprint: thumbprintToFingerprint(fromBase64url(thumbprint)) };
   const key = parseJwk(text);
-  if (key === undefined)
-    throw invalidOptionsError("the key must be a JWK, a thumbprint URI or a 32-character fingerprint");
+  // A damaged key must not get a fingerprint, or a genuine file would be reported as coming from another server.
+  if (key?.crv !== "Ed25519" || key.kty !== "OKP" || !/^[\w-]{43}$/.test(key.x))
+    throw invalidOptionsError("the key must be an Ed25519 JWK, a thumbprint URI or a 32-character fingerprint");
   return { fingerprint: await fingerprintOf(key), key };
 }
