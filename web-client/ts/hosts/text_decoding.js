@@ -5,9 +5,15 @@
  * This file is plain JavaScript with no relative imports, because the `conclave` command runs it from a checkout before
  * anything has been built.
  */
-import { legacyHookDecode } from "@exodus/bytes/encoding-browser.js";
+import * as encoding from "@exodus/bytes/encoding-browser.js";
 
-export { getBOMEncoding } from "@exodus/bytes/encoding-browser.js";
+/**
+ * Returns the encoding that a leading byte order mark names, or `null` if there is none. The type is spelled out,
+ * because the published declarations cannot import a bundled library.
+ *
+ * @type {(start: Uint8Array | ArrayBuffer) => string | null}
+ */
+export const getBOMEncoding = encoding.getBOMEncoding;
 
 /**
  * Decodes bytes with the WHATWG Encoding Standard's "decode" algorithm: as UTF-8, or in the encoding that their byte
@@ -20,7 +26,7 @@ export { getBOMEncoding } from "@exodus/bytes/encoding-browser.js";
  * @beta
  */
 export function decodeText(bytes) {
-  const text = legacyHookDecode(bytes);
+  const text = encoding.legacyHookDecode(bytes);
   // The algorithm never fails. It replaces invalid bytes with U+FFFD, which valid UTF-8 can also contain, and it turns
   // UTF-16 without a byte order mark into text with NUL characters.
   const hasInvalidBytes = text.includes("\ufffd") && !globalThis.process.getBuiltinModule("node:buffer").isUtf8(bytes);
