@@ -18,7 +18,7 @@ export interface RecordSource {
 
 export type RecordWithoutFiles = Omit<ConversationRecord, "files" | "missingFiles">;
 
-/** An export contains a post's content once, and about six times as many bytes of signatures as a history entry does. */
+/** An export has a post's content once, and about six times as many bytes of signatures as a history entry has. */
 const estimateBytes = ({ content, ...signed }: HistoryEntry): number =>
   new TextEncoder().encode(JSON.stringify(content)).length + 6 * JSON.stringify(signed).length;
 
