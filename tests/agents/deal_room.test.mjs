@@ -1,17 +1,26 @@
-// Tests the witnesses of examples/deal-room against a dishonest member and a stolen device, and checks the support page
-// without a browser.
+// Tests the witnesses of examples/deal-room against a dishonest member and a stolen device, and checks what support
+// is told, without a browser.
 
 import assert from "node:assert/strict";
+import { registerHooks } from "node:module";
 import path from "node:path";
 import { after, before, test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
-import { checkExport } from "../../target/client-package/dist/verify.js";
+import { checkExport, fileWarnings } from "../../target/client-package/dist/verify.js";
+import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
-import { cardTexts, supportHtml } from "../support/support_page.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+
+// The example imports the package by name.
+const app = pathToFileURL(new Map(ENTRY_POINTS).get("@conclave/client/app")).href;
+registerHooks({ resolve: (name, context, next) => next(name === "@conclave/client/app" ? app : name, context) });
+const { describeConversation, describePost, describeUnrecorded } = await import(
+  "../../examples/deal-room/rules/statements.ts"
+);
 
 const VARIABLES = {
   STAND_IN_LOGIN: "local",
@@ -23,7 +32,7 @@ const objects = new AgentObjects();
 const folder = temporaryFolder();
 before(async () => {
   await objects.listen();
-  await objects.start(VARIABLES, "tests/agents/deal_room_worker.js", "Witness");
+  await objects.start(VARIABLES, "tests/agents/deal_room_worker.js", ["Recorder", "Witness"]);
 });
 after(() => objects.stop().finally(() => folder.remove()));
 
@@ -31,6 +40,7 @@ const eventually = (what, probe) => until(what, probe, 2 * DEFAULT_DEADLINE_MS, 
 const loginOf = (user) => ({ cookie: `user=${user}@example.org` });
 const call = (user, target, init) => fetch(`${objects.url}/api/deals${target}`, { headers: loginOf(user), ...init });
 const callWitnesses = async (id, method) => assert.ok((await fetch(`${objects.url}/witnesses/${id}/${method}`)).ok);
+const agreementsIn = (id) => objects.log.split(`Agreement in deal ${id}`).length - 1;
 const deviceOf = (user) => ({
   url: `${objects.url}/conclave`,
   headers: loginOf(user),
@@ -39,60 +49,90 @@ const deviceOf = (user) => ({
 
 /** Creates a deal between Ann and Ben, and waits until Ben's first offer is certified. */
 async function begin(t) {
-  const body = JSON.stringify({ title: "A house", partner: "ben@example.org" });
+  const body = new URLSearchParams({ title: "A house", partner: "ben@example.org" });
   const { id } = await (await call("ann", "", { method: "POST", body })).json();
   const ann = await Endpoint.open(deviceOf("ann"));
   t.after(() => ann.close());
   const ben = await Liar.open(t, deviceOf("ben"));
   const groupOf = ({ name }) => `group:deal-${id}-a,deal-${id}-b,${[name, ben.endpoint.name].map(String).sort()}`;
   const offer = await ben.endpoint.send(groupOf(ann), "I offer 5 million");
-  const read = async (target) => (await call("support", `/${id}/${target}`)).json();
+  const registryKey = await ann.registryKey();
+  const readDeal = async () => (await call("support", `/${id}/visit`, { method: "POST" })).json();
+  const readNotes = async () => (await call("support", `/${id}/notes/0`)).json();
 
-  /** Renders the support page for the first conversation repeatedly until its HTML matches `pattern`. */
-  const pageWith = (pattern) =>
-    eventually(`${pattern} on support's page`, async () => {
-      const { users, conversations } = await read("record");
-      const notes = await read("notes/1");
-      const report = notes.hasFile
-        ? await checkExport(await (await call("support", `/${id}/files/1`)).blob())
-        : undefined;
-      const html = supportHtml({ ...notes, report, users, devices: conversations[0].devices });
-      return pattern.test(html) && html;
-    });
-  return { id, ann, ben, offer, groupOf, address: groupOf(ann), read, pageWith };
+  /** Waits until `count` posts of the first conversation are certified and in a record. Returns its reports. */
+  async function recorded(count) {
+    await eventually(
+      `post ${count}`,
+      async () => (await readNotes()).notes.filter((one) => one.certifiedAt && one.device).length >= count,
+    );
+    // Pausing hands over the pending record, which would otherwise take several seconds.
+    for (const method of ["pause", "start"]) await callWitnesses(id, method);
+    return readReports();
+  }
+
+  async function readReports() {
+    const records = (await readDeal()).records.filter((one) => one.address === groupOf(ann));
+    const key = registryKey;
+    return Promise.all(
+      records.map(async (one) => checkExport(await (await call("ann", `/${id}/${one.path}`)).blob(), { key })),
+    );
+  }
+
+  /** Returns the text that support sees for each post of a report, then for each post in no record, then in general. */
+  async function describe({ messages, result: { posts } }) {
+    const { live } = await readDeal();
+    const { notes, awaited } = await readNotes();
+    const byHash = new Map(notes.map((note) => [note.hash, note]));
+    const facts = { ...live.conversations[0], users: live.users, posts, notes: byHash, awaited, retiredAt: new Map() };
+    const join = (...items) => items.map((item) => item.text ?? item).join(" ");
+    const unrecorded = notes.filter(({ hash }) => !posts.some((post) => post.hash === hash));
+    return [
+      ...messages.map(({ parts, marks }, index) => join(...parts, ...marks, ...describePost(facts, posts[index].hash))),
+      ...unrecorded
+        .map((note) => describeUnrecorded(facts, note))
+        .map(({ parts, statements }) => join(...parts, ...statements)),
+      join(...describeConversation(facts)),
+    ];
+  }
+  const pageAfter = async (count) => describe((await recorded(count)).at(-1));
+  return { id, ann, ben, offer, groupOf, address: groupOf(ann), readDeal, readNotes, recorded, describe, pageAfter };
 }
 
+const answer = (text, { hash }) => withContext(text, { at: Date.now(), after: hash });
+
 test("the support page notes that a Yes was written without seeing an earlier correction", async (t) => {
-  const { ann, ben, offer, address, pageWith } = await begin(t);
+  const { id, ann, ben, offer, address, pageAfter } = await begin(t);
   await ben.endpoint.send(address, "Correction: 3 million");
-  await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }));
-  assert.match(cardTexts(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Note: Written without seeing message 2/);
+  await ann.send(address, answer("I accept", offer));
+  assert.match((await pageAfter(3))[2], /^I accept Written without seeing message 2/);
+  assert.equal(agreementsIn(id), 0);
 });
 
 test("the support page keeps an offer that its author replaced, and marks the Yes that answered it", async (t) => {
-  const { ann, ben, address, pageWith } = await begin(t);
+  const { ann, ben, address, pageAfter } = await begin(t);
   const [offer] = await ben.announce(address, ["Make it 6 million"]);
   const view = conversation(ann, address);
   await until("the offer", async () => (await view.load()).rows.length === 2);
   await view.send("Yes", { shown: view.get().rows });
-  await pageWith(/>Yes<.*<\/ol>/);
+  await until("the Yes", async () => (await ann.history(address)).total === 2);
   await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
-  const [, yes, replacement, announced] = cardTexts(await pageWith(/3 million.*<\/ol>/));
+  const [, yes, replacement, announced] = await pageAfter(3);
   assert.match(yes, /Yes .*not (appear above it )?in this file/);
   assert.match(replacement, /3 million .*first announced a different text/);
-  assert.match(announced, /Received \d.* 6 million The author replaced this with message 3/);
+  assert.match(announced, /6 million Received \d.* The author replaced this with message 3/);
 });
 
 test("a witness that catches up on an offer and its replacement keeps both, with their receive times", async (t) => {
-  const { id, ann, ben, address, read, pageWith } = await begin(t);
-  await pageWith(/5 million.*<\/ol>/);
-  // Closing the deal pauses the witnesses until the support page requests their records.
-  await call("support", `/${id}/close`, { method: "POST" });
+  const { id, ann, ben, address, readNotes, recorded, pageAfter } = await begin(t);
+  await recorded(1);
+  await callWitnesses(id, "pause");
   const [offer] = await ben.announce(address, ["Make it 6 million"]);
   await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
   await until("the replacement", () => ann.state.posts.some(({ stage }) => stage === "proposed"));
-  await pageWith(/6 million.*replaced this with message 2/);
-  const { notes } = await read("notes/1");
+  await callWitnesses(id, "start");
+  assert.match((await pageAfter(2))[2], /6 million.*replaced this with message 2/);
+  const { notes } = await readNotes();
   assert.deepEqual(
     notes.map(({ receivedAt }) => receivedAt),
     await ann.receivedAt(
@@ -103,64 +143,78 @@ test("a witness that catches up on an offer and its replacement keeps both, with
 });
 
 test("the support page names an author who never signs, and warns about an uncertified Yes", async (t) => {
-  const { ann, ben, offer, address, pageWith } = await begin(t);
+  const { ann, ben, offer, address, readNotes, recorded, describe } = await begin(t);
+  const [report] = await recorded(1);
   await ben.proposeUnsigned(address, "Correction: 3 million");
-  await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }), { until: "stored" });
-  const html = await pageWith(/waiting for ben@example.org to sign a post since \d.*>Yes</);
-  assert.match(html, /3 million.*Only announced by ann@example.org.*>Yes<.*do not read it as an answer/);
+  await ann.send(address, answer("Yes", offer), { until: "stored" });
+  await eventually("both posts", async () => (await readNotes()).notes.length === 3);
+  const [, correction, yes, general] = await describe(report);
+  assert.match(correction, /3 million .*Not certified/);
+  assert.match(yes, /^Yes .*do not read it as an answer/);
+  assert.match(general, /waiting for ben@example.org to sign a post since \d/);
+});
+
+/**
+ * Simulates an "I accept" from a stolen device. A thief's client would keep running after the device is retired, but
+ * ours stops. The device therefore posts before `owner` retires it, and the witnesses read the post afterwards.
+ */
+async function acceptAsThief({ id, ben, offer, groupOf }, device, owner, hasLeft) {
+  await callWitnesses(id, "pause");
+  const { hash } = await device.send(groupOf(device), answer("I accept", offer), { until: "stored" });
+  const isSigned = () =>
+    ben.endpoint.state.posts.some((one) => one.hash === hash && one.signedBy.includes(device.address));
+  await eventually("the thief's post to leave", hasLeft ?? isSigned);
+  await retireDevice(owner, device.address);
+  await callWitnesses(id, "start");
+}
+
+test("a retired device's acceptance is never acted on, and does not spoil the earlier record", async (t) => {
+  const deal = await begin(t);
+  await deal.recorded(1);
+  await using phone = await Endpoint.open(deviceOf("ann"));
+  await acceptAsThief(deal, deal.ann, phone);
+  const [earlier, later] = await deal.recorded(2);
+  assert.deepEqual(
+    [earlier.result.posts.length, fileWarnings(earlier), fileWarnings(later)],
+    [1, [], ["inactive-signer"]],
+  );
+  assert.deepEqual([agreementsIn(deal.id), (await deal.readDeal()).agreement], [0, undefined]);
 });
 
 test("a retired device cannot start or replace a deal's conversation, and its posts are marked", async (t) => {
-  const { id, ann: laptop, ben, address, groupOf, read, pageWith } = await begin(t);
-  await pageWith(/5 million.*<\/ol>/);
+  const deal = await begin(t);
+  const { ann: laptop, address, groupOf, readDeal, pageAfter } = deal;
   await using phone = await Endpoint.open(deviceOf("ann"));
   let hasInvited = false;
   const noting = (url, init) => fetch(url, init).finally(() => (hasInvited ||= url.endsWith("/Publish")));
   await using tablet = await Endpoint.open({ ...deviceOf("ann"), fetch: noting });
-  // Simulates a post from a stolen device. A thief's client would keep running after the device is retired, but ours
-  // stops. The device therefore posts before it is retired, and the witnesses read the post afterwards.
-  async function postAsThief(device, what, hasLeft) {
-    await callWitnesses(id, "pause");
-    const sent = await device.send(groupOf(device), "I accept", { until: "stored" });
-    await eventually(what, () => hasLeft(sent));
-    await retireDevice(phone, device.address);
-    await callWitnesses(id, "start");
-  }
+  await deal.recorded(1);
 
   // Wait only for the invitations, because the post itself may never be sent: if the witnesses have the two lowest ids,
   // only they can create the group's secret (decision 0023).
-  await postAsThief(tablet, "the thief's invitations", () => hasInvited);
+  await acceptAsThief(deal, tablet, phone, () => hasInvited);
   await phone.send(groupOf(phone), "My bag was stolen");
-  await eventually("her new conversation", async () => (await read("record")).current === groupOf(phone));
+  await eventually("her new conversation", async () => (await readDeal()).live.current === groupOf(phone));
   assert.deepEqual(
-    (await read("record")).conversations.map((one) => one.address),
+    (await readDeal()).live.conversations.map((one) => one.address),
     [address, groupOf(phone)],
   );
 
-  await postAsThief(laptop, "the thief's signature", ({ hash }) =>
-    ben.endpoint.state.posts.some((post) => post.hash === hash && post.signedBy.includes(laptop.address)),
-  );
-  await eventually("the witness's judgement", async () => {
-    const [, stolen] = (await read("notes/1")).notes;
-    return stolen?.certifiedAt && stolen.device;
-  });
-  assert.match(cardTexts(await pageWith(/I accept.*<\/ol>/))[1], /^2. ann@example.org's retired device/);
-  assert.equal((await read("record")).current, groupOf(phone));
+  await acceptAsThief(deal, laptop, phone);
+  assert.match((await pageAfter(2))[1], /^I accept Received .* The device was already retired/);
+  assert.equal((await readDeal()).live.current, groupOf(phone));
 });
 
-test("downloads are limited to one export at a time per user, so one user cannot block another", {
-  timeout: 4 * DEFAULT_DEADLINE_MS,
-}, async (t) => {
-  const { id, pageWith } = await begin(t);
-  await pageWith(/5 million.*<\/ol>/);
-  const download = (user) => call(user, `/${id}/exports/1`).then((answer) => answer.blob().then(() => answer.status));
-  await callWitnesses(id, "holdExports");
-  // Start two downloads per user. Once one is rejected by the rate limit, the other is known to be running.
-  const bens = [download("ben"), download("ben")];
-  await Promise.race(bens);
-  const anns = [download("ann"), download("ann")];
-  await Promise.race(anns);
-  await callWitnesses(id, "releaseExports");
-  for (const pair of [bens, anns]) assert.deepEqual(new Set(await Promise.all(pair)), new Set([200, 429]));
-  assert.equal(await download("ben"), 200);
+test("a deal has one agreement, and once it is closed, support cannot wake a witness to certify more", async (t) => {
+  const { id, ann, ben, offer, address, readDeal, readNotes, recorded } = await begin(t);
+  const { hash } = await ann.send(address, answer("I accept", offer));
+  await recorded(2);
+  await ben.endpoint.send(address, answer("I accept", { hash }));
+  await recorded(3);
+  assert.deepEqual([agreementsIn(id), (await readDeal()).agreement], [1, { offer: offer.hash, acceptance: hash }]);
+
+  assert.ok((await call("support", `/${id}/close`, { method: "POST" })).ok);
+  await callWitnesses(id, "forbidWaking");
+  assert.equal((await readNotes()).notes.length, 3);
+  assert.equal((await call("support", `/${id}/quotas/0`, { method: "POST" })).status, 404);
 });

@@ -1,32 +1,38 @@
-// Wraps the Worker of examples/deal-room to use the binding name that `AgentObjects` provides. A request for
+// Wraps the Worker of examples/deal-room with a bucket in memory, because workerd alone has no R2. A request for
 // `/witnesses/DEAL/METHOD` calls that method on both witnesses, so that a test can control the order of events.
-import worker from "../../examples/deal-room/worker/index.js";
-import { Witness as RealWitness, witnessNames } from "../../examples/deal-room/worker/witness.js";
+import worker, * as real from "../../examples/deal-room/worker/index.ts";
 
-export * from "../../examples/deal-room/worker/index.js";
+export * from "../../examples/deal-room/worker/index.ts";
 
-export class Witness extends RealWitness {
-  #release;
+const objects = new Map();
+const DEALS = {
+  async put(key, value, { customMetadata } = {}) {
+    objects.set(key, { key, customMetadata, uploaded: new Date(), bytes: await new Response(value).bytes() });
+  },
+  get: async (key) => (objects.has(key) ? new Response(objects.get(key).bytes) : null),
+  list: async ({ prefix }) => ({ objects: [...objects.values()].filter(({ key }) => key.startsWith(prefix)) }),
+};
 
-  holdExports() {
-    this.#release = Promise.withResolvers();
-  }
+const withBucket = (Base) =>
+  class extends Base {
+    constructor(ctx, env) {
+      super(ctx, { ...env, DEALS });
+    }
 
-  releaseExports() {
-    this.#release.resolve();
-  }
+    forbidWaking() {
+      this.withEndpoint = () => Promise.reject(new Error("the witness was woken"));
+    }
+  };
 
-  async transcript(address, options) {
-    await this.#release?.promise;
-    return super.transcript(address, options);
-  }
-}
+export const Recorder = withBucket(real.Recorder);
+export const Witness = withBucket(real.Witness);
 
 export default {
   async fetch(request, env, ctx) {
     const [, route, id, method] = new URL(request.url).pathname.split("/");
-    if (route !== "witnesses") return worker.fetch(request, { ...env, Witness: env.WITNESS }, ctx);
-    await Promise.all(witnessNames(id).map((name) => env.WITNESS.getByName(name)[method]()));
+    if (route !== "witnesses") return worker.fetch(request, { ...env, DEALS }, ctx);
+    const witnesses = [env.RECORDER.getByName(`deal-${id}-a`), env.WITNESS.getByName(`deal-${id}-b`)];
+    await Promise.all(witnesses.map((witness) => witness[method]()));
     return new Response();
   },
 };

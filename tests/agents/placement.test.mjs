@@ -32,7 +32,7 @@ function fakeNamespace(reached, jurisdiction = "") {
     start: async () => "agent:x",
     fetch: async () => new Response(),
     listOrders: respond,
-    deal: async () => undefined,
+    visit: async () => undefined,
     conclaveHealth: respond,
     conclaveWebhook: async () => 204,
   };
@@ -54,8 +54,9 @@ function fakeNamespace(reached, jurisdiction = "") {
  * Loads a Worker without its backend, sends it `requests` with the variables `PLACED`, and returns the objects that
  * they reached through `binding`.
  * @param {TestContext} t @param {string} entry @param {string} binding @param {[string, RequestInit][]} requests
+ * @param {(namespace: object) => object} [otherBindings] Returns the Worker's other bindings, given the fake namespace.
  */
-async function objectsReachedBy(t, entry, binding, requests) {
+async function objectsReachedBy(t, entry, binding, requests, otherBindings) {
   const folder = temporaryFolder();
   t.after(() => folder.remove());
   const stubs = {
@@ -76,7 +77,8 @@ async function objectsReachedBy(t, entry, binding, requests) {
   const { default: worker } = await import(pathToFileURL(outfile).href);
   /** @type {string[]} */
   const reached = [];
-  const env = { ...PLACED, CONCLAVE_OPERATOR_TOKEN: TOKEN, [binding]: fakeNamespace(reached) };
+  const namespace = fakeNamespace(reached);
+  const env = { ...PLACED, CONCLAVE_OPERATOR_TOKEN: TOKEN, [binding]: namespace, ...otherBindings?.(namespace) };
   for (const [route, init] of requests) await worker.fetch(new Request(`http://localhost${route}`, init), env, {});
   return reached;
 }
@@ -120,9 +122,17 @@ test("the cloudflare-agent example starts the placed agent and forwards webhooks
 });
 
 test("the deal room places both witnesses", async (t) => {
-  const reached = await objectsReachedBy(t, "examples/deal-room/worker/index.js", "Witness", [
-    [`/api/deals/${"0".repeat(24)}`, { headers: { cookie: "user=ann@example.org" } }],
-  ]);
+  const requests = [[`/api/deals/${"0".repeat(24)}`, { headers: { cookie: "user=ann@example.org" } }]];
+  const reached = await objectsReachedBy(
+    t,
+    "examples/deal-room/worker/index.ts",
+    "RECORDER",
+    requests,
+    (namespace) => ({
+      WITNESS: namespace,
+      DEALS: { get: async () => ({ json: async () => ({ users: ["ann@example.org"] }) }) },
+    }),
+  );
   assert.equal(reached.length, 2);
   for (const object of reached) assert.match(object, /^eu\/.+ near weur$/);
 });

@@ -2,33 +2,43 @@
 // tests/release test its witnesses and the whole app, respectively.
 
 import assert from "node:assert/strict";
+import { registerHooks } from "node:module";
 import { test } from "node:test";
-import { analyzePostTimes } from "../../examples/deal-room/src/findings.js";
-import { ANNOUNCED_LENGTH_MAX, DealRecord } from "../../examples/deal-room/worker/record.js";
-import { cardTexts, supportHtml } from "../support/support_page.mjs";
+
+// The example imports the package by name, and these tests run without a build.
+registerHooks({
+  resolve(specifier, context, next) {
+    const [isClient, entry = "index"] = /^@conclave\/client(?:\/(\w+))?$/.exec(specifier) ?? [];
+    return next(isClient ? new URL(`../../web-client/ts/${entry}.ts`, import.meta.url).href : specifier, context);
+  },
+});
+const { findAgreement } = await import("../../examples/deal-room/rules/agreement.ts");
+const { ANNOUNCED_LENGTH_MAX, Ledger } = await import("../../examples/deal-room/rules/ledger.ts");
+const { describeConversation, describePost, describeUnrecorded } = await import(
+  "../../examples/deal-room/rules/statements.ts"
+);
 
 const DAY_MS = 86_400_000;
 const DEVICES = ["ann", "ben"];
 const OK = ["ok", "ok"];
 const WITNESSES = ["a", "b"];
 
-/** Returns the record of a deal in which Ann has started the conversation `first` and one post is certified. */
+/** Returns the ledger of a deal in which Ann has started the conversation `first` and one post is certified. */
 function begun() {
   const rows = new Map();
-  const record = new DealRecord({
+  const ledger = new Ledger({
     get: (key) => structuredClone(rows.get(key)),
     put: (key, value) => rows.set(key, structuredClone(value)),
-    delete: (key) => rows.delete(key),
     list: ({ prefix }) => [...rows].filter(([key]) => key.startsWith(prefix)),
   });
-  record.create({ users: ["Ann", "Ben"], witnesses: WITNESSES });
-  invite(record, "first", "ann", ["ann", "ben"]);
-  certify(record, post("first", "ann", "hello"), 0);
-  return record;
+  ledger.create({ users: ["Ann", "Ben"] }, WITNESSES);
+  invite(ledger, "first", "ann", ["ann", "ben"]);
+  certify(ledger, post("first", "ann", "hello"), 0);
+  return ledger;
 }
 
-const invite = (record, address, from, devices) =>
-  assert.ok(record.admit({ address, from, devices, members: [...devices, ...WITNESSES] }, 0));
+const invite = (ledger, address, from, devices, now = 0) =>
+  assert.ok(ledger.admit({ address, from, members: [...devices, ...WITNESSES] }, devices, now));
 const post = (address, author, text, postId = text) => ({
   address,
   author,
@@ -37,166 +47,187 @@ const post = (address, author, text, postId = text) => ({
   content: [{ type: "text", text }],
 });
 const entry = (one) => ({ ...one, actionSigners: [{ agent: one.author }], durabilitySigners: [] });
-const certify = (record, one, now, checks = OK) =>
-  record.onAuthorChecked(one.address, record.onPost(one, true, now), checks);
-const pageOf = (notes) => cardTexts(supportHtml({ notes, devices: DEVICES, users: ["Ann", "Ben"] }));
-const lastNotes = (record) => record.listNotes("first").slice(1);
+const certify = (ledger, one, now, checks = OK) => ledger.onChecked(one.address, ledger.onPost(one, true, now), checks);
+const lastNotes = (ledger) => ledger.listNotes("first").slice(1);
+
+/** Returns the facts about a conversation between Ann and Ben. */
+const factsOf = ({ notes = [], posts = [], retiredAt = {}, ...others }) => ({
+  users: ["Ann", "Ben"],
+  devices: DEVICES,
+  changed: [],
+  stops: [],
+  posts,
+  notes: new Map(notes.map((note) => [note.hash, note])),
+  retiredAt: new Map(Object.entries(retiredAt)),
+  ...others,
+});
+/** Returns what support is told about each recorded post. */
+const statementsOn = (given) =>
+  given.posts.map(({ hash }) => Array.from(describePost(factsOf(given), hash), ({ text }) => text).join(" "));
+const statementsOnUnrecorded = (note, given = {}) => describeUnrecorded(factsOf(given), note).statements.join(" ");
 
 test("a new conversation replaces the current one only once one of its posts is certified", () => {
-  const record = begun();
-  invite(record, "second", "ben2", ["ann", "ben2"]);
-  record.onAuthorChecked("second", record.onPost(post("second", "ben2", "new"), false, 1), OK);
-  assert.equal(record.deal.current, "first");
-  const slow = record.onPost(post("first", "ann", "slow"), true, 1);
-  certify(record, post("second", "ben2", "new"), 2);
-  assert.equal(record.deal.current, "second");
-  certify(record, post("first", "ann", "hello"), 3);
-  record.onAuthorChecked("first", slow, OK);
-  assert.equal(record.deal.current, "second", "a repeated delivery or a slow lookup changes nothing");
+  const ledger = begun();
+  invite(ledger, "second", "ben2", ["ann", "ben2"]);
+  ledger.onChecked("second", ledger.onPost(post("second", "ben2", "new"), false, 1), OK);
+  assert.equal(ledger.deal.current, "first");
+  const slow = ledger.onPost(post("first", "ann", "slow"), true, 1);
+  certify(ledger, post("second", "ben2", "new"), 2);
+  assert.equal(ledger.deal.current, "second");
+  certify(ledger, post("first", "ann", "hello"), 3);
+  ledger.onChecked("first", slow, OK);
+  assert.equal(ledger.deal.current, "second", "a repeated delivery or a slow lookup changes nothing");
 });
 
 test("device changes are detected against each user's current device, not the last invitation", () => {
-  const record = begun();
-  invite(record, "unanswered", "ben", ["ann0", "ben"]);
-  invite(record, "his phone", "ben2", ["ann", "ben2"]);
+  const ledger = begun();
+  invite(ledger, "unanswered", "ben", ["ann0", "ben"]);
+  invite(ledger, "his phone", "ben2", ["ann", "ben2"]);
   // Ann must be able to find Ben's phone, even though no post has been certified in the conversation with it.
-  assert.deepEqual(record.deal.devices, ["ann", "ben2"]);
-  invite(record, "both phones", "ann2", ["ann2", "ben2"]);
+  assert.deepEqual(ledger.deal.devices, ["ann", "ben2"]);
+  invite(ledger, "both phones", "ann2", ["ann2", "ben2"]);
   assert.deepEqual(
-    record.deal.conversations.map(({ changed }) => changed),
+    ledger.deal.conversations.map(({ changed }) => changed),
     [[], ["Ann"], ["Ben"], ["Ann"]],
   );
-  certify(record, post("first", "ben", "back on my laptop"), 1);
-  assert.deepEqual(record.deal.devices, ["ann2", "ben"]);
+  certify(ledger, post("first", "ben", "back on my laptop"), 1);
+  assert.deepEqual(ledger.deal.devices, ["ann2", "ben"]);
 });
 
 test("returning to an old conversation does not reset the other user's current device", () => {
-  const record = begun();
-  invite(record, "her phone", "ann2", ["ann2", "ben"]);
-  certify(record, post("her phone", "ann2", "my laptop is broken"), 1);
-  certify(record, post("first", "ben", "back"), 2);
-  invite(record, "her laptop", "ben2", ["ann", "ben2"]);
-  assert.deepEqual(record.deal.conversations.at(-1).changed, ["Ann", "Ben"]);
+  const ledger = begun();
+  invite(ledger, "her phone", "ann2", ["ann2", "ben"]);
+  certify(ledger, post("her phone", "ann2", "my laptop is broken"), 1);
+  certify(ledger, post("first", "ben", "back"), 2);
+  invite(ledger, "her laptop", "ben2", ["ann", "ben2"]);
+  assert.deepEqual(ledger.deal.conversations.at(-1).changed, ["Ann", "Ben"]);
 });
 
 test("certifying a post that was pending before a device switch does not undo the switch", () => {
-  const record = begun();
-  record.onPost(post("first", "ann", "old"), false, 1);
-  invite(record, "second", "ann", ["ann", "ben2"]);
-  certify(record, post("second", "ann", "new"), 2);
-  certify(record, post("first", "ann", "old"), 3);
-  assert.equal(record.deal.current, "second");
-  assert.deepEqual(record.deal.devices, ["ann", "ben2"]);
+  const ledger = begun();
+  ledger.onPost(post("first", "ann", "old"), false, 1);
+  invite(ledger, "second", "ann", ["ann", "ben2"]);
+  certify(ledger, post("second", "ann", "new"), 2);
+  certify(ledger, post("first", "ann", "old"), 3);
+  assert.equal(ledger.deal.current, "second");
+  assert.deepEqual(ledger.deal.devices, ["ann", "ben2"]);
 });
 
 test("a conversation with a retired or suspended device never becomes current, whoever posts in it", () => {
-  const record = begun();
-  invite(record, "second", "ann2", ["ann2", "ben"]);
-  certify(record, post("second", "ann2", "new"), 1);
-  certify(record, post("first", "ann", "the thief"), 2, ["suspended", "ok"]);
-  certify(record, post("first", "ben", "to the thief"), 3, ["retired", "ok"]);
-  assert.equal(record.deal.current, "second");
+  const ledger = begun();
+  invite(ledger, "second", "ann2", ["ann2", "ben"]);
+  certify(ledger, post("second", "ann2", "new"), 1);
+  certify(ledger, post("first", "ann", "the thief"), 2, ["suspended", "ok"]);
+  certify(ledger, post("first", "ben", "to the thief"), 3, ["retired", "ok"]);
+  assert.equal(ledger.deal.current, "second");
   assert.deepEqual(
-    lastNotes(record).map(({ device }) => device),
+    lastNotes(ledger).map(({ device }) => device),
     ["suspended", "ok"],
   );
 });
 
 test("a retired device's later posts are flagged and its later signatures ignored, even retroactively", () => {
-  const record = begun();
+  const ledger = begun();
   const posts = [
     post("first", "ben", "offer"),
     post("first", "ann", "no"),
     post("first", "ben", "again"),
     post("first", "ann", "yes"),
   ];
-  for (const [now, one] of posts.entries()) certify(record, one, now);
-  const states = [{ agent: "ann", state: "retired", since: new Date(2).toISOString() }];
-  const [offer, no, again, yes] = analyzePostTimes({ posts: posts.map(entry), states }, lastNotes(record), DEVICES, 0);
-  assert.deepEqual([offer.readerHasIt, no.device, again.readerHasIt, yes.device], [true, "ok", false, "retired"]);
+  for (const [now, one] of posts.entries()) certify(ledger, one, now);
+  const [offer, no, again, yes] = statementsOn({
+    posts: posts.map(entry),
+    notes: lastNotes(ledger),
+    retiredAt: { ann: 2 },
+  });
+  assert.match(offer, /shows that Ann's browser had this/);
+  assert.doesNotMatch(no, /retired/);
+  assert.match(again, /do not show that Ann's browser/);
+  assert.match(yes, /already retired/);
 });
 
 test("when a user returns to an ended conversation, only that user's post is marked as a return", () => {
-  const record = begun();
-  invite(record, "second", "ben2", ["ann", "ben2"]);
+  const ledger = begun();
+  invite(ledger, "second", "ben2", ["ann", "ben2"]);
   const posts = [post("second", "ben2", "new"), post("first", "ben", "back"), post("first", "ann", "honest")];
-  for (const one of posts) certify(record, one, 1);
+  for (const one of posts) certify(ledger, one, 1);
   assert.deepEqual(
-    [...record.listNotes("second"), ...lastNotes(record)].map(({ isReturn }) => isReturn),
+    [...ledger.listNotes("second"), ...lastNotes(ledger)].map(({ isReturn }) => isReturn),
     [false, true, false],
   );
 });
 
 test("replaced posts count only against their author's size limit, and the page explains dropped text", () => {
-  const record = begun();
+  const ledger = begun();
   const long = (author, hash) => ({ ...post("first", author, "x".repeat(0.6 * ANNOUNCED_LENGTH_MAX), hash), hash });
-  record.onPost(long("ben", "honest"), false, 1);
-  certify(record, long("ben", "honest"), 1);
-  record.onPost(long("ben", "replaced"), false, 2);
-  certify(record, post("first", "ben", "short", "replaced"), 2);
-  const dropped = record.onPost(long("ben", "too much"), false, 3);
-  record.onPost(long("ann", "hers"), false, 3);
+  ledger.onPost(long("ben", "honest"), false, 1);
+  certify(ledger, long("ben", "honest"), 1);
+  ledger.onPost(long("ben", "replaced"), false, 2);
+  certify(ledger, post("first", "ben", "short", "replaced"), 2);
+  const dropped = ledger.onPost(long("ben", "too much"), false, 3);
+  ledger.onPost(long("ann", "hers"), false, 3);
   assert.deepEqual(
-    lastNotes(record).flatMap(({ hash, json }) => (json ? hash : [])),
+    lastNotes(ledger).flatMap(({ hash, json }) => (json ? hash : [])),
     ["replaced", "hers"],
   );
-  assert.match(pageOf([dropped])[0], /not keep this text, because Ben/);
+  assert.match(statementsOnUnrecorded(dropped), /did not keep this text/);
 });
 
 test("an announced post is flagged for lookalike characters in its text, but not for its citations", () => {
-  const record = begun();
+  const ledger = begun();
   const context = { type: "data", value: { conclave: "context", at: 1, after: `pit_${"A".repeat(43)}` } };
-  const marksOf = (text) => {
+  const isFlagged = (text) => {
     const offer = post("first", "ben", text);
-    const notes = [record.onPost({ ...offer, content: [...offer.content, context] }, false, 1)];
-    return supportHtml({ notes, devices: DEVICES, users: ["Ann", "Ben"] }).match(/(?<=<mark data-kind=")[^"]+/g);
+    const note = ledger.onPost({ ...offer, content: [...offer.content, context] }, false, 1);
+    return statementsOnUnrecorded(note).includes("could be misleading");
   };
-  assert.deepEqual(["Pay to paypal", "Pay to p\u0430ypal"].map(marksOf), [null, ["spoofing"]]);
+  assert.deepEqual(["Pay to paypal", "Pay to p\u0430ypal"].map(isFlagged), [false, true]);
 });
 
 test("a post's claimed date is checked against the backend's time, not when the witness read it", () => {
-  const record = begun();
+  const ledger = begun();
   const cancel = post("first", "ann", "I cancel");
   cancel.content.push({ type: "data", value: { conclave: "context", at: DAY_MS, after: null } });
-  const note = record.onPost(cancel, false, DAY_MS + 500_000);
-  const isBlamed = (receivedAt) => pageOf([{ ...note, receivedAt }])[0].includes("that date is false");
+  const note = ledger.onPost(cancel, false, DAY_MS + 500_000);
+  const isBlamed = (receivedAt) => statementsOnUnrecorded({ ...note, receivedAt }).includes("date is false");
   assert.deepEqual([DAY_MS, undefined, note.seenAt].map(isBlamed), [false, false, true]);
 });
 
 test("a post that is certified a day after it was announced is marked as certified late", () => {
   const posts = [post("first", "ann", "I cancel"), post("first", "ben", "the logo")];
   const notes = [DAY_MS, 1].map((receivedAt, index) => ({ hash: posts[index].hash, receivedAt, certifiedAt: DAY_MS }));
-  const found = analyzePostTimes({ posts: posts.map(entry) }, notes, DEVICES, DAY_MS);
+  const found = statementsOn({ posts: posts.map(entry), notes });
   assert.deepEqual(
-    found.map(({ isCertifiedLate }) => isCertifiedLate),
+    found.map((text) => text.includes("Certified late")),
     [false, true],
   );
 });
 
 test("a signature added after certification proves receipt, but not the time of receipt", () => {
-  const record = begun();
+  const ledger = begun();
   const cancel = post("first", "ann", "I cancel");
-  certify(record, { ...cancel, signedBy: ["ann", ...WITNESSES] }, 1);
+  certify(ledger, { ...cancel, signedBy: ["ann", ...WITNESSES] }, 1);
   const posts = [{ ...entry(cancel), durabilitySigners: [{ agent: "ben" }] }];
-  const [found] = analyzePostTimes({ posts }, lastNotes(record), DEVICES, 2);
-  assert.deepEqual([found.readerHasIt, found.readerHadItAt], [true, undefined]);
+  assert.match(statementsOn({ posts, notes: lastNotes(ledger) })[0], /Ben's browser had this\.$/);
 });
 
 test("an exhausted quota is recorded once, with the responsible device and its start and end times", () => {
-  const record = begun();
+  const ledger = begun();
   for (const [now, usedUpBy] of ["ben", "ben", null, "ann"].entries())
-    record.onQuota({ address: "first", usedUpBy }, now);
-  assert.deepEqual(record.deal.conversations[0].stops, [
+    ledger.onQuota({ address: "first", usedUpBy }, now);
+  assert.deepEqual(ledger.deal.conversations[0].stops, [
     { device: "ben", at: 0, endedAt: 2 },
     { device: "ann", at: 3 },
   ]);
+  const [ended, running] = describeConversation(factsOf({ stops: ledger.deal.conversations[0].stops }));
+  assert.match(ended, /^Ben used up a quota .* until /);
+  assert.match(running, /^Ann used up a quota .*conversation\.$/);
 });
 
 test("closing a deleted deal does not recreate it", () => {
-  const record = begun();
-  record.delete();
-  record.close(1);
-  assert.equal(record.deal, undefined);
+  const ledger = new Ledger({ get: () => undefined, put: assert.fail });
+  ledger.close(1);
+  assert.equal(ledger.deal, undefined);
 });
 
 /**
@@ -207,12 +238,15 @@ function silencesOf(times, now, signers = []) {
   const posts = times.map(([author, at]) => entry(post("first", author, String(at))));
   const notes = times.map(([author, at]) => ({
     hash: String(at),
+    seenAt: at,
     certifiedAt: at,
     firstSigners: [author, ...signers],
   }));
-  const messages = posts.map((_, index) => ({ number: index + 1, parts: [], marks: [] }));
-  const report = { messages, findings: [], result: { posts } };
-  return supportHtml({ report, notes, now, devices: DEVICES, users: ["Ann", "Ben"] }).match(/[\w ]+ silent/g) ?? [];
+  return (
+    statementsOn({ posts, notes, now })
+      .join(" ")
+      .match(/\w[\w ]+ silent/g) ?? []
+  );
 }
 const ann = (at) => ["ann", at];
 const ben = (at) => ["ben", at];
@@ -230,11 +264,75 @@ test("a user's silence stays in the record after it ends, even if their browser 
 });
 
 test("the support page names a retired device's user but does not say it is waiting for that device", () => {
-  const states = [{ agent: "ben", state: "retired" }];
-  const report = { messages: [], findings: [], result: { posts: [], states } };
   const awaiting = (step, ...members) =>
-    supportHtml({ report, awaited: { for: step, members }, devices: DEVICES, users: ["Ann", "Ben"] });
+    [...describeConversation(factsOf({ awaited: { for: step, members }, retiredAt: { ben: 1 } }))].join(" ");
   assert.match(awaiting("signatures", "ben"), /device of Ben was retired, and has failed to sign a post/);
   assert.doesNotMatch(awaiting("proposal", "ben"), /waiting/);
   assert.match(awaiting("signatures", "ann", "ben"), /waiting for Ann to sign/);
 });
+
+test("a post that arrives or is certified after the deal was closed is marked", () => {
+  const isMarked = (times) =>
+    /after the deal was closed/.test(
+      statementsOnUnrecorded({ ...post("first", "ann", "x"), ...times }, { closedAt: 5 }),
+    );
+  assert.deepEqual([{ receivedAt: 4 }, { receivedAt: 6 }, { receivedAt: 4, certifiedAt: 6 }].map(isMarked), [
+    false,
+    true,
+    true,
+  ]);
+});
+
+test("a witness admits only one device per user with both witnesses, up to a limit, while the deal is open", () => {
+  const ledger = begun();
+  const admits = (address, members, devices = DEVICES, from = "ann") =>
+    ledger.admit({ address, from, members }, devices, 0);
+  assert.equal(admits("a stranger", [...DEVICES, ...WITNESSES, "eve"]), false);
+  assert.equal(admits("one witness", [...DEVICES, "a", "eve"]), false);
+  assert.equal(admits("no active device", [...DEVICES, ...WITNESSES], [undefined, "ben"]), false);
+  for (let count = 1; count < 20; count += 1) invite(ledger, `Ann's ${count}`, "ann", DEVICES);
+  assert.equal(admits("Ann's last", [...DEVICES, ...WITNESSES]), false);
+  invite(ledger, "Ben's first", "ben", DEVICES);
+  ledger.close(1);
+  assert.equal(admits("Ben's second", [...DEVICES, ...WITNESSES], DEVICES, "ben"), false);
+});
+
+/** Returns the agreement in a record of Ann's offer and Ben's answer, after `change` has altered the scene. */
+function agreementAfter(change) {
+  const ledger = begun();
+  const posts = [post("first", "ann", "400 EUR?"), post("first", "ben", "I accept.")].map((one, index) => {
+    certify(ledger, one, 10 * (index + 1));
+    return { ...one, from: one.author, isNew: true, isReliable: true };
+  });
+  const messages = [{ marks: [] }, { marks: [] }];
+  change({ ledger, offer: posts[0], answer: posts[1], marks: messages[1].marks });
+  return findAgreement({ posts, report: { messages } }, ledger.deal, ledger.listNotes("first"));
+}
+
+test("an acceptance of the other user's latest post is an agreement, even if the deal is closed afterwards", () => {
+  assert.deepEqual(
+    agreementAfter(({ ledger }) => ledger.close(21)),
+    { offer: "400 EUR?", acceptance: "I accept." },
+  );
+});
+
+const replyTo = (hash) => ({ type: "data", value: { conclave: "context", at: 1, after: null, replyTo: hash } });
+
+for (const [what, change] of Object.entries({
+  "is unreliable": ({ answer }) => (answer.isReliable = false),
+  "answers an unreliable offer": ({ offer }) => (offer.isReliable = false),
+  "was in an earlier record": ({ answer }) => (answer.isNew = false),
+  "follows its author's own post": ({ offer }) => (offer.from = "ben"),
+  "adds a condition": ({ answer }) => (answer.content[0].text = "I accept if it is 300"),
+  "has a second part": ({ answer }) => answer.content.push({ type: "data", value: { euros: 300 } }),
+  "was written without seeing a post": ({ marks }) => marks.push({ kind: "crossed", isWarning: false }),
+  "quotes another post": ({ answer }) => answer.content.push(replyTo(`pit_${"A".repeat(43)}`)),
+  "was certified after the deal was closed": ({ ledger }) => ledger.close(19),
+  "follows the start of another conversation": ({ ledger }) => invite(ledger, "second", "ann2", ["ann2", "ben"], 15),
+  "follows a move to another conversation": ({ ledger }) => {
+    invite(ledger, "second", "ann2", ["ann2", "ben"]);
+    certify(ledger, post("second", "ann2", "I withdraw"), 20);
+  },
+})) {
+  test(`an acceptance that ${what} is no agreement`, () => assert.equal(agreementAfter(change), undefined));
+}

@@ -67,9 +67,10 @@ export class AgentObjects {
    * @param {string | Record<string, string>} deployment The deployment's URL, or its variables if the Worker includes
    *   the backend.
    * @param {string} [entry] The entry point, relative to the repository root.
-   * @param {string} [className]
+   * @param {string | string[]} [classNames] The Durable Object classes. Each is bound under its name in upper case.
    */
-  async start(deployment, entry = "tests/support/agent_objects/worker.js", className = "Agent") {
+  async start(deployment, entry = "tests/support/agent_objects/worker.js", classNames = "Agent") {
+    const classes = [classNames].flat();
     const main = path.join(this.#folder.path, "bundle/worker.js");
     const { state } = this;
     await build({
@@ -91,15 +92,15 @@ export class AgentObjects {
     fs.mkdirSync(state, { recursive: true });
     const hasBackend = typeof deployment !== "string";
     const own = hasBackend ? BACKEND_CLASSES : [];
-    const modules = probedModules(path.basename(main), [className, ...own]);
+    const modules = probedModules(path.basename(main), [...classes, ...own]);
     for (const { name, esModule } of modules) fs.writeFileSync(path.join(main, "..", name), esModule);
-    const bindings = [[className.toUpperCase(), className], ...own.map((name) => [name, name])];
+    const bindings = [...classes.map((name) => [name.toUpperCase(), name]), ...own.map((name) => [name, name])];
     const config = {
       name: "agents",
       main: path.join(main, "..", modules[0].name),
       compatibility_date: "2026-11-17",
       durable_objects: { bindings: bindings.map(([name, class_name]) => ({ name, class_name })) },
-      migrations: [{ new_sqlite_classes: [className, ...own] }],
+      migrations: [{ new_sqlite_classes: [...classes, ...own] }],
     };
     const variables = hasBackend
       ? deployment

@@ -1,0 +1,70 @@
+// The conversations in which this browser is a member, with the current one first. The witness decides which that is.
+import { type Address, ConclaveError, type Endpoint } from "@conclave/client";
+import { addressWith, deviceOf } from "@conclave/client/app";
+import { Chat, CHAT_LABELS, type ChatLabels } from "@conclave/client/react";
+import { useState } from "react";
+import type { Conversation, LiveDeal } from "../rules/types.ts";
+import { useLoaded } from "./api.ts";
+
+const SIZE_LIMIT = "Each file can be up to 8 MiB, so that the witness can keep a copy.";
+const hasCode = (error: unknown, code: string) => error instanceof ConclaveError && error.code === code;
+
+export function Room({ deal, user, endpoint }: { deal: LiveDeal; user: string; endpoint: Endpoint }) {
+  // The group that this user has chosen since the deal last moved. It becomes current with its next certified post.
+  const [draft, setDraft] = useState<{ address: Address; movedAt: number }>();
+  const [moves, setMoves] = useState(0);
+  const choose = (address: Address) => setDraft({ address, movedAt: deal.movedAt });
+  const side = 1 - deal.users.indexOf(user);
+  const other = deal.users[side];
+  const isOpen = deal.closedAt === undefined;
+  const own = deal.conversations.filter(({ devices }) => devices.includes(endpoint.address));
+  const current = own.find(({ address }) => address === deal.current);
+  const isWaiting = (one: Conversation) =>
+    one.address !== deal.current && !one.hasCertified && one.begunAt > deal.movedAt;
+  const chosen =
+    draft?.movedAt === deal.movedAt ? draft : own.findLast((one) => isWaiting(one) && one.begunBy === user);
+  const shown = isOpen ? (chosen ?? current)?.address : undefined;
+  // Keep the user's own posts visible, even in conversations where none was certified.
+  const rest = own.filter(
+    (one) => one.address !== shown && (one === current || one.hasCertified || one.begunBy === user),
+  );
+
+  // The witness has checked the members of each conversation that it lists.
+  const admitted = own.find(({ address }) => address === shown)?.address;
+  const accepting = useLoaded(`${admitted}`, async () => admitted && endpoint.accept(admitted));
+  // Continues the deal in this browser, which needs no click for the first conversation. The other user has not moved,
+  // so their device is kept if it can still sign. Otherwise, the Registry supplies the one that they used last.
+  const { error = accepting.error } = useLoaded(`${moves}`, async () => {
+    if (!isOpen || (moves === 0 && deal.current)) return;
+    const kept = deal.devices[side];
+    const device = kept && (await deviceOf(endpoint, kept, { maxAgeMs: 0 }));
+    const partner = device?.state === "active" || device?.state === "idle" ? kept : (`user:${other}` as const);
+    choose(await addressWith(endpoint, [partner, ...deal.witnesses]));
+  });
+  const problem = hasCode(error, "unknown-agent") ? `${other} must sign in once before you can write.` : error?.message;
+
+  const labels: Partial<ChatLabels> = {
+    displayName: (party) => deal.names[party] ?? party,
+    fileSizeLimit: () => SIZE_LIMIT,
+    error: (thrown) => (hasCode(thrown, "too-large") ? SIZE_LIMIT : CHAT_LABELS.error(thrown)),
+  };
+  return (
+    <div className="room">
+      <p>Support can read every message. To accept the other person's latest message, answer “I accept”.</p>
+      {isOpen && deal.conversations.some((one) => isWaiting(one) && one.begunBy === other) && (
+        <p className="card">{other} has asked for a new conversation. It will start once you have both been online.</p>
+      )}
+      {problem && <p role="alert">{problem}</p>}
+      {shown && <Chat key={shown} address={shown} labels={labels} onSelect={choose} />}
+      {isOpen && !shown && deal.current && <p>Writing here ends the conversation in your other browser.</p>}
+      {isOpen && !shown && <button onClick={() => setMoves(moves + 1)}>{error ? "Try again" : "Continue here"}</button>}
+      {rest.toReversed().map(({ address }) => (
+        <section key={address} aria-label="An earlier conversation">
+          <Chat address={address} labels={labels} isEnded={!isOpen || address !== deal.current} />
+          {/* Posting here does not need the other user's signature, whereas they could refuse a new conversation. */}
+          {isOpen && !current && <button onClick={() => choose(address)}>Write here again</button>}
+        </section>
+      ))}
+    </div>
+  );
+}
