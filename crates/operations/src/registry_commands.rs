@@ -51,6 +51,7 @@ pub fn handle(
             let erased = registry.erase_user(&user, listed)?;
             json!({ "devices": erased.devices, "wasSuspended": erased.was_suspended })
         }
+        OperatorCommand::ErasedDevices(names) => json!({ "names": registry.erased_devices(&names)? }),
         OperatorCommand::RememberErased(erased) => {
             let topics = erased
                 .topics

@@ -100,4 +100,20 @@ impl<S: Sql> Registry<S> {
             })
         })
     }
+
+    /// Returns those of `names` that are devices of erased users. A name that was never registered is not
+    /// one of them.
+    ///
+    /// # Errors
+    /// `INTERNAL` if storage fails.
+    pub fn erased_devices(&self, names: &[AgentName]) -> Result<Vec<String>, Status> {
+        let query = "SELECT 1 FROM device WHERE agent_name = ? AND user_id = x''";
+        let mut erased = Vec::new();
+        for name in names {
+            if self.row_exists(query, &[name.as_str().into()])? {
+                erased.push(name.to_string());
+            }
+        }
+        Ok(erased)
+    }
 }

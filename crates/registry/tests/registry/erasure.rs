@@ -64,6 +64,19 @@ fn erase_user_is_idempotent_and_removes_only_that_user_from_every_table() {
 }
 
 #[test]
+fn erased_devices_omits_retired_devices_unknown_names_and_those_added_after_the_erasure() {
+    let registry = registry();
+    let old = new_device(&registry, DANA, 1);
+    registry.retire_user(&dana(), None, NOW_NS).unwrap();
+    let mut names = vec![old.agent_name().clone(), "unknown".parse().unwrap()];
+    assert_eq!(registry.erased_devices(&names).unwrap(), [""; 0]);
+    registry.erase_user(&dana(), 1).unwrap();
+    names.push(new_device(&registry, DANA, 2).agent_name().clone());
+    let erased = registry.erased_devices(&names).unwrap();
+    assert_eq!(erased, [old.agent_name().as_str()]);
+}
+
+#[test]
 fn a_device_of_an_erased_user_stays_retired_after_the_user_registers_again() {
     let registry = registry();
     let old = new_device(&registry, DANA, 1);

@@ -37,6 +37,7 @@ impl<P: Platform> Backend<P> {
             OperatorCommand::NameToken { .. }
             | OperatorCommand::Suspended
             | OperatorCommand::Devices(_)
+            | OperatorCommand::ErasedDevices(_)
             | OperatorCommand::RememberErased(_)
             | OperatorCommand::ListErased { .. }
             | OperatorCommand::CompareRegistry { .. } => {

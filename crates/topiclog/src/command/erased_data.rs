@@ -37,7 +37,7 @@ impl ErasedData {
 }
 
 /// Parses the optional list of strings in the field `name`.
-fn parse_list<T>(
+pub(super) fn parse_list<T>(
     body: &CommandMessageBody,
     name: &str,
     parse: fn(&str) -> Result<T, Status>,

@@ -88,6 +88,8 @@ pub enum OperatorCommand {
         /// command if the user now has more.
         listed: u32,
     },
+    /// Reports which of up to [`ERASED_BATCH_MAX`] devices belonged to users who have been erased.
+    ErasedDevices(Vec<AgentName>),
     /// Lists up to [`ERASED_BATCH_MAX`] of the stored files that a user uploaded.
     Uploads(UserId),
     /// Records topics and files in the Registry, so that a restore can delete them again.
@@ -321,6 +323,7 @@ impl OperatorCommand {
                 | Self::LargestCallers { .. }
                 | Self::DeleteTopic { cursor: Some(_), .. }
                 | Self::RetireUser { after: Some(_), .. }
+                | Self::ErasedDevices(_)
                 | Self::Uploads(_)
                 | Self::RememberErased(_)
                 | Self::ListErased { .. }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{
     CommandMessageBody, CommandStep, ErasedData, HighWaterMarks, OperatorCommand, RestorePlan,
-    erased_data::{parse_deletable_topic, parse_digest},
+    erased_data::{parse_deletable_topic, parse_digest, parse_list},
     invalid_field,
 };
 use crate::{platform::ObjectName, routing::SHARD_COUNT_MAX};
@@ -58,6 +58,9 @@ impl OperatorCommand {
                 user: body.parse("user")?,
                 listed: body.number("listed", 0..=u32::MAX)?,
             },
+            "erased-devices" => Self::ErasedDevices(parse_list(body, "names", |name| {
+                name.parse().map_err(|error| invalid_field("names", &error))
+            })?),
             "uploads" => Self::Uploads(body.parse("user")?),
             "remember-erased" => Self::RememberErased(ErasedData::parse(body)?),
             "list-erased" => Self::ListErased {
@@ -180,6 +183,10 @@ impl OperatorCommand {
             ),
             Self::EraseUser { user, listed } => {
                 ("erase-user", json!({ "user": user.as_str(), "listed": listed }))
+            }
+            Self::ErasedDevices(names) => {
+                let names = Vec::from_iter(names.iter().map(ToString::to_string));
+                ("erased-devices", json!({ "names": names }))
             }
             Self::Uploads(user) => ("uploads", json!({ "user": user.as_str() })),
             Self::RememberErased(erased) => ("remember-erased", erased.fields()),
@@ -374,7 +381,7 @@ mod tests {
         suspend-caller resume-caller suspended name-token rotate-key backup-begin backup-page backup-end \
         restore-begin restore-piece restore-page restore-finish delete-file devices retire-device \
         retire-user erase-user reshard abort-reshard uploads remember-erased list-erased delete-erased \
-        compare-registry";
+        compare-registry erased-devices";
 
     /// Builds a body that contains the fields of every command, all set to non-default values.
     fn body_for(name: &str) -> CommandMessageBody {
@@ -394,7 +401,7 @@ mod tests {
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4,
             "schemaVersions": { "shard": 2 }, "highWater": { "sequence_id": 9, "shard_count": 8 },
             "registry": { "firstKey": "f", "configuredKey": "c", "wireVersion": "w" }, "keepRegistry": true,
-            "others": ["registry"], "listed": 6, "acceptPause": true,
+            "others": ["registry"], "names": ["bob"], "listed": 6, "acceptPause": true,
             "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": after, "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");
