@@ -3,6 +3,7 @@
 import { markHidden, type UserAddress } from "@conclave/client";
 import { isOrderPending, type OrderPage } from "@conclave/client/app";
 import { useEndpoint } from "@conclave/client/react";
+import { fingerprintOf } from "@conclave/client/verify";
 import { useCallback, useEffect, useState } from "react";
 import { ASSISTANT } from "./cards.tsx";
 import { ReceiptLink, StatusBadge } from "./order_parts.tsx";
@@ -26,7 +27,7 @@ export function Orders({ user }: { user: UserAddress }) {
           <li key={id}>
             <p dir="auto">{description}</p>
             <small>
-              <Time at={approvedAt} />
+              <Time at={approvedAt || undefined} />
               {reason && ` · ${markHidden(reason)}`}
             </small>
             <div className="row">
@@ -55,11 +56,19 @@ export function Orders({ user }: { user: UserAddress }) {
         A receipt proves your approval, not the outcome. Save the ones that you may need. Anyone can{" "}
         <a href="/conclave/verify/" target="_blank">
           check a receipt
-        </a>
-        .
+        </a>{" "}
+        against this server's fingerprint, so keep that too: <Fingerprint />
       </p>
     </section>
   );
+}
+
+/** Shows the fingerprint of the Registry key that this device trusts, which the verify page asks for. */
+function Fingerprint() {
+  const endpoint = useEndpoint();
+  const [fingerprint, setFingerprint] = useState<string>();
+  useEffect(() => void endpoint?.registryKey().then(fingerprintOf).then(setFingerprint, console.warn), [endpoint]);
+  return fingerprint ? <code translate="no">{fingerprint}</code> : "…";
 }
 
 /**
