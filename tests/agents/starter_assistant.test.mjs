@@ -268,6 +268,16 @@ describe("the starter assistant's receipts", () => {
     );
   });
 
+  test("no cache may store a user's orders or receipts", async () => {
+    await using wim = await deviceOf("wim");
+    await say(wim, "Yes", await say(wim, "order tea"));
+    const [{ id }] = await ordersOf(wim);
+    for (const route of ["", `/receipt?order=${id}`]) {
+      const { status, headers } = await get(wim, route);
+      assert.deepEqual([status, headers.get("cache-control")], [200, "no-store"]);
+    }
+  });
+
   test("orders are paginated, and only the user who placed them can read them", async () => {
     await using hal = await deviceOf("hal");
     for (let count = 0; count < 11; count++) await say(hal, "Yes", await say(hal, `order item ${count}`));
@@ -547,14 +557,16 @@ describe("the starter assistant's failure handling", () => {
     for (const { purchase } of pending) purchase.status = 200;
   });
 
-  test("erasing a user deletes an order in progress, without retrying it or messaging the user", async () => {
+  test("erasing a user reports a running order as unknown, and neither retries it nor messages the user", async () => {
     await using rex = await deviceOf("rex");
     const { purchase, yes } = await approveRefund(rex, undefined);
     await until("the call", () => purchase.attempts === 1);
     const headers = { authorization: `Bearer ${OPERATOR_TOKEN}`, "content-type": "application/json" };
     const request = { method: "POST", headers, body: JSON.stringify({ user: rex.user, devices: [rex.address] }) };
     const erase = async () => (await fetch(`${objects.url}/conclave/agent-operator/erase`, request)).json();
-    await until("the erasure", async () => (await erase()).isDone);
+    let progress;
+    await until("the erasure", async () => (progress = await erase()).isDone);
+    assert.deepEqual(progress.unknownOrders, [yes.hash]);
     shop.closeAllConnections();
     await until("the timer to end", async () => !(await call("hasTimer", yes.hash)));
     assert.deepEqual([await ordersOf(rex), purchase.attempts], [[], 1]);

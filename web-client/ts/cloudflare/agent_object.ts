@@ -23,6 +23,7 @@ import { getClientServices } from "../app/client_services.js";
 import type { Reply } from "../agents/reply.js";
 import type { MessageContext } from "../agents/types.js";
 import { agentLinks, type AttachedApprovals } from "./approvals/agent_link.js";
+import type { OrderRow } from "./approvals/rules/order_backup.js";
 import { AwakeAgent, type AgentComponents } from "./awake_agent.js";
 import { getAwakeAgentMap } from "./awake_agent_map.js";
 import { eraseUser } from "./erasure.js";
@@ -387,7 +388,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Runs one step of erasing a user. The app's own data is deleted last, once no message from the user can recreate it.
+   * Runs one step of erasing a user. The app's data and the orders go last, once no message can recreate them.
    */
   async #erase(agent: AwakeAgent, opened: AgentComponents, erasure: EraseRequest): Promise<EraseProgress> {
     const { user } = erasure;
@@ -398,13 +399,29 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     if ((await opened.records?.waitForForgotten(ERASE_WAIT_MS)) === false) return { ...erased, isDone: false };
     // Wait even without an `onErase`, because a running handler may still be caching one of the user's files.
     if (!(await agent.waitForMessagesOf(user, ERASE_WAIT_MS))) return { ...erased, isDone: false };
-    this.#approvals?.erase(user);
-    if (this.onErase === undefined) return erased;
     const timeoutError = () => new Error(`\`onErase\` took longer than ${ON_ERASE_MS_MAX / 1000} s`);
     await withDeadline({ ms: ON_ERASE_MS_MAX, late: timeoutError }, undefined, (signal) =>
       abortable(Promise.resolve(this.onErase?.(user)), signal),
     );
-    return erased;
+    // The orders go after `onErase`, whose failure would otherwise lose their ids. The response can be lost too.
+    const unknownOrders = this.#approvals?.erase(user) ?? [];
+    for (const order of unknownOrders) this.#log.warn("a running order was erased, so it has no outcome", { order });
+    return unknownOrders.length > 0 ? { ...erased, unknownOrders } : erased;
+  }
+
+  /** @internal Returns a page of orders for a backup that `routeOperator` has authenticated, without opening. */
+  conclaveReadOrders(after: string): Promise<JsonResponse> {
+    return respondWith(async () => this.#requireApprovals().readOrders(after));
+  }
+
+  /** @internal Restores a page of orders that `routeOperator` has authenticated, without opening. */
+  conclaveRestoreOrders(rows: readonly OrderRow[]): Promise<JsonResponse> {
+    return respondWith(async () => ({ added: this.#requireApprovals().restoreOrders(rows) }));
+  }
+
+  #requireApprovals(): AttachedApprovals {
+    if (this.#approvals === undefined) throw invalidOptionsError("the agent has no `Approvals` to keep orders in");
+    return this.#approvals;
   }
 
   /** @internal Handles a purge request that `routeOperator` has authenticated. An empty one does not wake the agent. */
@@ -428,7 +445,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const name = this.#agentHistory.currentName ?? this.#triedName;
     // An undefined field is left out of the response.
     const failingRecords = this.onRecord && this.#records.failingCount;
-    return { status: 200, body: { name, problems, failingTimers: this.#timers.failing, failingRecords } };
+    const hasApprovals = this.#approvals !== undefined;
+    return { status: 200, body: { name, problems, failingTimers: this.#timers.failing, failingRecords, hasApprovals } };
   }
 
   async #handleWebhook(request: Request): Promise<Response> {

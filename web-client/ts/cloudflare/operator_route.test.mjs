@@ -15,6 +15,8 @@ const ECHOES = {
   getByName: (name) => ({
     conclaveErase: async (erasure) => ({ status: 200, body: { name, erasure } }),
     conclavePurge: async (purge) => ({ status: 200, body: { name, purge } }),
+    conclaveReadOrders: async (after) => ({ status: 200, body: { after } }),
+    conclaveRestoreOrders: async (rows) => ({ status: 200, body: { bytes: rows[0].receipt.byteLength } }),
     conclaveHealth: async () => ({ status: 200, body: { name } }),
   }),
 };
@@ -57,7 +59,7 @@ test("routeOperator() returns null for other paths without reading the request b
 
 test("a request gets 401 if its secret is wrong or the configured secret is missing or too short", async () => {
   for (const authorization of ["", "Bearer desk", `Bearer ${SECRET}x`, SECRET])
-    for (const target of [{}, HEALTH, { path: "purge", body: "{}" }])
+    for (const target of [{}, HEALTH, ...["purge", "read-orders", "restore-orders"].map((path) => ({ path }))])
       await assertRejected(401, "unauthenticated", { ...target, headers: { authorization } });
   for (const secret of [undefined, "", "x".repeat(31)]) {
     const headers = { authorization: `Bearer ${secret}` };
@@ -122,6 +124,19 @@ test("a purge request is rejected unless it lists only valid topics and files, u
     { files: [...full.files, file] },
   ])
     await assertRejected(400, "invalid-options", request(purge));
+});
+
+test("a page of orders is requested by an id, and a restored page may have the largest receipt", async () => {
+  assert.equal((await call({ path: "read-orders", body: '{"after":"pst_1"}' })).after, "pst_1");
+  await assertRejected(400, "invalid-options", { path: "read-orders", body: '{"after":1}' });
+  const restore = (bytes) => {
+    const texts = { id: "", description: "", status: "done", reason: "", user: "", conversation: "", proposal: "" };
+    const receipt = Buffer.alloc(bytes).toString("base64url");
+    const order = { ...texts, approvedAt: 0, proposalPosition: 0, yesPosition: 0, receipt };
+    return { path: "restore-orders", body: JSON.stringify({ version: 1, orders: [order] }) };
+  };
+  assert.equal((await call(restore(2_000_000))).bytes, 2_000_000);
+  await assertRejected(413, "too-large", restore(7_000_000));
 });
 
 test("an internal error is logged and returns a retryable 503 that does not leak its message", async (t) => {

@@ -1,7 +1,7 @@
 /**
- * The route in the app's Worker through which `conclave operate` checks an agent's health and erases a user from it. It
- * is needed because the backend cannot access an agent's Durable Object. `health.ts`, `erasure.ts` and
- * `erasure_leftovers.ts` do the actual work.
+ * The route in the app's Worker through which `conclave operate` checks an agent's health, erases a user from it, and
+ * backs up its orders. It is needed because the backend cannot access an agent's Durable Object. `health.ts`,
+ * `erasure.ts`, `erasure_leftovers.ts` and `approvals/order_store.ts` do the actual work.
  *
  * The route must not be usable from a browser, which would attach the visitor's cookies automatically.
  */
@@ -9,10 +9,16 @@ import { createLog } from "../endpoint/log.js";
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 import { errorFields } from "../rules/log/line.js";
 import { readBody } from "../rules/util/read_body.js";
+import {
+  type OrderRow,
+  parseReadRequest,
+  parseRestoreRequest,
+  RESTORE_BYTES_MAX,
+} from "./approvals/rules/order_backup.js";
 import { type JsonResponse, failureResponse } from "./rules/json_response.js";
 import { type EraseRequest, parseEraseRequest, parsePurgeRequest, type PurgeRequest } from "./rules/erasure.js";
 
-const PATH = /^\/conclave\/agent-operator\/(erase|health|purge)\/?$/;
+const PATH = /^\/conclave\/agent-operator\/(erase|health|purge|read-orders|restore-orders)\/?$/;
 const BODY_BYTES_MAX = 131_072;
 const SECRET_LENGTH_MIN = 32;
 
@@ -28,9 +34,10 @@ export type Caller = { readonly agent: string } | { readonly user: string } | nu
 /** The options of {@link routeOperator}. */
 export interface RouteOperatorOptions {
   /**
-   * Authenticates the operator, and returns the agent that they may check and erase users from, or `null` to reject the
-   * request. `agent` is the object name passed to `getByName`, so never take it from the request unchecked. The request
-   * has its body and cookies removed. Returning a `user` rejects the request. See {@link authenticateWithSecret}.
+   * Authenticates the operator, and returns the agent that they may operate, or `null` to reject the request. That
+   * includes reading all of its orders. `agent` is the object name passed to `getByName`, so never take it from the
+   * request unchecked. The request has its body and cookies removed. Returning a `user` rejects the request. See
+   * {@link authenticateWithSecret}.
    */
   readonly authenticateOperator: (request: Request) => Caller | Promise<Caller>;
 }
@@ -40,12 +47,14 @@ interface AgentStub {
   conclaveErase(erasure: EraseRequest): Promise<JsonResponse>;
   conclaveHealth(): Promise<JsonResponse>;
   conclavePurge(purge: PurgeRequest): Promise<JsonResponse>;
+  conclaveReadOrders(after: string): Promise<JsonResponse>;
+  conclaveRestoreOrders(rows: readonly OrderRow[]): Promise<JsonResponse>;
 }
 
 /**
- * Handles the requests with which `conclave operate` checks an {@link AgentObject} and erases a user's conversations
- * from it. `agents` is the namespace through which your other routes reach the agent; see {@link withPlacement}. For
- * any other request, resolves with `null` without reading the body.
+ * Handles the requests with which `conclave operate` checks an {@link AgentObject}, erases a user from it, and backs up
+ * and restores its orders. `agents` is the namespace through which your other routes reach the agent; see
+ * {@link withPlacement}. For any other request, resolves with `null` without reading the body.
  *
  * @example
  * ```ts
@@ -90,9 +99,7 @@ async function handleOperatorCall(
     return errorResponse(401, "unauthenticated", "send the operator's token as `Authorization: Bearer TOKEN`");
   try {
     const agent = agents.getByName(caller.agent) as AgentStub;
-    if (call === "health") return await handleHealth(request, agent);
-    if (call === "purge") return await handlePost(request, parsePurgeRequest, (purge) => agent.conclavePurge(purge));
-    return await handlePost(request, parseEraseRequest, (erasure) => agent.conclaveErase(erasure));
+    return await forwardCall(call, request, agent);
   } catch (thrown) {
     // An exception here usually means that the Durable Object was reset. It is safe to log, because only authenticated
     // callers get this far, so strangers cannot exhaust the log's rate limit.
@@ -100,8 +107,20 @@ async function handleOperatorCall(
   }
 }
 
-async function handleHealth({ method }: Request, agent: AgentStub): Promise<JsonResponse> {
-  return method === "GET" ? agent.conclaveHealth() : errorResponse(405, "unimplemented", "this call requires GET");
+async function forwardCall(call: string, request: Request, agent: AgentStub): Promise<JsonResponse> {
+  switch (call) {
+    case "health":
+      if (request.method !== "GET") return errorResponse(405, "unimplemented", "this call requires GET");
+      return agent.conclaveHealth();
+    case "purge":
+      return handlePost(request, parsePurgeRequest, (purge) => agent.conclavePurge(purge));
+    case "read-orders":
+      return handlePost(request, parseReadRequest, (after) => agent.conclaveReadOrders(after));
+    case "restore-orders":
+      return handlePost(request, parseRestoreRequest, (rows) => agent.conclaveRestoreOrders(rows), RESTORE_BYTES_MAX);
+    default:
+      return handlePost(request, parseEraseRequest, (erasure) => agent.conclaveErase(erasure));
+  }
 }
 
 /** Checks a call that has a JSON body, and passes the parsed body to `forward`. */
@@ -109,13 +128,14 @@ async function handlePost<Body>(
   { method, url, headers, body }: Request,
   parse: (json: ArrayBuffer) => Body,
   forward: (parsed: Body) => Promise<JsonResponse>,
+  bytesMax = BODY_BYTES_MAX,
 ): Promise<JsonResponse> {
   if (method !== "POST") return errorResponse(405, "unimplemented", "this call requires POST");
   if (new URL(url).search !== "") return errorResponse(400, "invalid-options", "this call takes no query parameters");
   if (!/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(headers.get("content-type") ?? ""))
     return errorResponse(400, "invalid-options", "send `Content-Type: application/json`");
-  const json = await readBody(body, BODY_BYTES_MAX);
-  if (json === undefined) return errorResponse(413, "too-large", `the body exceeds ${BODY_BYTES_MAX} bytes`);
+  const json = await readBody(body, bytesMax);
+  if (json === undefined) return errorResponse(413, "too-large", `the body exceeds ${bytesMax} bytes`);
   let parsed: Body;
   try {
     parsed = parse(await json.arrayBuffer());

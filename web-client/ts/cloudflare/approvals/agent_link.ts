@@ -8,7 +8,7 @@ import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
 import type { LogFields } from "../../rules/log/line.js";
 import type { UserAddress } from "../../rules/types.js";
 import type { TimerContext } from "../timer_context.js";
-import type { OrderStore } from "./order_store.js";
+import type { BackupPage, OrderRow } from "./rules/order_backup.js";
 
 /** What the agent provides to its approvals. */
 export interface AgentLink {
@@ -25,12 +25,15 @@ export interface AgentLink {
 
 /** What the agent needs from its approvals. */
 export interface AttachedApprovals {
-  readonly store: OrderStore;
   /** Returns whether a timer belongs to an order, rather than to the app. */
   ownsTimer(name: string): boolean;
   onTimer(name: string, context: TimerContext): Promise<void>;
   /** Deletes a user's open proposals, orders and receipts. Returns the ids of the orders that were running. */
   erase(user: UserAddress): string[];
+  /** Returns the page of a backup that follows the order with the id `after`. */
+  readOrders(after: string): BackupPage;
+  /** Adds those of a backup's orders that the store lacks, and returns their number. */
+  restoreOrders(rows: readonly OrderRow[]): number;
 }
 
 /** The link of each `AgentObject`, which its constructor adds. */

@@ -20,6 +20,7 @@ import { OrderStore } from "./order_store.js";
 import { type Action, checkActions, descriptionOf, resolveAction, toStoredProposal } from "./rules/actions.js";
 import { explainNotOpen, findRefusal } from "./rules/answers.js";
 import { invalidTermsReply, proposalPost } from "./rules/posts.js";
+import { encodePage, endIfUnfinished } from "./rules/order_backup.js";
 import { type ApprovalWording, checkWording } from "./rules/wording.js";
 
 /** The number of connections that Cloudflare lets an object open at once. It would queue a seventh action's `fetch`. */
@@ -93,13 +94,14 @@ export class Approvals {
     this.#parts = { actions, wording, store, proposals };
     this.#runner = new OrderRunner(link, this.#parts, concurrency);
     link.attach({
-      store,
       ownsTimer: isOrderTimer,
       onTimer: (name, context) => this.#runner.onTimer(name, context),
       erase(user) {
         proposals.erase(user);
         return store.erase(user);
       },
+      readOrders: (after) => encodePage(store.readRows(after)),
+      restoreOrders: (rows) => store.addMissingRows(rows.map((row) => endIfUnfinished(row, wording.restored))),
     });
   }
 

@@ -1,8 +1,9 @@
 /** Stores the orders and their receipts in the Durable Object's SQLite database. */
+import type { Order, OrderPage, OrderStatus, OrderSummary } from "../../agents/rules/order.js";
 import type { ObjectStorage } from "../../hosts/durable_object/storage.js";
 import type { UserAddress } from "../../rules/types.js";
-import { COLUMNS, eraseKeyedOrders, FIELDS, openOrderTable, TABLE } from "./order_table.js";
-import type { Order, OrderPage, OrderStatus, OrderSummary } from "../../agents/rules/order.js";
+import { COLUMNS, eraseKeyedOrders, FIELDS, mergeStarterTable, openOrderTable, TABLE } from "./order_table.js";
+import { countPageRows, type OrderRow, PAGE_ORDERS_MAX } from "./rules/order_backup.js";
 
 const PAGE_SIZE = 10;
 const PLACEHOLDERS = FIELDS.map(() => "?").join(", ");
@@ -10,6 +11,8 @@ const PLACEHOLDERS = FIELDS.map(() => "?").join(", ");
 /** Every method throws `newer-schema` if a later release has written the table. The constructor accesses nothing. */
 export class OrderStore {
   readonly #storage: ObjectStorage;
+  /** Whether this instance has looked for the starter's table. Only other code creates it, so once is enough. */
+  #hasMerged = false;
 
   constructor(storage: ObjectStorage) {
     this.#storage = storage;
@@ -76,8 +79,31 @@ export class OrderStore {
     return erased.filter(({ status }) => status === "running").map(({ id }) => id);
   }
 
+  /** Returns the next page of a backup: the rows that follow the id `after`. */
+  readRows(after: string): OrderRow[] {
+    // Measure the rows first, because a hundred of the largest receipts would not fit into memory.
+    const sizes = this.#query<{ bytes: number }>(
+      `SELECT ifnull(length(receipt), 0) + length(CAST(description || reason || proposal AS BLOB)) AS bytes
+       FROM ${TABLE} WHERE id > ? ORDER BY id LIMIT ?`,
+      after,
+      PAGE_ORDERS_MAX,
+    );
+    const count = countPageRows(sizes.map(({ bytes }) => bytes));
+    return this.#query(`SELECT ${COLUMNS}, receipt FROM ${TABLE} WHERE id > ? ORDER BY id LIMIT ?`, after, count);
+  }
+
+  /** Adds the rows whose ids the table does not have yet, and returns their number. */
+  addMissingRows(rows: readonly OrderRow[]): number {
+    const statement = `INSERT OR IGNORE INTO ${TABLE} (${COLUMNS}, receipt) VALUES (${PLACEHOLDERS}, ?) RETURNING 1`;
+    let added = 0;
+    for (const row of rows) added += this.#query(statement, ...FIELDS.map((field) => row[field]), row.receipt).length;
+    return added;
+  }
+
   #query<Row>(statement: string, ...values: unknown[]): Row[] {
     openOrderTable(this.#storage);
+    if (!this.#hasMerged) mergeStarterTable(this.#storage);
+    this.#hasMerged = true;
     return this.#storage.sql.exec(statement, ...values).toArray() as Row[];
   }
 }

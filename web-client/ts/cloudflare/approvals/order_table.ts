@@ -65,8 +65,17 @@ export function openOrderTable(storage: ObjectStorage): void {
   });
 }
 
+/** Moves in the orders that the starter's 0.8.0 code has stored since the migration, if the app went back to it. */
+export function mergeStarterTable(storage: ObjectStorage): void {
+  if (!hasStarterTable(storage)) return;
+  storage.transactionSync(() => {
+    storage.sql.exec(`INSERT OR IGNORE INTO ${TABLE} (${COLUMNS}, receipt) SELECT * FROM orders`);
+    storage.sql.exec("DROP TABLE orders");
+  });
+}
+
 /** Returns whether the object has the table that the starter's own code created in 0.8.0. */
-export function hasStarterTable({ sql }: ObjectStorage): boolean {
+function hasStarterTable({ sql }: ObjectStorage): boolean {
   return sql.exec("SELECT 1 FROM sqlite_master WHERE sql = ?", STARTER_TABLE_SQL).toArray().length > 0;
 }
 

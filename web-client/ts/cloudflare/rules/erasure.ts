@@ -3,10 +3,9 @@
  * `conclave operate erase-user` and the agent may come from different releases.
  */
 import { isAgent, looksLikeDevice, parseUserId } from "../../rules/addresses.js";
-import { jsonDifferences } from "../../rules/content/json_differences.js";
-import { isObject } from "../../rules/content/json.js";
 import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
+import { parseFields } from "./request_fields.js";
 
 /** The maximum number of devices per erase request. Each needs a Registry lookup, and a call has limited time. */
 const DEVICES_MAX = 32;
@@ -30,6 +29,8 @@ export interface EraseProgress {
   /** Whether the erasure is complete. If not, the caller must repeat the call. */
   readonly isDone: boolean;
   readonly conversations: number;
+  /** The ids of the orders that this call deleted while their actions were running, so that they have no outcome. */
+  readonly unknownOrders?: readonly string[];
 }
 
 /** The operator's request to delete what the agent keeps for erased topics and files. An empty one changes nothing. */
@@ -80,25 +81,4 @@ function parseHexList(field: string, value: unknown, pattern: RegExp): string[] 
   return value;
 }
 
-/** Parses a JSON object that has no fields other than `fields`. */
-function parseFields(body: ArrayBuffer, fields: readonly string[]): Record<string, unknown> {
-  const { text, value } = parseJson(body);
-  if (!isObject(value)) throw invalidOptionsError("the body is not a JSON object");
-  for (const { path, problem } of jsonDifferences(text)) throw invalidOptionsError(`\`${path.join(".")}\` ${problem}`);
-  const unknown = Object.keys(value).find((field) => !fields.includes(field));
-  if (unknown !== undefined)
-    throw invalidOptionsError(`unknown field \`${unknown}\`; the fields are: ${fields.join(", ")}`);
-  return value;
-}
-
 const isDevice = (value: unknown): value is AgentAddress => isAgent(value) && looksLikeDevice(value);
-
-function parseJson(body: ArrayBuffer): { text: string; value: unknown } {
-  try {
-    const text = new TextDecoder("utf-8", { fatal: true }).decode(body);
-    return { text, value: JSON.parse(text) };
-  } catch {
-    // Expected: the decoder's TypeError, or a SyntaxError whose message would quote the body.
-    throw invalidOptionsError("the body is not valid UTF-8 JSON");
-  }
-}

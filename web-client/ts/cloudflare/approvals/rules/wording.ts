@@ -69,6 +69,8 @@ export interface ApprovalWording {
   readonly timedOutWhileRunning: string;
   /** The outcome is unknown, because a deploy has changed the action between two attempts. */
   readonly changedWhileRunning: string;
+  /** The outcome is unknown, because the order was restored from a backup that was made before it finished. */
+  readonly restored: string;
 }
 
 /** The name of one of the fixed texts. */
@@ -102,6 +104,7 @@ const TYPES: Readonly<Record<keyof ApprovalWording, "string" | "object" | "funct
   timedOut: "string",
   timedOutWhileRunning: "string",
   changedWhileRunning: "string",
+  restored: "string",
 };
 
 /**

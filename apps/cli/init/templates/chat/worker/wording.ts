@@ -51,4 +51,5 @@ export const WORDING: ApprovalWording = {
   timedOut: `I could not finish this within an hour. ${ASK_AGAIN}`,
   timedOutWhileRunning: `I could not finish this within an hour. ${CHECK_FIRST}`,
   changedWhileRunning: `The app has changed since you approved this. ${CHECK_FIRST}`,
+  restored: `This order was restored from a backup that was made before it finished. ${CHECK_FIRST}`,
 };
