@@ -246,6 +246,16 @@ describe("erase-user", () => {
     }
   });
 
+  test("`erase-user` reports the unknown outcome of a running order, even if a later step fails", async () => {
+    const erase = async () => ({ isDone: true, conversations: 0, unknownOrders: ["pst_1"] });
+    const warning = /^warning: the order "pst_1" was running when it was erased, so its outcome is unknown/m;
+    const { text, hasWarnings } = await new World().run({ agent: { erase, purge: async () => ({ topics: [] }) } });
+    assert.match(text, warning);
+    assert.ok(hasWarnings);
+    const purge = async ({ files }) => (files ? Promise.reject(new Failure("down")) : { topics: [] });
+    await assert.rejects(new World().run({ agent: { erase, purge } }), warning);
+  });
+
   test("`erase-user` erases a user with more devices than fit in one call", async () => {
     const world = new World();
     world.devices = Array.from({ length: 4_000 }, (_, index) => `u-${4_000 - index}`);

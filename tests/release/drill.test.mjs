@@ -99,6 +99,15 @@ async function talkToAgent(page, name) {
   await waitForCertified(page, "your 2 words");
 }
 
+/** Saves the receipt of the page's only order as `file`, and returns the fingerprint that is shown with it. */
+async function saveReceipt(page, file) {
+  const orders = page.getByRole("region", { name: "Your orders" });
+  const save = orders.getByRole("link", { name: "Save receipt" });
+  const [download] = await Promise.all([page.waitForEvent("download"), save.click()]);
+  await download.saveAs(file);
+  return orders.getByRole("code").innerText();
+}
+
 test("a post and its file survive 400 days and server and browser loss, and the author can be erased", async (t) => {
   const machine = new UserMachine();
   const browser = await launch();
@@ -143,13 +152,18 @@ test("a post and its file survive 400 days and server and browser loss, and the 
     return page;
   }
 
-  // Dana sends Ben a file, which he does not download yet. Both talk to the assistant.
+  // Dana sends Ben a file, which he does not download yet. Both talk to the assistant, and Dana orders.
   await start(pastWorker);
   const dana = await app.signIn(await app.newDevice());
   const ben = await app.signIn(await app.newDevice(), BEN);
   const ann = await app.signIn(await app.newDevice(), ANN);
   const key = await app.serverKey();
   for (const page of [dana, ben]) await talkToAgent(page, "assistant");
+  await send(dana, "order a pizza");
+  await dana.locator(".proposal button:enabled", { hasText: "Yes" }).click();
+  await waitForCertified(dana, "Done: Order a pizza");
+  const receipt = await dana.getByRole("link", { name: "Save receipt" }).first().getAttribute("href");
+  const receiptText = await (await dana.request.get(receipt)).text();
   await writeTo(dana, BEN);
   await dana.locator("input[type=file]").setInputFiles(QUOTE);
   await post(dana, OFFER);
@@ -182,9 +196,12 @@ test("a post and its file survive 400 days and server and browser loss, and the 
   await send(ben, "During the outage");
   assert.match(await follow("status", 3), /waiting for a restore/);
 
-  // Restore the backup. The backend serves requests again, but the assistant has lost its key.
-  assert.match(await follow("restore", 3), /previousNames: \["assistant"\]/);
+  // Restore the backup. The backend serves requests again, but the assistant has lost its key. Even so, Dana's new
+  // browser can save her receipt.
+  assert.match(await follow("restore", 3), /Orders added: 1\.[^]*previousNames: \["assistant"\]/);
   const second = await arrive(USER, "online");
+  const fingerprint = await saveReceipt(second, machine.file("receipt.jsonl"));
+  assert.equal(machine.read("receipt.jsonl"), receiptText);
   await press(second, "Chat with the assistant");
   await second.getByRole("alert").getByText("The assistant is currently unavailable. Try again later.").waitFor();
   assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*previousNames: \["assistant"\]/);
@@ -238,10 +255,11 @@ test("a post and its file survive 400 days and server and browser loss, and the 
   await talkToAgent(page, "assistant-2");
   assert.deepEqual(app.errors, []);
 
-  // Erase Dana. A second run finds nothing.
+  // Erase Dana. A second run finds nothing, and the backup does not bring her order back.
   await browser.close();
   assert.match(await follow("erase"), /Devices erased: 4\nConversations erased: 3\n/);
   assert.match(await follow("erase"), /Devices erased: 0\nConversations erased: 0\n/);
+  assert.match(await follow("restore-orders"), /added: 0\. Already present: 0\. Skipped for erased users: 1\./);
   await stop();
   assert.deepEqual(rowsWith(machine, USER), []);
 
@@ -257,6 +275,9 @@ test("a post and its file survive 400 days and server and browser loss, and the 
   }
   assertPast((await verifyOffer("then.jsonl")).existedBefore);
   await verifyOffer("now.jsonl");
+
+  // The restored receipt verifies against the fingerprint that the page showed.
+  assert.match(await machine.run(6, "verify", "receipt.jsonl", "--key", fingerprint), /Order a pizza/);
 
   // The conversation that spans the restore verifies without warnings.
   const report = await machine.run(0, "verify", "restored.jsonl", "--key", key);

@@ -15,6 +15,7 @@ import { quoteUntrusted } from "../shared/terminal.mjs";
  * @property {string[]} advice What the operator should do about the problem.
  * @property {FailingTimers} [failingTimers] The app's timers that keep failing, even if the agent itself works.
  * @property {number} [failingRecords] The number of conversations whose record keeps failing.
+ * @property {boolean} [hasApprovals] Whether the agent uses `Approvals`, and so has orders to back up.
  */
 
 /** The error codes after which an agent can never work again under the same name. */
@@ -45,13 +46,14 @@ export async function checkAgent(route) {
         : [`Check the Worker's log. If the Worker has no agent, make it return 404 for paths under ${ROUTE_PATH}.`];
     return { state: "unreachable", problem: error.message, advice };
   }
-  const { failingTimers, failingRecords } = response;
-  if (response.problems.length === 0) return { state: "works", advice: [], failingTimers, failingRecords };
+  const { failingTimers, failingRecords, hasApprovals } = response;
+  const details = { failingTimers, failingRecords, hasApprovals };
+  if (response.problems.length === 0) return { state: "works", advice: [], ...details };
   const [{ code, message }] = response.problems;
   const advice = FINAL_CODES.includes(code)
     ? replaceAgentAdvice(response.name)
     : ["Fix the cause, then run `conclave operate status`. See the Worker's log for details."];
-  return { state: "fails", problem: quoteUntrusted(`${code}: ${message}`), advice, failingTimers, failingRecords };
+  return { state: "fails", problem: quoteUntrusted(`${code}: ${message}`), advice, ...details };
 }
 
 /**

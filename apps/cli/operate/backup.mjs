@@ -1,13 +1,16 @@
-// Creates and verifies backups of the backend. The deployment guarantees that the pages form a consistent snapshot
-// (crates/topiclog/src/host).
+// Creates and verifies backups of the backend and of the agent's orders. The deployment guarantees that the backend's
+// pages form a consistent snapshot (crates/topiclog/src/host).
 
+/** @import { AgentHealth } from "./agent_health.mjs" */
 /** @import { Manifest } from "./backup_archive.mjs" */
 /** @import { Encryption } from "./backup_keys.mjs" */
 /** @import { Context } from "./commands.mjs" */
 import { logger } from "../shared/log.mjs";
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
-import { BackupArchive } from "./backup_archive.mjs";
+import { BackupArchive, sha256 } from "./backup_archive.mjs";
 import { KEY_FILE_VARIABLE, PUBLIC_KEY_VARIABLE, SAVED_KEY_FILE, createKey, findEncryption } from "./backup_keys.mjs";
+import { ORDERS, backUpOrders, describeOrders } from "./backup_orders.mjs";
+import { buildCommandResult } from "./command_result.mjs";
 import { forEachInParallel } from "./deployment_client.mjs";
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { showProgress, formatSize } from "../shared/terminal.mjs";
@@ -15,20 +18,20 @@ import { showProgress, formatSize } from "../shared/terminal.mjs";
 export const NOT_IN_BACKUP =
   "Not in the backup: agents' keys and conversations, your app's own rows, your settings and secrets.";
 
-/** Runs the `backup` command, which copies an encrypted snapshot of the backend to a folder or bucket. */
-export async function backUp(
-  /** @type {Context} */ { deployment, agent, argument, backendOnly, isInteractive, confirm },
-) {
+/** Runs the `backup` command, which writes an encrypted backup to a folder or bucket. */
+export async function backUp(/** @type {Context} */ context) {
+  const { deployment, agent, argument, backendOnly, isInteractive, confirm } = context;
   const archive = new BackupArchive(argument);
   const encryption = (await findEncryption()) ?? (await offerNewKey(isInteractive, confirm));
   const { identifier } = await deployment.call("status");
   // An agent registers on first use, so open it before taking the snapshot. A restored Registry will then list it.
-  const warnings = backendOnly ? [] : agentWarnings(await checkAgent(agent));
+  const health = backendOnly ? undefined : await checkAgent(agent);
+  const warnings = health ? agentWarnings(health) : [];
   await archive.requireNoExistingBackup();
   showProgress(`Taking a snapshot of ${identifier}`);
   /** @type {Manifest} */
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
-  await copyBackend(deployment, archive, encryption, manifest);
+  warnings.push(...(await copyData(context, health, { archive, encryption, manifest })));
   const advice = pinRegistryKeyAdvice(manifest);
   // Make the advice to pin the Registry's key a warning, except for a local deployment, which is usually a trial whose
   // data is deleted on purpose.
@@ -36,6 +39,7 @@ export async function backUp(
   const lines = [
     `Wrote ${describeBackup(manifest)} to ${argument}.`,
     `It is encrypted to ${encryption.publicKeys.map(abbreviateKey).join(" and ")}, and cannot be restored without the private key.`,
+    describeOrders(manifest),
     NOT_IN_BACKUP,
     ...advice.map((note) => `note: ${note}`),
   ];
@@ -87,24 +91,13 @@ function pinRegistryKeyAdvice(/** @type {Manifest} */ { registry }) {
 }
 
 /**
- * Builds a command's result, so that its text, JSON and exit code all reflect the same warnings.
- * @param {object} json
- * @param {string[]} lines
- * @param {string[]} warnings
+ * Copies the snapshot and then the agent's orders, and returns any warnings. The snapshot is held until the manifest is
+ * written, which keeps a second backup from writing to the same place.
+ * @param {Context} context @param {AgentHealth | undefined} health
+ * @param {{ archive: BackupArchive, encryption: Encryption, manifest: Manifest }} target
  */
-export function buildCommandResult(json, lines, warnings) {
-  return {
-    json: { ...json, warnings },
-    text: [...lines, ...warnings.map((warning) => `warning: ${warning}`)].join("\n"),
-    hasWarnings: warnings.length > 0,
-  };
-}
-
-/**
- * @param {Context["deployment"]} deployment @param {BackupArchive} archive @param {Encryption} encryption
- * @param {Manifest} manifest
- */
-async function copyBackend(deployment, archive, encryption, manifest) {
+async function copyData(context, health, { archive, encryption, manifest }) {
+  const { deployment } = context;
   const { backup, objects } = manifest;
   // If this call fails, the deployment eventually discards the snapshot on its own.
   const end = () =>
@@ -116,23 +109,36 @@ async function copyBackend(deployment, archive, encryption, manifest) {
   let finished = 0;
   let isInterrupted = false;
   const interrupt = () => (isInterrupted = true);
+  /** @param {string} object @param {string} checksum @param {Buffer} page */
+  const addPage = async (object, checksum, page) => {
+    if (isInterrupted) throw new Failure("the backup was interrupted");
+    const checksums = (manifest.pages[object] ??= []);
+    await archive.writePage(encryption, object, checksums.length, checksum, page);
+    checksums.push(checksum);
+    manifest.bytes += page.length;
+  };
   process.on("SIGINT", interrupt);
   try {
     await forEachInParallel(objects, async (object, signal) => {
-      manifest.pages[object] = [];
       const request = { backup, object, cursor: /** @type {string | null} */ ("") };
       while (request.cursor !== null && !signal.aborted) {
-        if (isInterrupted) throw new Failure("the backup was interrupted");
         const { fields, data } = await deployment.callWithData("backup-page", request);
-        await archive.writePage(encryption, object, manifest.pages[object].length, fields.sha256, data);
-        manifest.pages[object].push(fields.sha256);
-        manifest.bytes += data.length;
+        await addPage(object, fields.sha256, data);
         request.cursor = fields.cursor;
         showProgress(`Copied ${formatSize(manifest.bytes)}; ${finished} of ${objects.length} objects done`);
       }
       finished += 1;
     });
+    const backendBytes = manifest.bytes;
+    const { orders, warnings } = await backUpOrders(context, health, (page) => addPage(ORDERS, sha256(page), page));
+    manifest.orders = orders;
+    if ("omitted" in orders) {
+      // Some of the orders must not pass for all of them.
+      delete manifest.pages[ORDERS];
+      manifest.bytes = backendBytes;
+    }
     await archive.writeManifest(encryption, manifest);
+    return warnings;
   } finally {
     process.off("SIGINT", interrupt);
     await end();
@@ -149,16 +155,30 @@ export async function abortBackup(/** @type {Context} */ { deployment }) {
 export async function verifyBackup(/** @type {Context} */ { argument }) {
   const archive = new BackupArchive(argument);
   const manifest = await archive.readManifest();
-  await readPages(archive, manifest, "Checked", async () => {});
+  await verifyPages(archive, manifest);
   return {
     json: summarizeManifest(manifest),
-    text: `All checksums match in ${describeBackup(manifest)}.\n${NOT_IN_BACKUP}`,
+    text: `All checksums match in ${describeBackup(manifest)}.\n${describeOrders(manifest)}\n${NOT_IN_BACKUP}`,
   };
 }
 
 /**
- * Decrypts and verifies every page of a backup and passes it to `use`, in order within each object. `verb` is the first
- * word of the progress line.
+ * Decrypts and verifies all pages of a backup, including the orders. Returns the largest of the backend's pages.
+ * @param {BackupArchive} archive @param {Manifest} manifest
+ */
+export async function verifyPages(archive, manifest) {
+  /** @type {Buffer} */
+  let largestPage = Buffer.of();
+  const objects = manifest.pages[ORDERS] ? [...manifest.objects, ORDERS] : manifest.objects;
+  await readPages(archive, { ...manifest, objects }, "Checked", async (object, _checksum, page) => {
+    if (object !== ORDERS && page.length > largestPage.length) largestPage = page;
+  });
+  return largestPage;
+}
+
+/**
+ * Decrypts and verifies every page of the manifest's `objects` and passes it to `use`, in order within each object.
+ * `verb` is the first word of the progress line.
  * @param {BackupArchive} archive
  * @param {Manifest} manifest
  * @param {string} verb

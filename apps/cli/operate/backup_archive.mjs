@@ -1,5 +1,5 @@
-// Reads and writes the files of a backup: one file per page of each Durable Object, plus a manifest with their
-// checksums. Each file is encrypted separately in the age format.
+// Reads and writes the files of a backup: one file per page of each Durable Object and of the agent's orders, plus a
+// manifest with their checksums. Each file is encrypted separately in the age format.
 //
 // The manifest is written last, so a backup without one is known to be incomplete. It also decides whether the pages
 // are encrypted, so unencrypted pages are only ever read as part of a backup from version 0.8.0 or earlier.
@@ -9,6 +9,7 @@
 import { createHash } from "node:crypto";
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { quoteUntrusted } from "../shared/terminal.mjs";
+import { decodeText } from "../shared/text_decoding.mjs";
 import { KEY_FILE_VARIABLE, findDecryption } from "./backup_keys.mjs";
 import { openStore } from "./backup_stores.mjs";
 
@@ -19,13 +20,17 @@ const FORMAT = "conclave-backup-1";
 const ENCRYPTED = ".age";
 
 /**
- * The index of a backup. `pages` maps each Durable Object to the checksums of its decrypted pages. `isEncrypted` is not
- * stored, but set according to the file that the manifest was read from.
+ * The index of a backup. `pages` maps each Durable Object, and `orders` if there are any, to the checksums of its
+ * decrypted pages. `isEncrypted` is not stored, but set according to the file that the manifest was read from.
  *
- * @typedef {Snapshot & { bytes: number, pages: Record<string, string[]>, isEncrypted?: boolean }} Manifest
+ * @typedef {Snapshot & {
+ *   bytes: number, pages: Record<string, string[]>, orders?: { count: number } | { omitted: OrdersOmission },
+ *   isEncrypted?: boolean,
+ * }} Manifest
+ * @typedef {"backend-only" | "no-route" | "no-approvals" | "failed"} OrdersOmission
  */
 
-const sha256 = (/** @type {Buffer | string} */ content) => createHash("sha256").update(content).digest("hex");
+export const sha256 = (/** @type {Buffer | string} */ content) => createHash("sha256").update(content).digest("hex");
 const pageName = (/** @type {string} */ object, /** @type {number} */ number) => {
   if (!/^[a-z0-9-]+$/.test(object)) throw new Failure(`invalid object name "${object}"`);
   return `${object}/${String(number).padStart(6, "0")}.page`;
@@ -116,7 +121,7 @@ export class BackupArchive {
   #parseManifest(bytes) {
     let file;
     try {
-      file = JSON.parse(bytes.toString());
+      file = JSON.parse(decodeText(bytes) ?? "");
     } catch {
       // Expected: `JSON.parse` throws if the manifest is malformed, which is reported as a damaged backup.
       throw this.#damagedError(MANIFEST, "is not valid JSON");

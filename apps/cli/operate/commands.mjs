@@ -16,7 +16,7 @@ import {
   suspensionCommand,
 } from "./registry_commands.mjs";
 import { SHARDS_MAX, abortReshard, reshard } from "./reshard.mjs";
-import { restore } from "./restore.mjs";
+import { restore, restoreOrdersOnly } from "./restore.mjs";
 import { listCallers, deleteFile, deleteTopic, reportStatus, listTopics } from "./storage_commands.mjs";
 
 /**
@@ -169,7 +169,9 @@ export const COMMANDS = {
 Stops if it cannot reach your agent's operator route. If your Worker has no agent, pass --backend-only.
 If your agent is a successor, its predecessors' stores are deleted too, including every other user's conversations.
 
-Revoke the user's login first. Run the command again if it is interrupted, and after a restore that replaces the Registry.`,
+Revoke the user's login first. Run the command again if it is interrupted, and after a restore that replaces the Registry.
+
+Exits with 3 if one of the user's orders was running, because its outcome is then unknown.`,
     run: eraseUser,
   },
   "admission-token": {
@@ -189,13 +191,13 @@ Revoke the user's login first. Run the command again if it is interrupted, and a
   backup: {
     argument: "PLACE",
     options: ["backend-only"],
-    summary: "Back up all of the backend's data while the deployment keeps serving",
+    summary: "Back up the backend's data and your agent's orders while the deployment keeps serving",
     details: `${PLACE}\n\nThe backup is encrypted with age. The first run in a terminal creates a key in ${SAVED_KEY_FILE}.
 Store a copy elsewhere, because no backup can be restored without it. A scheduled job needs only the public key, in the
 environment variable ${PUBLIC_KEY_VARIABLE}. To use several keys, separate them with commas.
 
-Exits with 3 if the backup succeeded but your agent is unreachable or not working, or if
-CONCLAVE_REGISTRY_KEY is not set on a remote deployment.`,
+Exits with 3 if the backend was backed up but your agent is unreachable or not working, its orders could not be read,
+or CONCLAVE_REGISTRY_KEY is not set on a remote deployment.`,
     run: backUp,
   },
   "abort-backup": { summary: "Discard the snapshot of an abandoned backup", run: abortBackup },
@@ -208,7 +210,7 @@ CONCLAVE_REGISTRY_KEY is not set on a remote deployment.`,
   restore: {
     argument: "PLACE",
     options: ["keep-registry", "replace-registry"],
-    summary: "Replace the backend's data with a backup, and check your agent",
+    summary: "Replace the backend's data with a backup, and give your agent the orders that it lacks",
     details: `${PLACE}\n\n${PRIVATE_KEY}
 
 The deployment must have the same identifier and Registry seed as the backup, and takes on the backup's shard count.
@@ -218,9 +220,18 @@ The Registry, which holds the names, devices and suspensions, is kept if it has 
 the backup. The topics and files that it remembers as erased are then deleted again. An empty Registry is replaced, and
 the command says which revocations to repeat. In any other case, choose --keep-registry or --replace-registry.
 
-Exits with 3 if your agent is unreachable or not working. If the agent has lost its key, the command
-prints the steps for replacing it with a successor.`,
+Exits with 3 if your agent is unreachable or not working, or did not receive its orders. If the agent has lost its key,
+the command prints the steps for replacing it with a successor.`,
     run: restore,
+  },
+  "restore-orders": {
+    argument: "PLACE",
+    summary: "Give your agent the orders that it lacks, without changing the backend",
+    details: `${PLACE}\n\n${PRIVATE_KEY}
+
+Orders that the agent has are not changed, and those of erased users are skipped. An order that was unfinished in the
+backup ends with an unknown outcome, and does not run again.`,
+    run: restoreOrdersOnly,
   },
   reshard: {
     argument: "N",

@@ -56,6 +56,7 @@ export const REGISTRY_LOST_MESSAGE = "waiting for a restore";
  *   "retire-device": { changed: boolean },
  *   "retire-user": { devices: string[], next: string | null },
  *   "erase-user": { devices: number, wasSuspended: boolean },
+ *   "erased-devices": { names: string[] },
  *   "uploads": { files: string[] },
  *   "remember-erased": unknown,
  *   "list-erased": ErasedData & { next: number | null },

@@ -10,6 +10,7 @@
 import { UnexpectedResponse } from "../shared/agent_route_client.mjs";
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { showProgress, quoteUntrusted } from "../shared/terminal.mjs";
+import { buildCommandResult } from "./command_result.mjs";
 import { eraseTopics, eraseUploads } from "./erased_data.mjs";
 import { requireUnhashedUserId } from "./registry_commands.mjs";
 
@@ -47,23 +48,32 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
     "erase",
   );
 
+  /** The orders that were running when the agent deleted them. A second run could not report them. @type {string[]} */
+  const unknownOrders = [];
   try {
     const addresses = await retireDevices(deployment, id);
-    const conversations = hasAgent ? await eraseInAgent(agent, user, addresses) : 0;
+    const conversations = hasAgent ? await eraseInAgent(agent, { user, devices: addresses }, unknownOrders) : 0;
     if (hasAgent) await eraseQueuedTopics(deployment, agent);
     const files = await eraseUploads(deployment, id, async (digests) => {
       if (hasAgent) await agent.purge({ files: digests });
     });
     if (hasAgent) await requireUnsuspended(deployment, addresses);
     const erased = await deployment.call("erase-user", { user: id, listed: addresses.length });
-    const json = { ...erased, conversations, files, hasAgent };
-    return { json, text: resultText(user, json) };
+    const json = { ...erased, conversations, files, hasAgent, unknownOrders };
+    return buildCommandResult(json, [resultText(user, json)], unknownOrders.map(unknownOutcomeWarning));
   } catch (error) {
-    throw new Failure(
-      `${errorMessage(error)}\nThe user has not been fully erased. Fix the cause and run this command again.`,
-    );
+    const lines = [
+      errorMessage(error),
+      "The user has not been fully erased. Fix the cause and run this command again.",
+      ...unknownOrders.map((order) => `warning: ${unknownOutcomeWarning(order)}`),
+    ];
+    throw new Failure(lines.join("\n"));
   }
 }
+
+const unknownOutcomeWarning = (/** @type {string} */ order) =>
+  `the order ${quoteUntrusted(order)} was running when it was erased, so its outcome is unknown.\n` +
+  "Check whether its action took effect. The action received this id as its `key`.";
 
 /**
  * Aborts the erasure because the agent's route did not respond. An agent may exist without a route, or behind a login
@@ -95,18 +105,20 @@ async function retireDevices(deployment, user) {
 }
 
 /**
- * Erases the agent's conversations with the user's devices, and returns how many were erased.
- * @param {AgentRouteClient} agent @param {string} user @param {string[]} devices
+ * Erases the agent's conversations with the user's devices, and returns how many were erased. Adds the ids of the
+ * running orders that it erased to `unknownOrders`, even if it then throws.
+ * @param {AgentRouteClient} agent @param {{ user: string, devices: string[] }} erasure @param {string[]} unknownOrders
  */
-async function eraseInAgent(agent, user, devices) {
+async function eraseInAgent(agent, { user, devices }, unknownOrders) {
   let erased = 0;
   let at = 0;
   // Call the agent even if `devices` is empty, because it may know of devices that are missing from a restored
   // Registry.
   while (at === 0 || at < devices.length) {
-    const { conversations, isDone } = await agent.erase({ user, devices: devices.slice(at, at + DEVICES_AT_ONCE) });
-    erased += conversations;
-    if (isDone) at += DEVICES_AT_ONCE;
+    const progress = await agent.erase({ user, devices: devices.slice(at, at + DEVICES_AT_ONCE) });
+    erased += progress.conversations;
+    unknownOrders.push(...(progress.unknownOrders ?? []));
+    if (progress.isDone) at += DEVICES_AT_ONCE;
     showProgress(`Erased ${erased} conversations`);
   }
   return erased;

@@ -1,4 +1,4 @@
-// Replaces the backend's data with a backup, and then checks the agent, whose data is not part of any backup.
+// Replaces the backend's data with a backup, gives the agent the orders that it lacks, and then checks the agent.
 
 /** @import { Manifest } from "./backup_archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
@@ -6,7 +6,9 @@
 import { Failure, errorMessage } from "../shared/failure.mjs";
 import { agentWarnings, checkAgent } from "./agent_health.mjs";
 import { BackupArchive } from "./backup_archive.mjs";
-import { describeBackup, NOT_IN_BACKUP, readPages, buildCommandResult, summarizeManifest } from "./backup.mjs";
+import { describeBackup, NOT_IN_BACKUP, readPages, summarizeManifest, verifyPages } from "./backup.mjs";
+import { ORDERS, describeOrders, restoreOrders } from "./backup_orders.mjs";
+import { buildCommandResult } from "./command_result.mjs";
 import { CommandRejection } from "./deployment_client.mjs";
 import { deleteErasedAgain } from "./erased_data.mjs";
 import { RestorePageSender } from "./restore_page_sender.mjs";
@@ -18,7 +20,7 @@ export async function restore(/** @type {Context} */ context) {
   const before = await deployment.call("status");
   const archive = new BackupArchive(argument);
   const manifest = await archive.readManifest();
-  const sender = await verifyAndProbe(deployment, archive, manifest);
+  const sender = await RestorePageSender.createByProbing(deployment, await verifyPages(archive, manifest));
   const keepRegistry =
     context.keepRegistry || (!context.replaceRegistry && (await shouldKeepRegistry(before, archive, manifest, sender)));
   const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
@@ -31,18 +33,40 @@ export async function restore(/** @type {Context} */ context) {
     before.identifier,
   );
   const routerInstance = await replaceData(deployment, { archive, manifest, sender, keepRegistry });
+  // A failure here is only a warning, because running the whole command again would discard newer envelopes.
+  const orders = await restoreOrders(context, archive, manifest);
   const lines = [
     `Restored ${describeBackup(manifest)}.`,
     `The Router instance is now ${routerInstance}. Any files uploaded since the backup are gone.`,
     ...shardCountWarning(before, manifest),
+    orders.text,
     NOT_IN_BACKUP,
     ...(keepRegistry ? [REGISTRY_KEPT] : ["The Registry was replaced.", ...registryNotes]),
   ];
   return buildCommandResult(
-    { ...summarizeManifest(manifest), routerInstance, isRegistryKept: keepRegistry },
+    { ...summarizeManifest(manifest), routerInstance, isRegistryKept: keepRegistry, restoredOrders: orders.counts },
     lines,
-    agentWarnings(await checkAgent(agent)),
+    [...orders.warnings, ...agentWarnings(await checkAgent(agent))],
   );
+}
+
+/** Runs the `restore-orders` command, which leaves the backend as it is. */
+export async function restoreOrdersOnly(/** @type {Context} */ context) {
+  const { deployment, argument } = context;
+  const { identifier, registry } = await deployment.call("status");
+  const archive = new BackupArchive(argument);
+  const manifest = await archive.readManifest();
+  if (manifest.pages[ORDERS] === undefined) throw new Failure(describeOrders(manifest));
+  // Only the backup's own Registry knows which of its users have been erased.
+  if (identifier !== manifest.identifier || registry?.firstKey !== manifest.registry?.firstKey) {
+    throw new Failure(
+      `${deployment.url} does not have the identifier and Registry of ${describeBackup(manifest)}. ` +
+        "Check the address, or use `restore` if the backend has lost its data too.",
+    );
+  }
+  const { counts, text, warnings } = await restoreOrders(context, archive, manifest);
+  if (warnings.length > 0) throw new Failure(warnings.join("\n"));
+  return { json: { restoredOrders: counts }, text };
 }
 
 /**
@@ -50,19 +74,6 @@ export async function restore(/** @type {Context} */ context) {
  */
 function shardCountWarning(/** @type {Status} */ before, /** @type {Manifest} */ { shards }) {
   return shards === before.shards ? [] : [`This changes the number of shards from ${before.shards} to ${shards}.`];
-}
-
-/**
- * Verifies every page of the backup, and returns a sender that can get the largest of them to the deployment.
- * @param {DeploymentClient} deployment @param {BackupArchive} archive @param {Manifest} manifest
- */
-async function verifyAndProbe(deployment, archive, manifest) {
-  /** @type {Buffer} */
-  let largestPage = Buffer.of();
-  await readPages(archive, manifest, "Checked", async (_object, _checksum, page) => {
-    if (page.length > largestPage.length) largestPage = page;
-  });
-  return RestorePageSender.createByProbing(deployment, largestPage);
 }
 
 /**

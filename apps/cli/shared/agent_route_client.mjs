@@ -1,5 +1,5 @@
-// A client for the `routeOperator` route of an app's Worker, which checks the health of the app's agent and erases
-// users from it.
+// A client for the `routeOperator` route of an app's Worker, which checks the health of the app's agent, erases users
+// from it, and reads and restores its orders.
 
 import { fetchWholeResponse, Failure, httpFailure, parseSecureUrl, TemporaryFailure, withRetries } from "./failure.mjs";
 import { REJECTS_TOKEN, requireOperatorToken } from "./secrets.mjs";
@@ -7,13 +7,19 @@ import { quoteUntrusted } from "./terminal.mjs";
 
 export const ROUTE_PATH = "/conclave/agent-operator/";
 
-/** @typedef {{ count: number, names: string[], dropped: number }} FailingTimers */
+/**
+ * @typedef {{ count: number, names: string[], dropped: number }} FailingTimers
+ * @typedef {{ id: string, user: string, conversation: string }} Order The fields of an order that the command reads.
+ * @typedef {{ version: number, orders: Order[] }} OrderPage
+ */
 
 /** A predicate for each call that distinguishes its result from JSON returned by an unrelated route. */
 const IS_RESULT = {
   health: (/** @type {any} */ result) => Array.isArray(result.problems),
   erase: (/** @type {any} */ result) => result.isDone !== undefined,
   purge: (/** @type {any} */ result) => Array.isArray(result.topics),
+  "read-orders": (/** @type {any} */ result) => Array.isArray(result.orders) && result.version !== undefined,
+  "restore-orders": (/** @type {any} */ result) => Number.isInteger(result.added),
 };
 
 /**
@@ -46,6 +52,7 @@ export class AgentRouteClient {
    *   problems: { code: string, message: string }[],
    *   failingTimers?: FailingTimers,
    *   failingRecords?: number,
+   *   hasApprovals?: boolean,
    * }>}
    */
   health() {
@@ -54,7 +61,8 @@ export class AgentRouteClient {
 
   /**
    * Erases a batch of the agent's conversations with a user's devices. Repeat the call until `isDone` is true.
-   * @param {{ user: string, devices: string[] }} erasure @returns {Promise<{ isDone: boolean, conversations: number }>}
+   * @param {{ user: string, devices: string[] }} erasure
+   * @returns {Promise<{ isDone: boolean, conversations: number, unknownOrders?: string[] }>}
    */
   erase(erasure) {
     return this.#call("erase", JSON.stringify(erasure));
@@ -67,6 +75,22 @@ export class AgentRouteClient {
    */
   purge(erased) {
     return this.#call("purge", JSON.stringify(erased));
+  }
+
+  /**
+   * Returns the page of orders that follows the id `after`. The page after the last one is empty.
+   * @param {string} after @returns {Promise<OrderPage>}
+   */
+  readOrders(after) {
+    return this.#call("read-orders", JSON.stringify({ after }));
+  }
+
+  /**
+   * Adds those of a page's orders that the agent lacks.
+   * @param {OrderPage} page @returns {Promise<{ added: number }>}
+   */
+  restoreOrders(page) {
+    return this.#call("restore-orders", JSON.stringify(page));
   }
 
   /** @param {keyof typeof IS_RESULT} name @param {string} [body] */
@@ -85,6 +109,8 @@ export class AgentRouteClient {
     if (status === 200 && IS_RESULT[name](result)) return result;
     const { code, message, retryable } = result;
     if (typeof code !== "string" || typeof retryable !== "boolean") {
+      if (status === 413)
+        throw new UnexpectedResponse(`a proxy at ${this.origin} returned HTTP 413; raise its request body size limit`);
       const text = `the response from ${this.origin} (HTTP ${status}) did not come from \`routeOperator\`; check the address, and that your Worker calls \`routeOperator\``;
       const failure = httpFailure(status, text);
       throw failure instanceof TemporaryFailure ? failure : new UnexpectedResponse(text);
