@@ -121,16 +121,15 @@ async function recordOrders(starter) {
 }
 
 /**
- * Makes the app's proposals stay open for a century, because their expiry is stored and the fixture's would otherwise
- * pass after a day. Returns a function that undoes the edit.
+ * Makes the installed client keep proposals open for a century, because their expiry is stored and the fixture's would
+ * otherwise pass after a day. The fixture does not include the edited package.
  */
 function prolongProposals(machine) {
-  const file = "worker/order_posts.ts";
+  const file = "node_modules/@conclave/client/dist/agents/rules/order_posts.js";
   const source = machine.read(file);
-  const edited = source.replace("OPEN_MS = 86_400_000", "$& * 36_500");
-  assert.notEqual(edited, source, `${file} does not define OPEN_MS`);
+  const edited = source.replace("openMs: ", "$&36_500 * ");
+  assert.notEqual(edited, source, `${file} does not define openMs`);
   machine.write(file, edited);
-  return () => machine.write(file, source);
 }
 
 /**
@@ -144,7 +143,7 @@ export async function recordStarter(machine, variables) {
   const { build, assets, ...config } = JSON.parse(machine.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   machine.write("wrangler.jsonc", JSON.stringify(config));
   const starter = new Starter(machine.unpack("conclave", "@conclave/client"));
-  const restoreSource = prolongProposals(machine);
+  prolongProposals(machine);
   await starter.start(variables);
   const started = await fetch(new URL("/api/assistant", starter.url), { method: "POST", headers: login(USER) });
   assert.equal(await started.json(), ASSISTANT);
@@ -166,7 +165,6 @@ export async function recordStarter(machine, variables) {
   const orders = await recordOrders(starter);
   await starter.command("operate", "backup", "backup");
   await starter.stop();
-  restoreSource();
   machine.write("expected.json", JSON.stringify({ address, greeting, rows, orders }));
   return KEPT.map((name) => `starter/${name}`);
 }

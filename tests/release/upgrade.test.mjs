@@ -43,6 +43,21 @@ function extract(fixture, user) {
   execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(fixture)) });
 }
 
+/** How an order from 0.7.0 is listed. That release stored no date, and proofs instead of a receipt. */
+const OLDEST_ORDER = { status: "done", approvedAt: 0, receipt: null };
+
+/** The changelog's steps for the Worker of an app from 0.8.0. */
+const COPIED = ["action.ts", "wording.ts", "assistant.ts", "order_routes.ts", "placement.ts"];
+const DELETED = ["order_posts.ts", "order_store.ts", "orders.ts", "proposals.ts", "receipt.ts", "receipt_range.ts"];
+
+/** Replaces an app's own approval code with the current template's. An app from 0.7.0 needs the whole Worker. */
+function adoptTemplate(user, release) {
+  const template = user.file("node_modules/conclave/init/templates/chat/worker");
+  for (const name of DELETED) fs.rmSync(user.file(`worker/${name}`), { force: true });
+  for (const name of release === "0.7.0" ? fs.readdirSync(template) : COPIED)
+    fs.copyFileSync(path.join(template, name), user.file(`worker/${name}`));
+}
+
 /** Checks that the buyer has the recorded order and its receipt, and can approve the proposal that was left open. */
 async function assertKeepsOrders(starter, { orders }) {
   assert.match(orders[0].receipt, /Order a pizza/);
@@ -185,6 +200,29 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       assert.deepEqual(added, ["Upgraded", reply]);
     });
 
+    if (release) {
+      test("the app's own copy of the approval code still takes orders", async () => {
+        await device.run(send, [ASSISTANT, "order a lamp"]);
+        await device.run(takeMessage);
+        assert.match(await approve(device), /^(Done|I have ordered it)/);
+      });
+
+      test("the current template's Worker lists the order that the app's own copy took", async () => {
+        const earlier = release === "0.7.0" ? [OLDEST_ORDER] : await starter.orders(USER);
+        await device.close();
+        await starter.stop();
+        adoptTemplate(user, release);
+        await starter.start();
+        device = await starter.device();
+        const orders = await starter.orders(USER);
+        assert.partialDeepStrictEqual(orders, earlier);
+        assert.deepEqual(
+          orders.map(({ description }) => description),
+          ["Order a lamp"],
+        );
+      });
+    }
+
     if (isComplete)
       test("an order keeps its receipt, and an open proposal can be approved", () =>
         assertKeepsOrders(starter, expected));
@@ -199,5 +237,12 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       await starter.command("operate", "restore", "backup", "--yes", "--replace-registry");
       assert.deepEqual(await devices(), before);
     });
+
+    if (release)
+      test("erasing the user deletes the order that the app's own copy took", async () => {
+        assert.equal((await starter.orders(USER)).length, 1);
+        await starter.command("operate", "erase-user", USER, "--yes");
+        assert.deepEqual(await starter.orders(USER), []);
+      });
   });
 }
