@@ -48,9 +48,9 @@ export async function attemptOrder(
 }
 
 /** Ends an order without a result. Once it is running, an earlier attempt may have taken effect. */
-function abandon({ store, wording }: ApprovalParts, { id, status }: Order, cause: "timedOut" | "changed"): void {
-  if (status === "approved") store.finish(id, "cancelled", wording[cause]);
-  else store.finish(id, "unknown", wording[`${cause}WhileRunning`]);
+function abandon({ store, wording }: ApprovalParts, { id, status }: Order, why: "timedOut" | "changed"): void {
+  if (status === "approved") store.finish(id, "cancelled", wording[why]);
+  else store.finish(id, "unknown", wording[`${why}WhileRunning`]);
 }
 
 /** Stores the receipt, which marks the order as running, or cancels the order if the receipt is unusable. */

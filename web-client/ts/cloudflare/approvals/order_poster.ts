@@ -37,9 +37,11 @@ export class OrderPoster {
     const endpoint = this.#endpoint;
     // `sendOnce` alone would reject a repeat whose wording a deploy has changed.
     if ((await endpoint.findSent(conversation, key)) !== undefined) return;
-    const content = withContext(body, { at: await endpoint.checkedNow(), after: id, replyTo: id });
-    // A post to an erased user would start their conversation again.
-    if (this.#parts.store.get(id) === undefined) return;
-    await endpoint.sendOnce(conversation, key, content, { until: "stored", signal: this.#signal });
+    await endpoint.pendingSends.runWithPreparation(async () => {
+      const content = withContext(body, { at: await endpoint.checkedNow(), after: id, replyTo: id });
+      // A post to an erased user would start their conversation again.
+      if (this.#parts.store.get(id) === undefined) return;
+      await endpoint.sendOnce(conversation, key, content, { until: "stored", signal: this.#signal });
+    });
   }
 }
