@@ -13,10 +13,17 @@ export const CHECKSUMS = "SHA256SUMS";
 export const archiveName = (/** @type {string} */ name) =>
   `${name.replace("@", "").replace("/", "-")}-${manifest.version}.tgz`;
 
+/** Hashes a file in chunks, so that its size does not matter. */
 function checksumOf(/** @type {string} */ folder, /** @type {string} */ file) {
-  return createHash("sha256")
-    .update(fs.readFileSync(path.join(folder, file)))
-    .digest("hex");
+  const hash = createHash("sha256");
+  const chunk = Buffer.alloc(1 << 20);
+  const descriptor = fs.openSync(path.join(folder, file), "r");
+  try {
+    for (let length; (length = fs.readSync(descriptor, chunk)) > 0; ) hash.update(chunk.subarray(0, length));
+  } finally {
+    fs.closeSync(descriptor);
+  }
+  return hash.digest("hex");
 }
 
 /** Writes the checksums of all files in the folder. */

@@ -1,11 +1,34 @@
 // Storage for backups: a local folder, or a bucket in R2 or another S3-compatible service.
 
+import { createReadStream } from "node:fs";
 import fs from "node:fs/promises";
 import path from "node:path";
 import { AwsClient } from "aws4fetch";
-import { Failure, fetchWholeResponse, httpFailure, parseSecureUrl, withRetries } from "../shared/failure.mjs";
+import {
+  Failure,
+  MIB,
+  RESPONSE_BYTES_MAX,
+  TooLargeFailure,
+  fetchWholeResponse,
+  httpFailure,
+  parseSecureUrl,
+  withRetries,
+} from "../shared/failure.mjs";
 import { writePrivately } from "../shared/files.mjs";
 import { APP } from "../shared/package_contents.mjs";
+import { readAtMost } from "../shared/read_at_most.mjs";
+
+/** The maximum size of a manifest, which is enough for the checksums of more than 1.5 million pages. */
+const MANIFEST_BYTES_MAX = 128 * MIB;
+
+/** Returns the maximum size of a backup's file. A page arrives in one response, so it has the same limit. */
+const bytesMaxOf = (/** @type {string} */ name) =>
+  name.startsWith("manifest.") ? MANIFEST_BYTES_MAX : RESPONSE_BYTES_MAX;
+
+/** Throws if `bytes` could not be read back, so that such a backup fails when it is made. */
+function checkWritable(/** @type {string} */ name, /** @type {Buffer} */ bytes) {
+  if (bytes.length > bytesMaxOf(name)) throw new TooLargeFailure(name, bytesMaxOf(name), "it could not be restored");
+}
 
 /**
  * @typedef {object} Store
@@ -27,15 +50,22 @@ export function openStore(/** @type {string} */ place) {
 function openFolderStore(/** @type {string} */ root) {
   return {
     read: (name) =>
-      fs
-        .readFile(path.join(root, name))
-        .catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error))),
+      readFile(path.join(root, name), bytesMaxOf(name)).catch((error) =>
+        error.code === "ENOENT" ? undefined : Promise.reject(error),
+      ),
     async write(name, bytes) {
+      checkWritable(name, bytes);
       const file = path.join(root, name);
       await fs.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
       writePrivately(file, bytes);
     },
   };
+}
+
+async function readFile(/** @type {string} */ file, /** @type {number} */ bytesMax) {
+  const bytes = await readAtMost(createReadStream(file), bytesMax);
+  if (bytes === undefined) throw new TooLargeFailure(file, bytesMax, "the backup is damaged, so use another copy");
+  return bytes;
 }
 
 /** @returns {Store} */
@@ -54,11 +84,18 @@ function openBucketStore(/** @type {string} */ prefix) {
       const key = `${prefix}/${name}`.split("/").filter(Boolean).map(encodeURIComponent).join("/");
       const { status, body } = await fetchWholeResponse(
         await client.sign(`${origin}/${key}`, { method, body: bytes && new Uint8Array(bytes) }),
+        bytesMaxOf(name),
       );
       if (status === 200) return body;
       if (status === 404 && method === "GET") return undefined;
       const reason = /<Message>(.*?)<\/Message>/.exec(body.toString())?.[1] ?? `HTTP ${status}`;
       throw httpFailure(status, `cannot ${bytes ? "write" : "read"} r2://${key}: ${reason}`);
     });
-  return { read: (name) => send("GET", name), write: async (name, bytes) => void (await send("PUT", name, bytes)) };
+  return {
+    read: (name) => send("GET", name),
+    async write(name, bytes) {
+      checkWritable(name, bytes);
+      await send("PUT", name, bytes);
+    },
+  };
 }

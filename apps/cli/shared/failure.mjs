@@ -4,6 +4,7 @@ import { setTimeout } from "node:timers/promises";
 import { cleartextProblem } from "./cleartext.mjs";
 import { describeError, printableAddress } from "./foreign_error.mjs";
 import { logger } from "./log.mjs";
+import { readAtMost } from "./read_at_most.mjs";
 
 /**
  * The backoff delays between attempts of a request, in milliseconds. Their total is long enough to outlast a restart of
@@ -14,6 +15,11 @@ const RETRY_DELAYS_MS = [250, 1_000, 2_000, 4_000, 8_000];
 /** The timeout for one request, in milliseconds. Node's `fetch` has its own limit of 300 seconds. */
 const REQUEST_DEADLINE_MS = 200_000;
 
+export const MIB = 1 << 20;
+
+/** The default limit on a response. The largest genuine one is a page of a backup, which is under 8 MiB. */
+export const RESPONSE_BYTES_MAX = 16 * MIB;
+
 /** A failure whose message tells the user what is wrong. */
 export class Failure extends Error {}
 
@@ -22,6 +28,14 @@ export class TemporaryFailure extends Failure {}
 
 /** A failure caused by an invalid command line. */
 export class UsageFailure extends Failure {}
+
+/** A failure caused by a file or response, described by `source`, that exceeds its limit. */
+export class TooLargeFailure extends Failure {
+  /** @param {string} source @param {number} bytesMax @param {string} advice */
+  constructor(source, bytesMax, advice) {
+    super(`${source} is larger than the limit of ${bytesMax / MIB} MiB; ${advice}`);
+  }
+}
 
 /**
  * Returns a printable message for any thrown value. For anything other than a `Failure`, it describes the innermost
@@ -49,17 +63,20 @@ export async function withRetries(attempt) {
 }
 
 /**
- * Sends a request and reads the whole response. Does not follow redirects, which could send a backup to another server.
+ * Sends a request and reads the whole response, or throws if it exceeds `bytesMax`. Does not follow redirects, which
+ * could send a backup to another server.
  */
-export async function fetchWholeResponse(/** @type {Request} */ request) {
+export async function fetchWholeResponse(/** @type {Request} */ request, bytesMax = RESPONSE_BYTES_MAX) {
   const { origin, pathname } = new URL(request.url);
   try {
     const response = await fetch(request, { redirect: "manual", signal: AbortSignal.timeout(REQUEST_DEADLINE_MS) });
     logger.debug?.(`conclave HTTP response path=${pathname} status=${response.status}`);
-    return { status: response.status, headers: response.headers, body: Buffer.from(await response.arrayBuffer()) };
+    const body = await readAtMost(response.body, bytesMax);
+    if (body !== undefined) return { status: response.status, headers: response.headers, body };
   } catch (error) {
     throw new TemporaryFailure(`cannot reach ${origin}: ${errorMessage(error)}`);
   }
+  throw new TooLargeFailure(`the response for ${origin}${pathname}`, bytesMax, "check what is served at that address");
 }
 
 /** Creates the error for an HTTP status: a `TemporaryFailure` for 429 and 5xx, and a plain `Failure` otherwise. */
