@@ -153,6 +153,35 @@ describe("the site", () => {
     await page.getByText("Nothing found").waitFor();
   });
 
+  test("the reference's search finds every export and class member, by its plain or qualified name", async () => {
+    const page = await visit("/reference/");
+    await page.getByRole("button", { name: "Search" }).click();
+    await page.getByText("Preparing search index").waitFor({ state: "detached" });
+    const { queries, misses } = await page.evaluate(async () => {
+      const compressed = new Blob([Uint8Array.from(atob(searchData), (byte) => byte.charCodeAt(0))]);
+      const { rows } = await new Response(compressed.stream().pipeThrough(new DecompressionStream("deflate"))).json();
+      const entries = rows.flatMap(({ name, parent, url }) => {
+        if (!url.includes("#")) return url.startsWith("modules/") ? [] : [{ query: name, url }];
+        const isClassMember = url.startsWith("classes/") && parent.split(".").length === 2;
+        // A symbol is listed as `[asyncDispose]`.
+        const query = name.startsWith("[") ? name.slice(1, -1) : `${parent.split(".")[1]}.${name}`;
+        return isClassMember ? [{ query, url }] : [];
+      });
+      // Skip the search field's debounce.
+      window.setTimeout = (run) => run();
+      const field = document.getElementById("tsd-search-input");
+      const isFound = ({ query, url }) => {
+        field.value = query;
+        field.dispatchEvent(new Event("input"));
+        return document.querySelector(`#tsd-search-results a[href$="${url}"]`) !== null;
+      };
+      return { queries: entries.map(({ query }) => query), misses: entries.filter((entry) => !isFound(entry)) };
+    });
+    assert.deepEqual(misses, []);
+    for (const name of ["Endpoint.excerpt", "Endpoint.open", "AgentObject.onMessage", "routeConclave", "startApp"])
+      assert.ok(queries.includes(name), name);
+  });
+
   test("a code block is highlighted, and its Copy button copies the plain text", async () => {
     const page = await visit("/docs/messages/", { permissions: ["clipboard-read", "clipboard-write"] });
     const block = page.locator("#start-a-group + .code");

@@ -68,6 +68,19 @@ describe("the site's content", () => {
     );
   });
 
+  test("the API reference has a page for every entry point of both packages that exports something", () => {
+    const modules = [
+      ["web-client", ""],
+      ["apps/cli", "conclave_"],
+    ].flatMap(([folder, prefix]) =>
+      Object.entries(JSON.parse(read(`${folder}/package.json`)).exports)
+        .filter(([, { types }]) => types !== undefined)
+        .map(([entry]) => prefix + (entry.slice("./".length) || "client")),
+    );
+    const missing = modules.filter((name) => !fs.existsSync(path.join(SITE, `reference/modules/${name}.html`)));
+    assert.deepEqual(missing, ["worker"]);
+  });
+
   test("llms.txt lists the pages of the docs index, and its links resolve to Markdown files", () => {
     const text = read("target/site/llms.txt");
     assert.match(text, /^# Conclave\n\n> .+\n(\n## .+\n\n(- \[.+\]\(\/\S+\.md\): .+\n)+)+$/);

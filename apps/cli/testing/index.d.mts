@@ -1,6 +1,8 @@
 /**
  * Runs the real Worker for tests in Node. Requires `wrangler` to be installed in your project. See the guide "Test your
  * app".
+ *
+ * @module conclave/testing
  */
 
 /**

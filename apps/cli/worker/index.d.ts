@@ -1,4 +1,8 @@
-/** Runs the backend inside your own Worker. See the guide "Add Conclave to your Worker". */
+/**
+ * Runs the backend inside your own Worker. See the guide "Add Conclave to your Worker".
+ *
+ * @module conclave/worker
+ */
 import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
 
 /**

@@ -1,8 +1,8 @@
-// Type declarations for the parts of Cloudflare's runtime that this folder imports. This file is not published, because
-// apps use the runtime's own types.
+// Type declarations for the parts of Cloudflare's runtime that this folder and the API reference need. This file is not
+// published, because apps use the runtime's own types.
 
 declare module "cloudflare:workers" {
-  export abstract class DurableObject<Env> {
+  export abstract class DurableObject<Env = unknown> {
     /** @internal Omitted from the generated API reference, because apps see the real type. */
     protected ctx: {
       readonly id: { readonly name?: string; toString(): string };
@@ -13,6 +13,8 @@ declare module "cloudflare:workers" {
     /** @internal */
     constructor(ctx: unknown, env: Env);
   }
+
+  export abstract class WorkerEntrypoint {}
 }
 
 declare module "*_bg.wasm" {
