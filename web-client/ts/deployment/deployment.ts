@@ -20,6 +20,7 @@ import { CallFailure, formatStatusWithAdvice, statusFromThrown } from "../backen
 import { decodeUtf8 } from "../backend/transport/wire.js";
 import { abortable } from "../rules/util/abort.js";
 import { describeError } from "../rules/util/foreign_error.js";
+import { findPageRejection } from "./page_rejection.js";
 
 const GET_SIGNER = defineRpc(RegistryService.method.getSigner, ({ publicJwk }) => decodeUtf8(publicJwk));
 const GET_IDENTIFIER = defineRpc(ConfigurationService.method.getConfiguration, ({ identifier }) => identifier);
@@ -138,7 +139,7 @@ export async function fetchIdentifier(connection: Connection, options: UnaryOpti
  * Fetches the Registry's public key through this tab's connection. Returns `undefined` if the Registry is unreachable,
  * so that an endpoint can open offline.
  *
- * @throws {@link ConclaveError} `unauthenticated`.
+ * @throws {@link ConclaveError} if the deployment rejects the credential or the page.
  */
 export async function fetchRegistryKey(connection: Connection): Promise<string | undefined> {
   // Use a signal instead of `timeoutMs`, because a signal also limits the wait for a credential.
@@ -148,7 +149,7 @@ export async function fetchRegistryKey(connection: Connection): Promise<string |
     );
   } catch (thrown) {
     const error = toOpenError(connection, thrown);
-    if (error.code === "unauthenticated") throw error;
+    if (error.code === "unauthenticated" || findPageRejection(error, connection.url)) throw error;
     return undefined;
   }
 }

@@ -93,9 +93,9 @@ export type ErrorCode =
    */
   | "credential-failed"
   /**
-   * The credential does not allow this call, the user has not allowed notifications, or the endpoint is `readOnly`.
-   * Final: obtain a credential that allows the call, call `Notification.requestPermission` after a click, or open
-   * without `readOnly`.
+   * The credential does not allow this call, the deployment rejects the page's origin, the user has not allowed
+   * notifications, or the endpoint is `readOnly`. Final: see the message. For notifications, call
+   * `Notification.requestPermission` after a click.
    */
   | "permission-denied"
   /**

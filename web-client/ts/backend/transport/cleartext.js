@@ -5,11 +5,11 @@
  * has been built.
  */
 
-/**
- * Matches a loopback hostname that has been normalised by `URL`. RFC 6761 reserves all names under `localhost` for
- * loopback.
- */
+/** Matches a loopback hostname. RFC 6761 reserves all names under `localhost` for loopback. */
 const LOOPBACK = /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/;
+
+/** Returns whether a hostname that has been normalised by `URL` refers to this machine. */
+export const isLoopback = (/** @type {string} */ hostname) => LOOPBACK.test(hostname);
 
 /**
  * Checks whether a secret sent to `url` could be read in transit. Returns `undefined` if not, and otherwise a
@@ -20,7 +20,7 @@ const LOOPBACK = /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/;
  */
 export function cleartextProblem({ protocol, hostname, host }) {
   if (protocol === "https:") return undefined;
-  if (protocol !== "http:" || !LOOPBACK.test(hostname))
+  if (protocol !== "http:" || !isLoopback(hostname))
     return "must start with https:// (or http:// for this machine), because a secret is sent to it";
   // Unlike browsers, Node, Bun and Deno send even loopback requests through a proxy, and have no common option to
   // prevent it.

@@ -31,6 +31,7 @@ import {
   type StoreChoice,
   normalizeDeploymentUrl,
 } from "../../deployment/deployment.js";
+import { findPageRejection } from "../../deployment/page_rejection.js";
 import { parseLogin } from "../../deployment/login.js";
 import { admitLogin } from "../login/admit_login.js";
 import { LoginClient } from "../login/login_client.js";
@@ -98,16 +99,24 @@ export async function openEndpoint<Opened extends OpenedEndpoint>(
 /**
  * Runs `attachOrOwnStore`, then terminates any preloaded worker that was never used, whether or not opening succeeded.
  */
-function attachOrOwnStoreAndCleanUp<Opened extends OpenedEndpoint>(
+async function attachOrOwnStoreAndCleanUp<Opened extends OpenedEndpoint>(
   options: OpeningOptions<Opened>,
   create: EndpointFactory<Opened>,
 ): Promise<Opened> {
   const opening = new AbortController();
-  return attachOrOwnStore(options, create, opening.signal).finally(() => opening.abort());
+  const connection = resolveConnection(options);
+  try {
+    return await attachOrOwnStore(options, connection, create, opening.signal);
+  } catch (thrown) {
+    throw findPageRejection(thrown, connection.url) ?? thrown;
+  } finally {
+    opening.abort();
+  }
 }
 
 async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   options: OpeningOptions<Opened>,
+  unlogged: Connection,
   create: EndpointFactory<Opened>,
   openingEnded: AbortSignal,
 ): Promise<Opened> {
@@ -125,7 +134,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
     phases.add(progress.phase);
     options.onOpening?.(progress);
   };
-  const beforeLogin = resolveConnection(options).withLog(log);
+  const beforeLogin = unlogged.withLog(log);
   const { url } = beforeLogin;
   const registryKey = encodeRegistryKey(options.registryKey);
   const policy = parseAdmissionPolicy(options);
