@@ -16,14 +16,15 @@ describe("the demo's controls", () => {
   const { named, profile, agent, pair } = demoHelpers(suite);
   const program = programOpener(suite);
 
-  test("the name form shows why it rejects an invalid or already taken name", async () => {
+  test("the name form shows why it rejects an invalid or taken name, and ignores capitals and spaces", async () => {
     const context = await profile();
     const page = await context.newPage();
-    const window = new AgentWindow(page, "unnamed");
     await page.goto(`${suite.deployment.url}/demo/`);
-    await page.getByTestId("name-input").fill("Not A Name");
-    await page.getByTestId("name-submit").click();
-    assert.match(await window.alert(), /name/i);
+    for (const name of ["Not A Name", "José", "al", "a".repeat(33)]) {
+      await page.getByTestId("name-input").fill(name);
+      await page.getByTestId("name-submit").click();
+      await page.getByRole("alert").getByText(`"${name}" is not a valid name. Use 3 to 32`).waitFor();
+    }
 
     const alice = await registerAgent(suite.deployment.url, named("alice"));
     await page.getByTestId("name-input").fill(alice.name);
@@ -32,6 +33,11 @@ describe("the demo's controls", () => {
       .getByRole("alert")
       .filter({ hasText: /taken|belongs/i })
       .waitFor();
+
+    const carol = named("carol");
+    await page.getByTestId("name-input").fill(` ${carol.toUpperCase()} `);
+    await page.getByTestId("name-submit").click();
+    await page.waitForURL(`**/?agent=${carol}`);
   });
 
   test("invalid, unknown or too many members are rejected before the message field is shown", async () => {
@@ -44,7 +50,8 @@ describe("the demo's controls", () => {
     for (const [text, message] of [
       ["Hello Bob, is this certified?", '"Hello Bob" is not a valid name. Use 3 to 32'],
       ["how are you", '"how are you" is not a valid name'],
-      [`${bob.name}, nobody`, "no one called nobody."],
+      [`${bob.name.toUpperCase()} , Nobody`, "no one called nobody."],
+      [alice.name.toUpperCase(), "other than your own"],
       [Array.from({ length: 32 }, (_, number) => `member-${number}`).join(), "up to 32 members"],
     ]) {
       await alice.submitMembers(text);

@@ -10,7 +10,6 @@ const ADVICE: Readonly<Record<string, string>> = {
   "not-admitted": "The operator does not allow this name. Choose another.",
   "resource-exhausted": "This server has reached one of its limits. Try again later.",
   "unknown-agent": "There is no such member yet. Open it in another window first.",
-  "invalid-address": "Enter 1 to 31 other members. Each name must be valid and appear only once.",
   "network-unavailable": "The server cannot be reached. Try again later.",
   "store-locked": "This member is open in another window of this browser. Close it there, or open another member here.",
   "registry-untrusted":

@@ -1,5 +1,6 @@
 /** The demo's entry point. Each window runs either one named agent or the playground's four members. */
 import { Endpoint, ConclaveError } from "@conclave/client";
+import { parseAgentName } from "@conclave/client/app";
 
 import { deploymentOptions, withAccessKey } from "./access.js";
 import { clearFailure, showFailure } from "./alert.js";
@@ -33,9 +34,11 @@ function showAgentFailure(name: string, failure: unknown): void {
   content.focus();
 }
 
-async function open(name: string): Promise<void> {
+async function open(typed: string): Promise<void> {
   clearFailure();
+  let name = typed;
   try {
+    name = parseAgentName(typed);
     if (roleOf(name) === "guest") await openPlayground(false);
     else showRoom(await withAccessKey(() => Endpoint.open({ ...deploymentOptions(), name })));
   } catch (failure) {

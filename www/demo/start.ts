@@ -1,10 +1,12 @@
 import { element } from "../shared/dom.js";
-import { NAME_RULE, otherMemberNames } from "./addresses.js";
+import { otherMemberNames } from "./addresses.js";
 import { hint } from "./controls.js";
 import { avatar } from "./people.js";
 import { hasStoredNames, ROLE_DETAILS, roleOf, ROLES } from "./playground/roles.js";
 import { conversationFromUrl, recentAgents } from "./recent_agents.js";
 import { formatList } from "./format.js";
+
+const NAME_HINT = "3 to 32 letters (a to z), digits or hyphens. Once registered, it is yours in this browser.";
 
 const TRUST =
   "Your key and your history live only in this browser; there is no backup. Posts are signed and encrypted. At first contact you trust " +
@@ -27,8 +29,6 @@ export function startPage(
     id: "name",
     name: "name",
     required: true,
-    minlength: "3",
-    maxlength: "32",
     autocomplete: "off",
     autocapitalize: "none",
     spellcheck: "false",
@@ -42,7 +42,7 @@ export function startPage(
     { "data-testid": "name-form" },
     element("label", { for: "name" }, "Your name"),
     element("div", { class: "row" }, input, submit),
-    element("p", { id: "name-hint", class: "hint" }, `${NAME_RULE}. Once registered, it is yours in this browser.`),
+    element("p", { id: "name-hint", class: "hint" }, NAME_HINT),
   );
   let isBusy = false;
   const runWhileBusy = async (button: HTMLElement, run: () => Promise<void>) => {
@@ -58,7 +58,7 @@ export function startPage(
   const openNamed = (name: string) => runWhileBusy(submit, () => open(name));
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    void openNamed(input.value.trim());
+    void openNamed(input.value);
   });
   const door = element(
     "button",

@@ -54,6 +54,27 @@ export const quoteForError = (value: unknown): string =>
   typeof value === "string" ? JSON.stringify(value.slice(0, 64)) : `a value of type ${typeof value}`;
 
 /**
+ * Converts a name that a person has typed to an agent's name, by trimming it and converting it to lower case. Other
+ * functions accept only the exact name, so call this on the value of a form field first.
+ *
+ * @example
+ * ```ts
+ * parseAgentName(" Alice "); // "alice"
+ * ```
+ *
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-address`, with a message that tells the person what to
+ *   type.
+ */
+export function parseAgentName(text: string): string {
+  const name = typeof text === "string" ? text.trim().toLowerCase() : text;
+  if (isAgentName(name)) return name;
+  throw new ConclaveError(
+    "invalid-address",
+    `${quoteForError(text)} is not a valid name. Use 3 to 32 letters (a to z) or digits, with single hyphens between them, such as mary-ann.`,
+  );
+}
+
+/**
  * Validates a conversation address, and returns it unchanged.
  *
  * @throws {@link ConclaveError} `invalid-address`

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toConversationAddresses, membersOf, parseAddress } from "./address.ts";
+import { toConversationAddresses, membersOf, parseAddress, parseAgentName } from "./address.ts";
 import { PendingMembersGracePeriod, pendingMembersToShow } from "./pending_members.ts";
 import { checkMembership, conversationEndError } from "./membership.ts";
 import { withDeviceSwitches } from "./device_switches.ts";
@@ -12,6 +12,23 @@ const OWN = "agent:own";
 const formsOf = (address) => toConversationAddresses(parseAddress(address, OWN), OWN);
 const groupOf = (count) => `group:${Array.from({ length: count }, (_, at) => `name-${at}`)}`;
 const member = (name, user, device = "ok") => ({ agent: `agent:${name}`, user: user && `user:${user}`, device });
+
+test("a typed name is trimmed and converted to lower case, or rejected with advice", () => {
+  for (const text of ["mary-ann", "Mary-Ann", " MARY-ANN\u00a0\n"]) assert.equal(parseAgentName(text), "mary-ann");
+  for (const text of [
+    "",
+    " al ",
+    "Mary Ann",
+    "o'brien",
+    "ann+bike",
+    "José",
+    "ann@example.org",
+    "-ann",
+    "a".repeat(33),
+    null,
+  ])
+    assert.throws(() => parseAgentName(text), { code: "invalid-address", message: /not a valid name\. Use 3 to 32/ });
+});
 
 test("every spelling of a conversation address normalises to the same `address` and `sharedAddress`", () => {
   for (const address of ["agent:bob", "group:bob", "group:own,bob"])
