@@ -126,8 +126,8 @@ describe("the starter app with a cookie that contains the user and, optionally, 
     await starter.create();
     starter.edit(
       "worker/login.ts",
-      /const user = (cookie.*);/,
-      'const [name = "", expiry = Infinity] = ($1).split("~");\nconst user = Number(expiry) > Date.now() ? name : "";',
+      /const email = (.*\.get\(COOKIE\).*);/,
+      'const [name = "", expiry = Infinity] = ($1).split("~");\nconst email = Number(expiry) > Date.now() ? name : "";',
     );
     await starter.serve();
   });

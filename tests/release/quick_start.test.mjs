@@ -44,6 +44,7 @@ const [INIT, ...START] = BLOCKS.start.trim().split("\n");
 const [HOME_PATH, VERIFY_PATH] = GUIDE.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
 
 const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0";
+const ROUTES_OPTION = "--no-infer-origin-from-routes";
 const PRIVATE_FILES = ["agent.db", "agent.db-wal", "history.jsonl"];
 const COOKIE = { cookie: `stand-in-user=${USER}` };
 const ANN = "ann@example.org";
@@ -90,6 +91,13 @@ describe("the quick start", () => {
     server = user.shell(command);
     origin = await waitUntilServing(server);
     app = await appBehindLink();
+  }
+
+  /** Restarts under `wrangler dev` with a route, which makes wrangler rewrite the host of every request. */
+  async function restartWithRoutes() {
+    const routes = '"routes": [{ "pattern": "chat.example.org", "custom_domain": true }], "main"';
+    user.write("routes.jsonc", user.read("wrangler.jsonc").replace('"main"', routes));
+    await restart(`${WRANGLER_DEV} --config routes.jsonc`);
   }
 
   /**
@@ -165,7 +173,9 @@ describe("the quick start", () => {
         .then(() => press(ann, "Start chat"));
     await writeTo("nobody@example.org");
     await ann.getByRole("alert").getByText("Ask them to open this app").waitFor();
-    await writeTo(USER);
+    await writeTo(" ANN@example.org ");
+    await ann.getByRole("alert").getByText("That is your own address").waitFor();
+    await writeTo(USER.toUpperCase());
     await send(ann, "Lunch is on me");
     await lineOf(dana, ANN).click();
     await press(dana, "Accept");
@@ -197,7 +207,8 @@ describe("the quick start", () => {
 
   test("a non-member who opens a conversation's link sees a warning and cannot post", async () => {
     await using device = await app.newDevice();
-    const cem = await app.signIn(device, "cem@example.org");
+    const cem = await app.signIn(device, " Cem.O’Çelik+chat@example.org ");
+    await cem.getByText("cem.o'çelik+chat@example.org").waitFor();
     await press(cem, "Chat with the assistant");
     await cem.getByRole("textbox", { name: "Message" }).waitFor();
     await cem.evaluate((hash) => (location.hash = hash), new URL(ann.url()).hash);
@@ -304,11 +315,41 @@ describe("the quick start", () => {
     assert.equal(await startAssistant({}), 401);
   });
 
+  test("a page that fails to start shows why, and starts on a retry", async () => {
+    await using device = await app.newDevice();
+    const page = await device.newPage();
+    const webPage = { contentType: "text/html", body: "<h1>Hello</h1>" };
+    for (const [url, respond, reason] of [
+      ["**/api/me", (route) => route.fulfill({ ...webPage, status: 502 }), "HTTP 502"],
+      ["**/api/me", (route) => route.fulfill(webPage), "did not return the login"],
+      ["**/api/me", (route) => route.abort(), "could not start"],
+      ["**/assets/index-*.js", (route) => route.abort(), "script failed to load"],
+      // React throws when it renders an object.
+      ["**/api/me", (route) => route.fulfill({ json: { user: {} } }), "could not start"],
+    ]) {
+      await page.route(url, respond, { times: 1 });
+      await page.goto("/");
+      await page.getByRole("alert").getByText(reason).waitFor();
+      await page.getByRole("link", { name: "Try again" }).click();
+      await page.getByRole("button", { name: "Sign in" }).waitFor();
+    }
+
+    await page.route("**/api/me", (route) => route.fulfill({ json: { user: USER } }));
+    await page.reload();
+    await page.getByRole("alert").getByText("not logged in to the app").waitFor();
+  });
+
   test("the stand-in login rejects requests for a public hostname, even when it is enabled", async () => {
     assert.equal(await startAssistant({ ...COOKIE, host: "my-app.example" }), 401);
     assert.equal(await startAssistant(COOKIE), 200);
     const login = { headers: { host: "my-app.example" }, body: `email=${USER}` };
     assert.equal((await request(app.origin, "/api/login", login)).status, 403);
+  });
+
+  test("with `routes`, the chat's page names the option that `wrangler dev` needs", async () => {
+    await restartWithRoutes();
+    const page = await app.open(await app.newDevice());
+    await page.getByRole("alert").getByText(ROUTES_OPTION).waitFor();
     for (const context of browser.contexts()) await context.close();
     await pressCtrlC(server);
   });
@@ -346,7 +387,16 @@ describe("the quick start", () => {
     await alice.getByRole("button", { name: /Start|Send/ }).waitFor();
     assert.deepEqual(await alice.evaluate(() => indexedDB.databases()), []);
     await assert.rejects(alice.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
-    await alice.getByLabel("Your name").fill("alice");
+    for (const [name, advice] of [
+      ["O'Brien", "is not a valid name. Use 3 to 32"],
+      ["Bob", "Enter two different names"],
+    ]) {
+      await alice.getByLabel("Your name").fill(name);
+      await press(alice, "Start");
+      await alice.getByRole("alert").getByText(advice).waitFor();
+    }
+    await alice.getByLabel("Your name").fill("Alice ");
+    await alice.getByLabel("Talk to").fill(" Bob");
     await press(alice, "Start");
     const [bob] = await Promise.all([
       alice.context().waitForEvent("page"),
@@ -366,6 +416,16 @@ describe("the quick start", () => {
     user.write(fingerprint, "a forger's file, which must not be read");
     await user.run(0, "verify", "history.jsonl", "--key", fingerprint);
     await user.run(2, "verify", "history.jsonl", "--key", "no key");
+  });
+
+  test("with `routes`, the plain template names the missing option, and it reports a missing script", async () => {
+    await restartWithRoutes();
+    const page = await app.open(await app.newDevice());
+    await press(page, "Start");
+    await page.getByRole("alert").getByText(ROUTES_OPTION).waitFor();
+    await page.route("**/assets/index-*.js", (route) => route.abort());
+    await page.reload();
+    await page.getByRole("alert").getByText("script failed to load").waitFor();
   });
 
   // API-285

@@ -15,8 +15,11 @@ async function logOut() {
 }
 
 function Page() {
-  const { data, isPending } = auth.useSession();
+  const { data, error, isPending } = auth.useSession();
   const signIn = <SignIn auth={auth} />;
+  // public/startup.js shows the error and offers a retry.
+  if (!data && error && error.status !== 401)
+    throw new Error(`The session could not be loaded (${error.message ?? `HTTP ${error.status}`}).`);
   if (!data) return isPending ? null : signIn;
   const user = `user:${data.user.id}` as const;
   // The key discards the previous session's state, because signing in does not reload the page.

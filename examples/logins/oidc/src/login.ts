@@ -34,8 +34,10 @@ export const logOut = () => navigator.locks.request("access-token", () => users.
 
 /** Returns the user's id. If no user is signed in, it redirects to the issuer and never resolves. */
 export async function currentUser(): Promise<string> {
-  if (new URLSearchParams(location.search).has("code")) await users.signinCallback();
+  const callback = new URL(location.href);
+  // A code works only once, so remove it first, or a reload after a failure would fail again.
   history.replaceState(history.state, "", location.pathname + location.hash);
+  if (callback.searchParams.has("code")) await users.signinCallback(callback.href);
   // Expected: the token cannot be renewed, so the user has to sign in again.
   const user = (await accessToken().catch(() => null)) && (await users.getUser());
   if (user) return user.profile.sub;

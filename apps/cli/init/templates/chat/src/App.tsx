@@ -1,6 +1,6 @@
-import type { UserAddress } from "@conclave/client";
+import { ConclaveError, type UserAddress } from "@conclave/client";
 import { ConversationList, useConnection, useDevices, useSelectedConversation } from "@conclave/client/react";
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { describeData } from "./cards.tsx";
 import { Conversation } from "./Conversation.tsx";
 import { Devices } from "./Devices.tsx";
@@ -11,8 +11,20 @@ import { Page } from "./Page.tsx";
 /** The conversation list and the open conversation. Narrow screens show only one at a time: see style.css. */
 export function App({ user, name, signIn }: { user: UserAddress; name: string; signIn: ReactNode }) {
   const { address, select } = useSelectedConversation();
+  const { isSignedOut, status, error } = useConnection();
+  const [hasOpened, setHasOpened] = useState(false);
+  if (!hasOpened && status !== "opening" && status !== "failed") setHasOpened(true);
   // This is true in every tab, however the session ended. Render anything that belongs to the user below this check.
-  if (useConnection().isSignedOut) return signIn;
+  if (isSignedOut) {
+    // If the backend rejects the login that the page started with, such as a suspended user's, signing in won't help.
+    const isRejected = !hasOpened && error instanceof ConclaveError && (error.code === "no-user" || error.cause);
+    return (
+      <>
+        {isRejected ? <p role="alert">The chat did not accept your login: {error.message}</p> : null}
+        {signIn}
+      </>
+    );
+  }
 
   return (
     <Page name={name}>

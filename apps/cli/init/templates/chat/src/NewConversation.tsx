@@ -1,7 +1,8 @@
 import { ConclaveError } from "@conclave/client";
 import { useEndpoint, useSelectedConversation } from "@conclave/client/react";
 import { useState } from "react";
-import { Action, useAction } from "./parts.tsx";
+import { parseEmail } from "../worker/email.ts";
+import { Action, EmailInput, useAction } from "./parts.tsx";
 
 /**
  * A form that starts a conversation with the app's agent or another person. If the two devices already have a
@@ -9,7 +10,8 @@ import { Action, useAction } from "./parts.tsx";
  */
 export function NewConversation() {
   const { selectWith } = useSelectedConversation();
-  const isOpen = useEndpoint() !== undefined;
+  const endpoint = useEndpoint();
+  const isOpen = endpoint !== undefined;
   const [email, setEmail] = useState("");
 
   async function writeToAssistant() {
@@ -21,9 +23,11 @@ export function NewConversation() {
   // With the stand-in login, a user's id is their email address. With your own login, look up the id here. List more
   // users to start a group.
   const writeToPerson = useAction(async () => {
-    await selectWith([`user:${email.toLowerCase()}`]).catch((error) => {
+    const id = parseEmail(email);
+    if (`user:${id}` === endpoint?.user) throw new Error("That is your own address. Enter someone else's.");
+    await selectWith([`user:${id}`]).catch((error) => {
       const hasNoDevice = error instanceof ConclaveError && error.code === "unknown-agent";
-      throw hasNoDevice ? new Error(`${email} has no usable device. Ask them to open this app.`) : error;
+      throw hasNoDevice ? new Error(`${id} has no usable device. Ask them to open this app.`) : error;
     });
     setEmail("");
   });
@@ -39,13 +43,11 @@ export function NewConversation() {
           writeToPerson.start();
         }}
       >
-        <input
-          type="email"
+        <EmailInput
           aria-label="Person to chat with"
           placeholder="Someone's email"
           value={email}
           onChange={({ target }) => setEmail(target.value)}
-          required
         />
         <button aria-disabled={writeToPerson.isRunning}>Start chat</button>
       </form>

@@ -1,4 +1,4 @@
-import { useClearedSelection } from "./parts.tsx";
+import { EmailInput, useClearedSelection } from "./parts.tsx";
 
 const description = document.querySelector<HTMLMetaElement>("meta[name=description]")?.content;
 
@@ -13,7 +13,7 @@ export function SignIn() {
         <p className="quiet">{description}</p>
         <label>
           Email
-          <input name="email" type="email" defaultValue="dana@example.org" autoComplete="email" required />
+          <EmailInput name="email" defaultValue="dana@example.org" autoComplete="email" />
         </label>
         <button className="primary">Sign in</button>
         <p className="note">This stand-in login accepts any email address, so it only runs on your machine.</p>

@@ -3,6 +3,7 @@
 import { type AgentAddress, ConclaveError } from "@conclave/client";
 import { CHAT_LABELS, useEndpoint } from "@conclave/client/react";
 import { type ComponentProps, useEffect, useState } from "react";
+import { EMAIL_ADVICE, parseEmail } from "../worker/email.ts";
 
 /**
  * Returns a user-facing message for an error. Outage messages, such as the one about waiting for a restore, are
@@ -43,6 +44,21 @@ export function Action({ run, ...rest }: { run: () => unknown } & ComponentProps
       <button type="button" onClick={start} aria-disabled={isRunning} {...rest} />
       {problem}
     </>
+  );
+}
+
+/** A required field for an email address. `type="email"` would reject addresses such as josé@example.org. */
+export function EmailInput(props: ComponentProps<"input">) {
+  const validate = (input: HTMLInputElement) => input.setCustomValidity(parseEmail(input.value) ? "" : EMAIL_ADVICE);
+  return (
+    <input
+      inputMode="email"
+      autoCapitalize="none"
+      spellCheck={false}
+      required
+      onInput={({ currentTarget }) => validate(currentTarget)}
+      {...props}
+    />
   );
 }
 

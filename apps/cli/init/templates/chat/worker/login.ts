@@ -3,6 +3,7 @@
 // Conclave only needs `authenticate`. Return a user id that is unique and that users cannot choose themselves.
 
 import { env } from "cloudflare:workers";
+import { EMAIL_ADVICE, parseEmail } from "./email.ts";
 
 // Only .dev.vars sets this variable, and that file is never deployed. Cloudflare rejects a Worker that throws on
 // startup, so this login cannot be deployed by accident.
@@ -15,7 +16,9 @@ if (env.STAND_IN_LOGIN !== "local") {
 
 const COOKIE = "stand-in-user";
 const LOCAL_HOSTS = ["localhost", "127.0.0.1", "[::1]"];
-const EMAIL = /^[\w.+-]{1,64}@[\w.-]{1,128}$/;
+const NOT_LOCAL =
+  "The stand-in login works only on localhost. " +
+  "If wrangler.jsonc has `routes`, run `wrangler dev --no-infer-origin-from-routes`.";
 
 /**
  * Returns whether the request is addressed to localhost. This is a second safeguard, in case STAND_IN_LOGIN is ever set
@@ -29,8 +32,10 @@ export async function authenticate(request: Request): Promise<{ user: string } |
     .get("cookie")
     ?.split("; ")
     .find((pair) => pair.startsWith(`${COOKIE}=`));
-  const user = cookie?.slice(COOKIE.length + 1) ?? "";
-  return isLocal(request) && EMAIL.test(user) ? { user } : null;
+  // Unlike `decodeURIComponent`, this does not throw for a malformed cookie. It would read a plus sign as a space.
+  const email = new URLSearchParams(cookie?.replaceAll("+", "%2B")).get(COOKIE) ?? "";
+  const user = parseEmail(email);
+  return isLocal(request) && user ? { user } : null;
 }
 
 /**
@@ -38,15 +43,13 @@ export async function authenticate(request: Request): Promise<{ user: string } |
  * with 403 to every request that is not addressed to localhost.
  */
 export async function routeLogin(request: Request): Promise<Response | null> {
-  if (!isLocal(request)) return new Response("The stand-in login works only on localhost.", { status: 403 });
+  if (!isLocal(request)) return new Response(NOT_LOCAL, { status: 403 });
   switch (`${request.method} ${new URL(request.url).pathname}`) {
     case "GET /api/me":
       return Response.json(await authenticate(request));
     case "POST /api/login": {
-      const email = new URLSearchParams(await request.text()).get("email")?.toLowerCase() ?? "";
-      return EMAIL.test(email)
-        ? redirectHome(email, 30 * 86_400)
-        : new Response("Invalid email address.", { status: 400 });
+      const email = parseEmail(new URLSearchParams(await request.text()).get("email") ?? "");
+      return email ? redirectHome(email, 30 * 86_400) : new Response(EMAIL_ADVICE, { status: 400 });
     }
     case "POST /api/logout":
       return redirectHome("", 0);
@@ -56,6 +59,6 @@ export async function routeLogin(request: Request): Promise<Response | null> {
 }
 
 function redirectHome(user: string, seconds: number): Response {
-  const cookie = `${COOKIE}=${user}; Max-Age=${seconds}; Path=/; HttpOnly; SameSite=Lax`;
+  const cookie = `${COOKIE}=${encodeURIComponent(user)}; Max-Age=${seconds}; Path=/; HttpOnly; SameSite=Lax`;
   return new Response(null, { status: 303, headers: { location: "/", "set-cookie": cookie } });
 }

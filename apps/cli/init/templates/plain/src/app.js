@@ -1,28 +1,36 @@
 // A chat between two agents, whose names come from the URL: /?name=alice&to=bob
 
 import { Endpoint, splitIntoBlocks } from "@conclave/client";
-import { conversation } from "@conclave/client/app";
+import { conversation, parseAgentName } from "@conclave/client/app";
 import { renderPost, composerWarning } from "./post.js";
 import { SeenRowTracker } from "./seen.js";
 
-const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
+const typed = Object.fromEntries(new URLSearchParams(location.search));
+let name, to;
 const element = (id) => document.getElementById(id);
 
 // Open the agent named in the URL automatically only if the user has chosen that name on this page, because anyone can
 // send a link and registering a name is permanent.
 const rememberChosenName = (chosen) => localStorage.setItem(`chosen:${chosen}`, "yes");
 const fields = element("start").elements;
-fields.name.value = name ?? fields.name.value;
-fields.to.value = to ?? fields.to.value;
+fields.name.value = typed.name ?? fields.name.value;
+fields.to.value = typed.to ?? fields.to.value;
 element("start").onsubmit = () => rememberChosenName(fields.name.value);
 element("other").onclick = () => rememberChosenName(to);
 
-if (name && to && localStorage.getItem(`chosen:${name}`))
+if (typed.name && typed.to && localStorage.getItem(`chosen:${typed.name}`))
   openAgent().then(enablePosting, showStartForm).catch(showProblem);
-else element("start").hidden = false;
+else showScreen("start");
+
+function showScreen(id) {
+  element("startup")?.remove();
+  element(id).hidden = false;
+}
 
 /** Opens the agent. On first use, this generates its key and registers its name. */
 async function openAgent() {
+  [name, to] = [typed.name, typed.to].map(parseAgentName);
+  if (name === to) throw new Error("Enter two different names: yours, and that of the person to talk to.");
   const credential = localStorage.getItem("key") ?? undefined;
   try {
     // `onReadable` lets the page show the stored posts while the store is still being verified.
@@ -36,7 +44,7 @@ async function openAgent() {
 }
 
 function showStartForm(error) {
-  element("start").hidden = false;
+  showScreen("start");
   showProblem(error);
 }
 
@@ -113,7 +121,7 @@ function startChat(endpoint) {
   element("accept").onclick = () => talk.accept().catch(showProblem);
   element("older").onclick = () => talk.loadOlder().catch(showProblem);
   element("export").onclick = () => saveExport(talk).catch(showProblem);
-  element("chat").hidden = false;
+  showScreen("chat");
 }
 
 function renderSnapshot(snapshot) {
@@ -143,12 +151,13 @@ async function saveExport(talk) {
   showText(file.missing.join(" "));
 }
 
-function showProblem({ code, name: kind, message }) {
+function showProblem({ code, message }) {
   const advice = {
     "unknown-agent": `Open ${to}'s window first.`,
+    "name-taken": `The name ${name} is taken. Choose another.`,
     "network-unavailable": "The service is currently unavailable. Try again later.",
   };
-  showText(advice[code] ?? `${code ?? kind}: ${message}`, code);
+  showText(advice[code] ?? message, code);
 }
 
 function showText(text, code = "") {
