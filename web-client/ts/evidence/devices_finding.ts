@@ -59,6 +59,7 @@ export function userIdRemarks(members: readonly Member[]): string[] {
   const letters = [...new Set(userIds.match(ESCAPED_LETTER))].slice(0, EXPLAINED_LETTERS_MAX);
   const sentences = [
     "Accented and other special characters in a user ID are written as codes, so that one ID cannot pass for another.",
+    "What a code stands for is never a plain letter from A to Z, even if it looks like one.",
     ...letters.map((letter) => `${toUnicodeEscapes(letter)} stands for “${letter}”.`),
   ];
   return [sentences.join(" ")];

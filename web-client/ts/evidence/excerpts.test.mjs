@@ -167,7 +167,10 @@ test("a receipt is grey if the user's id has an accent, and explains the code th
   const { verdict, headline, remarks } = report(excerptOf(history, 1, 2, [SHOP, JOSE]));
   assert.equal(verdict, "open-ended");
   assert.ok(headline.includes(String.raw`user "jos\u00e9@example.org"`), headline);
-  assert.match(remarks.join(), /cannot pass for another\. \\u00e9 stands for “é”\.$/);
+  assert.match(
+    remarks.join(),
+    /never a plain letter from A to Z, even if it looks like one\. \\u00e9 stands for “é”\.$/,
+  );
 });
 
 test("a receipt is yellow if one member's id could pass for another's", () => {

@@ -26,6 +26,19 @@ const RESEMBLES_ASCII = /(?!\p{ASCII})[\p{sc=Latin}\p{sc=Armenian}\p{sc=Cherokee
 /** Matches whitespace other than a single space between words, or a quotation mark that seems to end a quoted id. */
 const MISLEADING_SPACE = /^ | $| {2}|[^\S ]|" /;
 
+/** Matches a letter of a script other than Latin that has look-alikes of ASCII letters. */
+const LOOKALIKE_SCRIPT = /[\p{sc=Armenian}\p{sc=Cherokee}\p{sc=Coptic}\p{sc=Cyrillic}\p{sc=Greek}\p{sc=Lisu}]/u;
+
+const mixesScripts = (word: string): boolean => /[A-Za-z]/.test(word) && LOOKALIKE_SCRIPT.test(word);
+
+/** Matches the phonetic forms of "a", "g" and "i", and the small capitals. */
+const PHONETIC_LETTER = /[\u0251\u0261\u0269\u1d00-\u1d2b]/;
+
+/** Returns whether a character is a typographic variant of ASCII text, such as a full-width letter or a ligature. */
+const isAsciiVariant = (character: string): boolean =>
+  !/\p{ASCII}/u.test(character) &&
+  (/^\p{ASCII}+$/u.test(character.normalize("NFKC")) || PHONETIC_LETTER.test(character));
+
 function replaceHomoglyph(character: string): string {
   const start = HOMOGLYPH_PAIRS.indexOf(` ${character}`);
   return start < 0 ? character : HOMOGLYPH_PAIRS.charAt(start + 2);
@@ -63,9 +76,14 @@ export function looksAlike(one: string, other: string): boolean {
 
 /**
  * Returns whether a user id is deceptive whoever the other members are, because it has hidden characters, misleading
- * spaces, or a word that mixes Latin letters with their look-alikes.
+ * spaces, a variant of an ASCII character, or a word that mixes Latin letters with their look-alikes. A receipt usually
+ * has only one user, so the id that is being imitated is not there to compare with.
  */
 export function isDisguisedUserId(userId: string): boolean {
-  const tricks = detectSpoofing(userId);
-  return tricks.includes("hidden-text") || tricks.includes("look-alike") || MISLEADING_SPACE.test(userId);
+  return (
+    detectSpoofing(userId).includes("hidden-text") ||
+    MISLEADING_SPACE.test(userId) ||
+    Array.from(userId).some(isAsciiVariant) ||
+    userId.split(/[^\p{L}\p{M}]/u).some(mixesScripts)
+  );
 }

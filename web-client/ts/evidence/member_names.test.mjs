@@ -36,6 +36,13 @@ test("user ids are quoted and escaped so that they cannot hide characters or pos
   for (const [id, shown, support] of [
     ["\u00e4nn@example.org", String.raw`user "\u00e4nn@example.org"`, "full"],
     ["\u0438\u044f@example.org", String.raw`user "\u0438\u044f@example.org"`, "full"],
+    ["\u0142ukasz.k\u0131l\u0131\u00e7", String.raw`user "\u0142ukasz.k\u0131l\u0131\u00e7"`, "full"],
+    ["\u0561\u0576\u056b@example.org", String.raw`user "\u0561\u0576\u056b@example.org"`, "full"],
+    ["b\u0585b@example.org", String.raw`user "b\u0585b@example.org"`, "partial"],
+    ["\u03b1nn@example.org", String.raw`user "\u03b1nn@example.org"`, "partial"],
+    ["\u0261reg@example.org", String.raw`user "\u0261reg@example.org"`, "partial"],
+    ["\u212aim@example.org", String.raw`user "\u212aim@example.org"`, "partial"],
+    ["ann@example\u2024org", String.raw`user "ann@example\u2024org"`, "partial"],
     ["Ann Lee", 'user "Ann Lee"', "full"],
     ["Ann  Lee", String.raw`user "Ann \u0020Lee"`, "partial"],
     ["Ann\u00a0Lee", String.raw`user "Ann\u00a0Lee"`, "partial"],
