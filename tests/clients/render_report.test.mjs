@@ -5,7 +5,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { Window } from "happy-dom";
-import { checkExport, renderReport } from "../../target/client-package/dist/verify.js";
+import { checkExport, renderComparison, renderReport } from "../../target/client-package/dist/verify.js";
+import { explainExport } from "../../target/client-package/dist/evidence/explain_export.js";
 import { formatMessageNumbers } from "../../target/client-package/dist/evidence/render/signers.js";
 
 const window = new Window({ url: "https://app.example/deals/" });
@@ -57,6 +58,42 @@ test("a display name cannot leave its quotation marks, hide its label or imitate
     const page = await render({ names: { "agent:buyer": name } });
     assert.equal(textsOf(page, "[data-testid=app-name]")[0], `Name in the app (not signed): ${shown}`);
   }
+});
+
+test("a display name is withheld if it contains another member's email address", async () => {
+  const emails = { "agent:buyer": "user:eve@example.org", "agent:supplier": "user:ben@example.org" };
+  const members = sample.result.members.map((member) => ({ ...member, user: emails[member.agent] }));
+  const report = { ...sample, result: { ...sample.result, members } };
+  for (const [name, isWithheld] of [
+    ["Ben Ray <ben@example.org>", true],
+    ["✓ben@examp1e.org, verified", true],
+    ["Eve (eve@example.org)", false],
+    ["Eve, the courier", false],
+  ]) {
+    const [shown] = textsOf(
+      await render({ names: { "user:eve@example.org": name } }, report),
+      "[data-testid=app-name]",
+    );
+    assert.equal(shown.includes("withheld"), isWithheld, name);
+  }
+});
+
+test("a comparison is yellow if the file whose report is not shown has warnings", async () => {
+  const { result } = sample;
+  const states = [{ agent: "agent:buyer", state: "retired", since: result.existedBefore }];
+  const retired = { ...sample, ...explainExport({ ...result, states }, false), result: { ...result, states } };
+  const boxOf = async (...reports) => {
+    const page = document.createElement("div");
+    await renderComparison(
+      page,
+      reports.map((report) => ({ report, fileName: "deal.jsonl" })),
+    );
+    const box = page.querySelector("[data-testid=comparison] .report-verdict");
+    return [box.dataset.tone, /File \d has warnings/.exec(box.textContent)?.[0]];
+  };
+  assert.deepEqual(await boxOf(sample, retired), ["caution", "File 2 has warnings"]);
+  assert.deepEqual(await boxOf(retired, sample), ["caution", "File 1 has warnings"]);
+  assert.deepEqual(await boxOf(sample, sample), ["conditional", undefined]);
 });
 
 test("an app's statements are labelled text beside the verdict or their message, and replace no mark", async () => {

@@ -44,6 +44,8 @@ export interface Comparison {
   readonly shared: number;
   /** The index of the file whose report is the most relevant: the one that proves more, or an invalid one. */
   readonly main: 0 | 1;
+  /** Whether the page shows the verdict of `main` alone, although the other file has warnings. */
+  readonly hasOtherWarnings?: boolean;
 }
 
 const messagesText = (count: number): string => `${count} ${count === 1 ? "message" : "messages"}`;
@@ -226,11 +228,11 @@ const SEVERITIES: readonly Severity[] = ["note", "open-end", "warning"];
  * Returns how serious a file's own doubts are. An unchecked server is ignored, because it applies to both files and
  * would hide their difference, and entering the fingerprint would then switch the report to the other file.
  */
-function doubtLevel({ findings }: Report): number {
+function ownSeverity({ findings }: Report): Severity {
   const concerns = findings
     .flatMap(findingConcerns)
     .filter((one) => one !== "unchecked-server" && one !== "wrong-file");
-  return SEVERITIES.indexOf(severityOf(concerns));
+  return severityOf(concerns);
 }
 
 const timestampMs = ({ existedBefore }: VerifiedExport): number => (existedBefore ? Date.parse(existedBefore) : 0);
@@ -247,7 +249,7 @@ function compareStrength(
 ): number {
   return (
     Number(one.isExcerpt) - Number(other.isExcerpt) ||
-    doubtLevel(first) - doubtLevel(second) ||
+    SEVERITIES.indexOf(ownSeverity(first)) - SEVERITIES.indexOf(ownSeverity(second)) ||
     other.completeness.length - one.completeness.length ||
     timestampMs(other) - timestampMs(one)
   );
@@ -264,8 +266,12 @@ function containedComparison(
   const advantage = surplus === 0 ? compareStrength(reports, one, other) : surplus;
   const main = advantage > 0 ? 1 : 0;
   const lesser = main === 0 ? 1 : 0;
-  const covers = `The report below covers file ${main + 1}.`;
-  const common = { notes: [fileNote(reports[lesser], lesser)], ...overlap, main } as const;
+  // Only the weaker file may know that a device was stolen, so the other file's verdict must not hide that.
+  const hasOtherWarnings = ownSeverity(reports[lesser]) === "warning";
+  const covers = hasOtherWarnings
+    ? `File ${lesser + 1} has warnings, which the summary lists. The rest of the report covers file ${main + 1}.`
+    : `The report below covers file ${main + 1}.`;
+  const common = { notes: [fileNote(reports[lesser], lesser)], ...overlap, main, hasOtherWarnings } as const;
   if (surplus === 0)
     return {
       kind: "same",

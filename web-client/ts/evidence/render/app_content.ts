@@ -22,6 +22,12 @@ const label = (text: string): HTMLElement => element("span", { class: "report-la
 
 const signedId = ({ user, agent }: Member): string => (user ? toUserId(user) : agent.slice("agent:".length));
 
+/** Returns whether a display name looks like `id`, or contains an email address that does. */
+function imitates(name: string, id: string): boolean {
+  const emails = name.match(/[\p{L}\p{M}\p{N}\p{Cf}@._+-]+/gu)?.filter((word) => word.includes("@")) ?? [];
+  return [name, ...emails].some((text) => looksAlike(id, text));
+}
+
 /** Returns a display name as one short line, without the double quotes that could appear to end it. */
 function toSingleLine(name: string): string {
   const characters = [...name.replace(/\s+/g, " ").trim()];
@@ -66,7 +72,7 @@ export class AppContent {
     const name = toSingleLine(given);
     if (name === "") return undefined;
     const isImitation = this.#members.some(
-      (other) => (other.user ?? other.agent) !== (member.user ?? member.agent) && looksAlike(signedId(other), given),
+      (other) => (other.user ?? other.agent) !== (member.user ?? member.agent) && imitates(given, signedId(other)),
     );
     return element(
       "span",

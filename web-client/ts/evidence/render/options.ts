@@ -31,7 +31,7 @@ export interface RenderOptions {
   /**
    * Display names by address, such as `{ "user:ann@example.org": "Ann Lee" }`. A device takes its user's name. Each
    * name appears after the signed id, labelled as not signed. It is cut after 60 characters, and withheld if it looks
-   * like another member's id.
+   * like another member's id or contains their email address.
    */
   readonly names?: Readonly<Record<string, string | undefined>> | undefined;
   /** The app's own statements, which are labelled as not signed. */

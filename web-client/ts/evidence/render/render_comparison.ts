@@ -61,11 +61,15 @@ export async function renderComparison(
   return sides[comparison.main].report;
 }
 
-function comparisonView(sides: Sides, { kind, headline, summary }: Comparison): HTMLElement {
+function comparisonTone(sides: Sides, { kind, hasOtherWarnings }: Comparison): Tone {
+  if (sides.some(({ report }) => report.verdict === "failed" && verdictTone(report) === "bad")) return "bad";
+  return hasOtherWarnings ? "caution" : TONES[kind];
+}
+
+function comparisonView(sides: Sides, comparison: Comparison): HTMLElement {
+  const { kind, headline, summary } = comparison;
   const isCompared = kind !== "unrelated" && kind !== "invalid";
   const isUnchecked = isCompared && !sides.every(({ report }) => isServerChecked(report));
-  const isRed =
-    kind === "invalid" && sides.some(({ report }) => report.verdict === "failed" && verdictTone(report) === "bad");
   return element(
     "section",
     {
@@ -79,7 +83,7 @@ function comparisonView(sides: Sides, { kind, headline, summary }: Comparison): 
     ...sides.map(({ label, fileName }) => fileNameView(label, fileName)),
     element(
       "div",
-      { class: "report-verdict", "data-tone": isRed ? "bad" : TONES[kind] },
+      { class: "report-verdict", "data-tone": comparisonTone(sides, comparison) },
       element("h2", {}, headline),
       element("p", {}, summary),
       isUnchecked && element("p", {}, UNCHECKED),
