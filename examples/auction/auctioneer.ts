@@ -15,6 +15,7 @@ import { AgentObject, type AgentOptions, type TimerContext } from "@conclave/cli
 import {
   type Bid,
   type Bidding,
+  confirmationText,
   invitationText,
   POSTS_MAX,
   readBid,
@@ -38,6 +39,13 @@ export interface Env {
 interface Outcome {
   readonly winner: Bid | undefined;
   readonly biddings: readonly Bidding[];
+}
+
+interface Status {
+  readonly state: "not-started" | "undecided" | "not-sold" | "sold";
+  readonly winner?: Bid;
+  /** The bidders whose bids, if any, were void because their device was retired or suspended before the decision. */
+  readonly excluded?: readonly AgentAddress[];
 }
 
 /**
@@ -69,11 +77,15 @@ export class Auctioneer extends AgentObject<Env> {
     return terms;
   }
 
-  /** Returns the auction's state and, once it is sold, the winning bid. */
-  status(): { state: "not-started" | "undecided" | "not-sold" | "sold"; winner?: Bid } {
+  /** Returns the auction's state and, once it is decided, the result. */
+  status(): Status {
+    const terms = this.#terms();
+    if (terms === undefined) return { state: "not-started" };
     const outcome = this.#outcome();
-    if (outcome === undefined) return { state: this.#terms() ? "undecided" : "not-started" };
-    return outcome.winner ? { state: "sold", winner: outcome.winner } : { state: "not-sold" };
+    if (outcome === undefined) return { state: "undecided" };
+    const { winner, biddings } = outcome;
+    const excluded = terms.bidders.filter((bidder) => !biddings.some((one) => one.bidder === bidder));
+    return winner ? { state: "sold", winner, excluded } : { state: "not-sold", excluded };
   }
 
   /** Confirms a bid, or explains why the post is not one. The winner is chosen from the histories, not from here. */
@@ -91,7 +103,7 @@ export class Auctioneer extends AgentObject<Env> {
     if (outcome === undefined) await this.setTimer("close", terms.closesAt + MARGIN_MS);
     if ("refusal" in bid) return bid.refusal;
     const isCounted = outcome?.biddings.some(({ certified }) => certified.some((one) => one.hash === hash)) ?? true;
-    return isCounted ? `I have your bid of ${bid.amount}.` : "The auction was decided before that bid was certified.";
+    return isCounted ? confirmationText(bid.amount) : "The auction was decided before that bid was certified.";
   }
 
   protected override async onTimer(name: string, context: TimerContext): Promise<void> {

@@ -70,7 +70,12 @@ export function winningBid(biddings: readonly Bidding[]): Bid | undefined {
 
 export const invitationText = ({ closesAt, graceEndsAt }: Terms): string =>
   `You can bid until ${formatTime(closesAt)}. ${HOW_TO_BID} Bids are secret, and the highest wins. ` +
+  "You cannot lower a bid, and it is void if this device is retired before the result. " +
   `Stay online until I confirm your bid, or come back by ${formatTime(graceEndsAt)}.`;
+
+/** Confirms a bid. A bidder who sends a lower one as a correction must not believe that it replaced the first. */
+export const confirmationText = (amount: number): string =>
+  `I have your bid of ${amount}. If you have sent a higher one, that one stands.`;
 
 export const reminderText = ({ graceEndsAt }: Terms): string =>
   `Your bid arrived in time, but it counts only if you come online by ${formatTime(graceEndsAt)}.`;

@@ -169,8 +169,8 @@ describe("an AgentObject with timers", { concurrency: true, timeout: 12 * DEFAUL
     const lot = "agent:lot-1";
     const [hal, ida] = await Promise.all(["hal", "ida"].map((name) => open(t, name)));
     await startAuction("lot-1", hal);
-    assert.equal(await replyTo(hal, lot, "bid 150"), "I have your bid of 150.");
-    assert.equal(await replyTo(hal, lot, "Bid 130 "), "I have your bid of 130.");
+    assert.match(await replyTo(hal, lot, "bid 150"), /^I have your bid of 150\./);
+    assert.match(await replyTo(hal, lot, "Bid 130 "), /^I have your bid of 130\. .*higher one, that one stands/);
     assert.match(await replyTo(hal, lot, "Bid 900 if it is red"), /^That is not a bid/);
     assert.match(await replyTo(ida, lot, "Bid 901"), /only from the devices that I invited/);
     assert.match(await replyTo(hal, "group:hal,ida,lot-1", "Bid 902"), /only in a direct conversation/);
@@ -236,10 +236,10 @@ describe("an AgentObject with timers", { concurrency: true, timeout: 12 * DEFAUL
     const lot = "agent:lot-5";
     const [stolen, ned] = await Promise.all([openDevice(t, "liv"), openDevice(t, "ned")]);
     await startAuction("lot-5", stolen, ned);
-    assert.equal(await replyTo(stolen, lot, "Bid 900"), "I have your bid of 900.");
+    assert.match(await replyTo(stolen, lot, "Bid 900"), /^I have your bid of 900\./);
     await retireDevice(await openDevice(t, "liv"), stolen.address);
     await objects.call("lot-5", "changeTerms", { closesAt: Date.now() });
     assert.equal(await textLike(ned, lot, /sold/i), "Not sold.");
-    assert.deepEqual(await callAsSeller("/lot-5/status"), [200, { state: "not-sold" }]);
+    assert.deepEqual(await callAsSeller("/lot-5/status"), [200, { state: "not-sold", excluded: [stolen.address] }]);
   });
 });
