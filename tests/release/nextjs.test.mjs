@@ -63,8 +63,8 @@ export class Witness extends Plain {
   admits({ devices, ...invitation }) {
     return this.options("").accept({ ...invitation, devicesOf: async (user) => devices[user] ?? [] });
   }
-  record(posts) {
-    const record = { name: "probe", file: new Blob([]), files: [], posts };
+  record(posts, missingFiles = []) {
+    const record = { name: "probe", file: new Blob([]), files: [], posts, missingFiles };
     const run = (endpoint) => this.onRecord(record, { endpoint, signal: new AbortController().signal });
     return this.withEndpoint(run).then(() => "delivered", String);
   }
@@ -73,8 +73,8 @@ export class Witness extends Plain {
 export default {
   async fetch(request, env, ctx) {
     if (new URL(request.url).pathname !== "/probe") return worker.fetch(request, env, ctx);
-    const [name, method, argument] = await request.json();
-    return Response.json(await env.Witness.getByName(name)[method](argument));
+    const [name, method, ...args] = await request.json();
+    return Response.json(await env.Witness.getByName(name)[method](...args));
   },
 };`;
 
@@ -157,8 +157,8 @@ describe("the guide for a Next.js app", () => {
   });
 
   const storedPosts = () => db.prepare("SELECT author, content FROM posts WHERE deal = ? ORDER BY rowid").all(DEAL);
-  const probe = async (name, method, argument) =>
-    (await worker.fetch("/probe", { method: "POST", body: JSON.stringify([name, method, argument]) })).json();
+  const probe = async (name, method, ...args) =>
+    (await worker.fetch("/probe", { method: "POST", body: JSON.stringify([name, method, ...args]) })).json();
   const askForToken = (headers) => server.GET(new Request(origin, { headers }));
   const deliver = (headers) => {
     const body = JSON.stringify({ dealId: "other", name: "name", posts: [] });
@@ -224,6 +224,13 @@ describe("the guide for a Next.js app", () => {
     assert.equal(await ann.getByText("And a poster?").count(), 0);
     await page.close();
     await server.closeDeal("second");
+  });
+
+  test("a file that is too large for a witness to keep cannot be sent", async () => {
+    const buffer = Buffer.alloc(8 * 1024 * 1024 + 1);
+    await ann.locator("input[type=file]").setInputFiles({ name: "scan.pdf", mimeType: "application/pdf", buffer });
+    await send(ann, "The scan");
+    await ann.getByText("The file is too large.").waitFor();
   });
 
   test("the browser caches its token, but not after the user has signed out in another tab", async () => {
@@ -326,6 +333,15 @@ describe("the guide for a Next.js app", () => {
 
     await probe(first, "record", others);
     assert.partialDeepStrictEqual(takeDeliveries(), [{ name: "probe" }]);
+  });
+
+  test("deliveries list every attachment that was not kept, in batches", async () => {
+    const missing = Array.from({ length: 1_001 }, (_, index) => ({ sha256: String(index), reason: "over-budget" }));
+    assert.equal(await probe(first, "record", [], missing), "delivered");
+    assert.deepEqual(
+      takeDeliveries().map(({ missingFiles }) => missingFiles),
+      [missing.slice(0, 1_000), missing.slice(1_000)],
+    );
   });
 
   test("a delivery fails unless the route itself confirms it, and repeating it stores each post once", async () => {

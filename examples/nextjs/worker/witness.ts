@@ -11,6 +11,7 @@ import { type Delivery, signToken, witnessNames } from "../lib/conclave/protocol
 
 /** A post has at most 32 KiB, so a delivery stays under 2 MB, which serverless hosts accept. */
 const POSTS_PER_DELIVERY = 50;
+const MISSING_FILES_PER_DELIVERY = 1_000;
 
 /** Each conversation gets its own storage quota, and a user can start another from every new device. */
 const CONVERSATIONS_PER_USER_MAX = 10;
@@ -49,9 +50,12 @@ export class Witness extends AgentObject<Env> {
     await this.env.EVIDENCE.put(evidenceKey(dealId, name), file);
 
     const posts = record.posts.filter(({ isNew, isReliable }) => isNew && isReliable);
+    const missing = record.missingFiles.map(({ sha256, reason }) => ({ sha256, reason }));
     // Deliver even if there are no posts, so that the app learns the name of every export.
-    do await this.#deliver({ dealId, name, posts: posts.splice(0, POSTS_PER_DELIVERY) }, signal);
-    while (posts.length > 0);
+    do {
+      const missingFiles = missing.splice(0, MISSING_FILES_PER_DELIVERY);
+      await this.#deliver({ dealId, name, posts: posts.splice(0, POSTS_PER_DELIVERY), missingFiles }, signal);
+    } while (posts.length > 0 || missing.length > 0);
   }
 
   #deal(): Deal {

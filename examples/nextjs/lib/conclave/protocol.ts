@@ -1,5 +1,5 @@
 // What the app's server and the Worker share: signed tokens, the witnesses' names and the format of a delivery.
-import type { RecordedPost } from "@conclave/client/cloudflare";
+import type { MissingFile, RecordedPost } from "@conclave/client/cloudflare";
 import { errors, type JWTPayload, jwtVerify, SignJWT } from "jose";
 
 /** What a token is good for. One secret signs all three kinds, so this keeps a user's token out of the other routes. */
@@ -17,6 +17,8 @@ export interface Delivery {
   readonly name: string;
   /** The posts, oldest first. It can be empty. */
   readonly posts: readonly RecordedPost[];
+  /** The attachments that `readEvidence` lacked at the time. Only a `pending` one can still arrive. */
+  readonly missingFiles: readonly Pick<MissingFile, "sha256" | "reason">[];
 }
 
 /** Returns the names of a deal's two witnesses. They use a hash of its id, because a name has at most 32 characters. */
