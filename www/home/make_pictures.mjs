@@ -71,7 +71,7 @@ async function screenshotChat(browser) {
     await report.getByTestId("key").fill(fingerprint);
     await report.keyboard.press("Enter");
     await report.locator('[data-testid="verdict"][data-verdict="verified"]').waitFor();
-    await takeScreenshot("docs/report", report.locator("section.outcome"));
+    await takeScreenshot("docs/report", report.locator(".report-outcome"));
   } finally {
     await deployment.stop();
   }
