@@ -68,6 +68,7 @@ before(async (t) => {
   model = await connect(t, server, REVISIONS["2026-07-28"]);
   const window = new Window();
   Object.assign(globalThis, { window, document: window.document, innerWidth: 0, innerHeight: 0 });
+  for (const method of ["addEventListener", "removeEventListener"]) globalThis[method] = window[method].bind(window);
   ({ renderPost, composerWarning } = await importBundled("apps/cli/init/templates/plain/src/post.js"));
 });
 after(async () => {
