@@ -136,6 +136,12 @@ async function retryLater(device, yes, ageMs, pattern) {
 
 const assertChatWorks = async (device) => assert.match((await say(device, "still there?")).text, /your 2 words/);
 
+test("`Approvals` rejects invalid options, and a second instance in one agent", async () => {
+  assert.match(await call("addApprovals", { concurrency: 0 }), /`concurrency` must be a positive integer, got 0/);
+  assert.match(await call("addApprovals", { labels: {} }), /unknown option `labels`/);
+  assert.match(await call("addApprovals", {}), /only one `Approvals`/);
+});
+
 describe("the starter assistant's proposals", () => {
   test("an action runs only when the requesting user replies Yes to its proposal, and only once", async () => {
     await using ann = await deviceOf("ann");
@@ -191,14 +197,20 @@ describe("the starter assistant's proposals", () => {
     assert.deepEqual([data, await call("stored", questionsOf(laptop))], [[], []]);
   });
 
-  test("a program can neither get a proposal nor approve one", async (t) => {
+  test("nothing is proposed to a program", async (t) => {
     await using bot = await deviceOf("bot");
-    const proposal = await say(bot, "order tea");
     await call("setProgram", true);
     t.after(() => call("setProgram", false));
     assert.match((await say(bot, "order coffee")).text, /only from users/);
-    assert.match((await say(bot, "Yes", proposal)).text, /only from users/);
-    assert.deepEqual(await ordersOf(bot), []);
+  });
+
+  test("a program's Yes places no order", async (t) => {
+    await using bea = await deviceOf("bea");
+    const proposal = await say(bea, "order tea");
+    await call("setProgram", true);
+    t.after(() => call("setProgram", false));
+    assert.match((await say(bea, "Yes", proposal)).text, /only from users/);
+    assert.deepEqual(await ordersOf(bea), []);
   });
 
   test("a typed yes or no is an ordinary message unless a proposal is open", async () => {
@@ -378,7 +390,7 @@ describe("the starter assistant's receipts", () => {
   });
 
   test("a receipt warning about the user's own name does not block the action", async () => {
-    await using mary = await deviceOf("mary ann");
+    await using mary = await deviceOf("mary  ann");
     const { text, request } = await say(mary, "Yes", await say(mary, "order tea"));
     assert.deepEqual([text, (await reportOn(mary, request)).verdict], ["Done: Order tea", "has-warnings"]);
   });
@@ -511,6 +523,17 @@ describe("the starter assistant's failure handling", () => {
     await call("setRegistryDown", false);
     await retryLater(ned, waiting.yes, 0, /^Done/);
     assert.deepEqual([waiting.purchase.attempts, hopeless.purchase.attempts], [1, 0]);
+  });
+
+  test("pausing the agent lets a running action finish", async (t) => {
+    await using ola = await deviceOf("ola");
+    const { purchase } = await approveRefund(ola, undefined);
+    await until("the call", () => purchase.attempts === 1);
+    await call("startPausing");
+    t.after(() => call("start"));
+    purchase.response.end();
+    await call("whenPaused");
+    assert.deepEqual(await statusesOf(ola), ["done"]);
   });
 
   test("an order resumes after a SIGKILL during its action, with the same receipt", async () => {

@@ -1,11 +1,13 @@
 // The starter's Worker, adapted to the binding name that `AgentObjects` uses and extended with test methods for
 // `AgentObjects.call`. support/template_worker.mjs runs a copy of this file against either template.
+import { Approvals } from "@conclave/client/cloudflare";
 import worker, {
   Assistant as RealAssistant,
   ConclaveRegistry as RealRegistry,
 } from "../../apps/cli/init/templates/chat/worker/index.ts";
 import { ActionFailure } from "../../apps/cli/init/templates/chat/worker/action.ts";
 import { ACTIONS } from "../../apps/cli/init/templates/chat/worker/actions.ts";
+import { WORDING } from "../../apps/cli/init/templates/chat/worker/wording.ts";
 
 export * from "../../apps/cli/init/templates/chat/worker/index.ts";
 
@@ -42,6 +44,7 @@ export class Assistant extends RealAssistant {
   #isProgram = false;
   #firedTimers = [];
   #undo;
+  #pausing;
   /** Mock methods that override the endpoint's methods inside `withEndpoint`. */
   #overrides = {};
 
@@ -135,6 +138,23 @@ export class Assistant extends RealAssistant {
       };
       this.#undo = () => void (endpoint.excerpt = excerpt);
     });
+  }
+
+  /** Returns the message with which a further `Approvals` is rejected. */
+  addApprovals(options) {
+    try {
+      return new Approvals(this, { actions: ACTIONS, wording: WORDING, ...options });
+    } catch (error) {
+      return error.message;
+    }
+  }
+
+  startPausing() {
+    this.#pausing = this.pause();
+  }
+
+  whenPaused() {
+    return this.#pausing;
   }
 
   undo() {

@@ -27,7 +27,7 @@ export function templateWorker(layers, shopUrl) {
   fs.rmSync(path.join(folder, "tsconfig.json"));
   const actions = path.join(folder, "actions.ts");
   fs.writeFileSync(actions, withRefund(fs.readFileSync(actions, "utf8"), shopUrl));
-  // Allow spaces in user ids. A real login can return such an id, which triggers a warning in a report.
+  // Allow spaces in user ids. A real login can return an id with two in a row, which gets a warning in a report.
   const login = path.join(folder, "login.ts");
   fs.writeFileSync(login, fs.readFileSync(login, "utf8").replace("EMAIL = /^[", "$& "));
   const entry = path.join(folder, "entry.js");
