@@ -2,11 +2,14 @@
 // scripted model. No network delay is simulated, because the tests control when the model answers.
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
 import { after, before, test } from "node:test";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { PICTURES } from "../support/pictures.mjs";
-import { ScriptedModel } from "../support/scripted_model.mjs";
+import { root } from "../support/project.mjs";
+import { ERRORS, ScriptedModel } from "../support/scripted_model.mjs";
 import { templateWorker } from "../support/template_worker.mjs";
 import { until } from "../support/until.mjs";
 
@@ -21,14 +24,20 @@ const VARIABLES = {
   CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN,
 };
 
+const DAILY_LIMIT = 10;
+const STILL_OPEN = "\n\n[The open proposal has not been carried out. Nothing happens until you press Yes on its card.]";
+
 const objects = new AgentObjects();
 const model = new ScriptedModel();
 // No test here approves a refund, so the shop does not have to exist.
 const worker = templateWorker(["chat", "assistant"], "http://shop.invalid");
 
 before(async () => {
+  const limit = path.join(root, worker.entry, "../daily_limit.ts");
+  fs.writeFileSync(limit, fs.readFileSync(limit, "utf8").replace(/(?<=MESSAGES_PER_DAY = )\d+/, DAILY_LIMIT));
   await objects.listen();
-  await objects.start({ ...VARIABLES, ...(await model.start()) }, worker.entry, "Assistant");
+  const variables = { ...VARIABLES, ...(await model.start()), MODEL_NAME: "@cf/scripted" };
+  await objects.start(variables, worker.entry, "Assistant");
   await objects.call("assistant", "start");
 });
 after(async () => {
@@ -76,7 +85,7 @@ const untilLogged = (pattern) => until(`${pattern} in the log`, () => pattern.te
 test("the model receives the configured name and key, and the history since the last `New chat`", async () => {
   await using ann = await deviceOf("ann");
   await exchange(ann, "one", (call) => {
-    assert.deepEqual([call.body.model, call.headers.authorization], ["scripted", "Bearer the-key"]);
+    assert.deepEqual([call.body.model, call.headers.authorization], ["@cf/scripted", "Bearer the-key"]);
     call.end("first");
   });
   assert.deepEqual((await exchange(ann, "two")).prompt, ["user: one", "assistant: first", "user: two"]);
@@ -140,10 +149,66 @@ test("the assistant apologizes when the model rejects a message, and omits it fr
   assert.doesNotMatch(objects.log, /something forbidden/);
 });
 
+test("a long answer from Workers AI arrives whole, including the tokens that are sent as numbers", async () => {
+  await using bea = await deviceOf("bea");
+  const tokens = ["6", "0", ' {"content":7}', ..." la".repeat(100), " <"];
+  assert.equal((await exchange(bea, "sing", (call) => call.endLikeWorkersAi(tokens))).text, tokens.join(""));
+});
+
+test("a replayed tool call has content, and has reasoning only if the provider demands it", async () => {
+  await using bob = await deviceOf("bob");
+  await replyTo(bob, await say(bob, "Yes", await exchange(bob, "a bun", proposing("a bun"))));
+  const replayed = ({ body }) => body.messages.find((message) => message.tool_calls);
+  const post = await say(bob, "is it fresh");
+  const first = await model.next("is it fresh");
+  assert.deepEqual([replayed(first).content, replayed(first).reasoning_content], ["", undefined]);
+  first.fail(...ERRORS.noReasoning);
+  const second = await model.next("is it fresh");
+  assert.ok(second.body.messages.every((message) => message.role !== "assistant" || message.reasoning_content));
+  second.fail(...ERRORS.noReasoning);
+  assert.match((await replyTo(bob, post)).text, /did not accept/, "the request is repeated only once");
+});
+
+test("a spent budget or a wrong setting is reported without a retry, and the log has the reason", async () => {
+  await using bud = await deviceOf("bud");
+  for (const name of ["wrongKey", "noSuchModel", "noNeurons", "noQuota", "noCredit"]) {
+    const [status, body] = ERRORS[name];
+    const { text, prompt } = await exchange(bud, name, (call) => call.fail(status, body));
+    assert.match(text, /assistant is unavailable/, name);
+    assert.deepEqual(prompt, [`user: ${name}`]);
+    await untilLogged(new RegExp(`${status}: ${(body.error ?? body.errors[0]).message}`));
+  }
+});
+
+// `AgentObjects` caps the heap, and `until` gives up long before the answer's own time limit.
+test("a response with an endless line, event or error is rejected at the size limit", async () => {
+  await using cat = await deviceOf("cat");
+  const floods = { line: [200, "data: ", "x"], comment: [200, ":", "x"], event: [200, "", "data: x\n"] };
+  for (const [name, flood] of Object.entries({ ...floods, error: [400, "", "x\n\n"] })) {
+    const post = await say(cat, `endless ${name}`);
+    const call = await model.next(`endless ${name}`);
+    call.flood(...flood);
+    assert.match((await replyTo(cat, post)).text, name in floods ? /could not get an answer/ : /did not accept/);
+    await until("the model's call to be cancelled", () => !call.isOpen);
+  }
+  await untilLogged(/an event of more than 262144 characters/);
+});
+
+test("the daily limit applies to a user's devices together, but not to buttons or to other users", async () => {
+  await using dee = await deviceOf("dee");
+  for (let count = 1; count < DAILY_LIMIT; count++) await exchange(dee, `number ${count}`);
+  const card = await exchange(dee, "a donut", proposing("a donut"));
+  await using phone = await deviceOf("dee");
+  assert.match((await replyTo(phone, await say(phone, "one too many"))).text, /today's limit/);
+  assert.equal((await replyTo(dee, await say(dee, "Yes", card))).text, "Done: Order a donut");
+  await using don = await deviceOf("don");
+  assert.equal((await exchange(don, "my turn")).text, "Re my turn");
+});
+
 test("the assistant retries during a short model outage, and apologizes after an hour of failures", async (t) => {
   await using cem = await deviceOf("cem");
   const first = await say(cem, "are you there");
-  for (const status of [503, 429]) (await model.next("are you there")).fail(status);
+  for (const error of [[503], ERRORS.noCapacity]) (await model.next("are you there")).fail(...error);
   (await model.next("are you there")).end("Here I am");
   assert.equal((await replyTo(cem, first)).text, "Here I am");
 
@@ -204,6 +269,19 @@ test("only the user who asked can read or stop a draft, and stopping sends the p
   assert.equal((await draftOf(post, loginOf("dana"))).status, 204);
 });
 
+// The test's proxy holds back a response's headers until its first byte, as Vite's dev server does.
+test("a draft can be opened and stopped before the model has sent anything", async () => {
+  await using eli = await deviceOf("eli");
+  const post = await say(eli, "take your time");
+  await model.next("take your time");
+  let response;
+  draftOf(post, loginOf("eli")).then((value) => (response = value), assert.ifError);
+  await until("the draft's headers", () => response);
+  await stop(post, loginOf("eli"));
+  assert.deepEqual([response.status, await response.text()], [200, ""]);
+  assert.equal((await replyTo(eli, post)).text, "[Stopped]");
+});
+
 test("new messages cancel the running model call, and one reply answers all of them", async () => {
   await using fay = await deviceOf("fay");
   await say(fay, "first");
@@ -231,7 +309,7 @@ test("a Yes or No is handled in order, and neither cancels nor is cancelled by o
   assert.deepEqual(call.prompt.slice(0, 2), ["user: a pizza please", 'assistant: {"item":"a pizza"}']);
   assert.equal(call.prompt.at(-1), "user: how long");
   call.end("An hour");
-  assert.equal((await replyTo(gus, question)).text, "An hour");
+  assert.equal((await replyTo(gus, question)).text, `An hour${STILL_OPEN}`);
   assert.match((await replyTo(gus, yes)).text, /^Done: Order/);
 
   const second = await exchange(gus, "and a salad", proposing("a salad"));
@@ -343,6 +421,18 @@ test("typing Yes after an open proposal prompts for a button press and does not 
   assert.equal((await exchange(lou, "YES")).text, "Re YES");
 });
 
+test("while a proposal is open, every answer says that nothing has happened, and the model never sees that", async () => {
+  await using liv = await deviceOf("liv");
+  const card = await exchange(liv, "a lasagne", proposing("a lasagne"));
+  assert.equal((await exchange(liv, "yes please", (call) => call.end("Ordered!"))).text, `Ordered!${STILL_OPEN}`);
+  const longest = await exchange(liv, "really", (call) => call.end("x".repeat(33_000)));
+  assert.equal(longest.text, `${"x".repeat(32_000)}\n\n[This answer was cut off]${STILL_OPEN}`);
+  await replyTo(liv, await say(liv, "No", card));
+  const { text, prompt } = await exchange(liv, "and now");
+  assert.equal(text, "Re and now");
+  assert.ok(prompt.includes("assistant: Ordered!"));
+});
+
 test("each configured action is offered to the model, proposed and replayed as a separate tool", async () => {
   await using kai = await deviceOf("kai");
   const card = await exchange(kai, "my money back", (call) => {
@@ -396,6 +486,8 @@ test("erasing a user waits for that user's running answer, and deletes only that
   assert.equal(await erase(), true);
   assert.deepEqual([await ordersOf("lea"), await questionsOf(lea)], [[], []]);
   assert.equal((await ordersOf("max")).length, 1);
+  const usageOf = async ({ user }) => (await objects.call("assistant", "stored", `daily-limit:${user}`)).length;
+  assert.deepEqual([await usageOf(lea), await usageOf(other)], [0, 1]);
 });
 
 test("twenty users are answered concurrently, even after a crash, but serially after a second crash", async (t) => {

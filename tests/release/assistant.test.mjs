@@ -104,6 +104,7 @@ describe("the assistant template", () => {
     await start();
     await send(dana, "Tell a story");
     const call = (await model.next("Tell a story")).write("Once *upon*");
+    assert.equal(call.body.max_tokens, undefined, "only Workers AI gets a token limit");
     const draft = dana.locator(".draft", { hasText: "Unsigned draft" });
     await draft.locator("em", { hasText: "upon" }).waitFor();
     await dana.reload();

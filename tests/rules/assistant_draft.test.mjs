@@ -10,6 +10,7 @@ function draftOf(/** @type {string[]} */ deltas) {
   const draft = new DraftReply("user:ann");
   const filter = new ReasoningFilter(draft);
   for (const delta of deltas) filter.write(delta);
+  filter.end();
   return draft;
 }
 
@@ -25,7 +26,7 @@ test("reasoning is dropped with or without its opening tag, and does not count t
   const samples = [
     "",
     "Hm.",
-    "\nA stray ` and <think>\n",
+    "\nA stray ` and <think> tag.\n",
     "Is `</think>` a tag?",
     "I should use a ```python block.\n",
     "I don`t know.",
@@ -46,13 +47,33 @@ test("reasoning is dropped with or without its opening tag, and does not count t
     for (const reasoning of samples) assertAnswer(`${opening}${reasoning}</think>\n\nUse </think>.`, "Use </think>.");
 });
 
+test("reasoning is dropped wherever it stands, in the tags of every common model", () => {
+  for (const [opening, closing] of [
+    ...["think", "thinking", "thought", "reasoning", "seed:think"].map((name) => [`<${name}>`, `</${name}>`]),
+    ["[THINK]", "[/THINK]"],
+    ["◁think▷", "◁/think▷"],
+    ["<|START_THINKING|>", "<|END_THINKING|>"],
+    ["<|channel>thought\n", "<channel|>"],
+    ["<|channel|>analysis<|message|>", "<|end|><|start|>assistant<|channel|>final<|message|>"],
+  ]) {
+    const block = `${opening}Secret${closing}`;
+    assertAnswer(`${block}One. ${block}Two.${block}`, "One. Two.");
+    assertAnswer(`One and ${block}two. ${opening}Secret`, "One and two.");
+    assertAnswer(`One and ${opening} Secret ${closing}two, ${opening} Secret\n${closing}three.`, "One and two, three.");
+    assertAnswer(`Secret${closing}One. ${opening} Secret ${closing}Two.`, "One. Two.");
+    assertAnswer(`\`\`\`\na\n\`\`\`\n${block}b`, "```\na\n```\nb");
+  }
+  assertAnswer("<think>a <thought>b</thought> c</think>It is <think>\nd\n</think>4.", "It is 4.");
+});
+
 test("an oversized draft is cut off only once its text is known to be the answer, not reasoning", () => {
   const long = "x".repeat(33_000);
   assert.deepEqual([draftOf(["Hm.</think>", long]).ending, draftOf([long]).ending], ["cut-off", undefined]);
+  assertAnswer(`${long} <think> Hm. </think>`, long.slice(0, 32_000), true);
 });
 
 test("an unclosed <think> block leaves the draft empty", () => {
-  for (const output of ["<thi", "<think>", "<think>Hm.", "<think>Hm.</thi"]) assertAnswer(output, "");
+  for (const output of ["<think>", "<think>Hm.", "<think>Hm.</thi"]) assertAnswer(output, "");
 });
 
 test("model output that imitates a tool call or tool result is dropped", () => {
@@ -69,8 +90,11 @@ test("an answer that only mentions the reasoning tags is kept unchanged", () => 
     "```js\ntext.split('</think>');\n```",
     "It goes between <think> and </think>.",
     "<thead> starts a table's header.",
+    "Models put `<thought>` first, or use <think> tags.",
+    "It looks like <think>...</think>, and starts with <think> and ends with `</think>`.",
+    "See [1], where a <",
   ])
-    assertAnswer(output, output);
+    for (const reasoning of ["", "<think>Hm.</think>"]) assertAnswer(reasoning + output, output);
 });
 
 test("a draft's stream ends if its text turns out to be reasoning, and a new stream gets the answer", async () => {

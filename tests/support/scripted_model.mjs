@@ -1,10 +1,31 @@
 // A fake OpenAI-compatible model server whose responses the test scripts step by step. The entry point is
-// `ScriptedModel.next`.
+// `ScriptedModel.next`. It imitates real providers according to these sources:
+//
+// [schema]   https://github.com/cloudflare/cloudflare-docs, workers-ai-models/llama-3.3-70b-instruct-fp8-fast.json
+// [numbers]  https://github.com/cloudflare/ai/issues/651
+// [errors]   https://developers.cloudflare.com/workers-ai/platform/errors/
+// [quota]    https://help.openai.com/en/articles/6614457-troubleshooting-api-usage-and-spend-limits
+// [thinking] https://api-docs.deepseek.com/guides/thinking_mode
 
 import { once } from "node:events";
 import http from "node:http";
+import { pipeline, Readable } from "node:stream";
 import { json } from "node:stream/consumers";
 import { until } from "./until.mjs";
+
+/** @param {number} code @param {string} message */
+const cloudflareError = (code, message) => ({ success: false, result: null, errors: [{ code, message }] });
+
+/** The statuses and bodies of providers' errors. See [errors], [quota] and [thinking]. */
+export const ERRORS = {
+  wrongKey: [401, cloudflareError(10000, "Authentication error")],
+  noSuchModel: [400, cloudflareError(5007, "No such model @cf/typo or task")],
+  noNeurons: [429, cloudflareError(3036, "You have used up your daily free allocation of 10,000 neurons.")],
+  noCapacity: [429, cloudflareError(3040, "No more data centers to forward the request to")],
+  noQuota: [429, { error: { message: "You exceeded your current quota", type: "insufficient_quota" } }],
+  noCredit: [429, { error: { message: "No prepaid credits remain", code: "credit_balance_exhausted" } }],
+  noReasoning: [400, { error: { message: "The reasoning_content in the thinking mode must be passed back" } }],
+};
 
 /** A single chat completion request. It stays open until the test ends the response or the client disconnects. */
 class Call {
@@ -48,15 +69,41 @@ class Call {
     this.#send({ content }, reason).#response.end("data: [DONE]\n\n");
   }
 
+  /**
+   * Streams an answer as Workers AI does, which sends digits as JSON numbers [numbers] and stops after 256 tokens by
+   * default [schema].
+   * @param {string[]} tokens
+   */
+  endLikeWorkersAi(tokens) {
+    const sent = tokens.slice(0, this.body.max_tokens ?? 256);
+    for (const token of sent) this.#send({ content: /^\d$/.test(token) ? Number(token) : token });
+    this.end("", sent.length < tokens.length ? "length" : "stop");
+  }
+
+  /**
+   * Responds with `start`, and then repeats `text` until the client disconnects.
+   * @param {number} status @param {string} start @param {string} text
+   */
+  flood(status, start, text) {
+    function* chunks() {
+      for (yield start; ; ) yield text.repeat(4_096);
+    }
+    const response = this.#response.writeHead(status, { "content-type": "text/event-stream" });
+    pipeline(Readable.from(chunks()), response, () => undefined);
+  }
+
   /** Streams `data` verbatim as a server-sent event, and ends the response. @param {string} data */
   endWithEvent(data) {
     this.#send({}).#response.end(`data: ${data}\n\n`);
   }
 
-  /** Responds with an HTTP error, and tells the client that it may retry immediately. @param {number} status */
-  fail(status) {
+  /**
+   * Responds with an HTTP error, and tells the client that it may retry immediately.
+   * @param {number} status @param {object} body
+   */
+  fail(status, body = { error: { message: `scripted status ${status}` } }) {
     const headers = { "content-type": "application/json", "retry-after-ms": "1" };
-    this.#response.writeHead(status, headers).end(JSON.stringify({ error: { message: `scripted status ${status}` } }));
+    this.#response.writeHead(status, headers).end(JSON.stringify(body));
   }
 
   /** @param {object} delta @param {string} [reason] */
@@ -71,7 +118,10 @@ export class ScriptedModel {
   /** The calls that `next` has not returned yet. @type {Call[]} */
   waiting = [];
   #server = http.createServer(async (request, response) => {
-    this.waiting.push(new Call(request, response, await json(request)));
+    const call = new Call(request, response, await json(request));
+    // Workers AI requires every message to have content [schema].
+    if (call.body.messages.every((/** @type {any} */ { content }) => content != null)) this.waiting.push(call);
+    else call.fail(400, cloudflareError(5006, "A message's content must be a string"));
   });
 
   /** Starts the server, and resolves to the environment variables that make the assistant template use it. */

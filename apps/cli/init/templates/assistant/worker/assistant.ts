@@ -2,21 +2,31 @@
 
 import type { Endpoint, Message, UserAddress } from "@conclave/client";
 import { readChoice } from "@conclave/client/app";
-import { AgentObject, Approvals, type MessageContext, type Reply } from "@conclave/client/cloudflare";
+import { AgentObject, Approvals, type MessageContext } from "@conclave/client/cloudflare";
 import { ACTIONS } from "./actions.ts";
+import { admitPost, deleteUsage } from "./daily_limit.ts";
 import { DraftReply } from "./draft.ts";
-import { configuredModel, generate, isRejection, isTemporary, mayBePictureRejection, type Model } from "./model.ts";
+import { generate } from "./model.ts";
 import { isPicture, PictureLoader, type PictureBytesByFile } from "./pictures.ts";
 import {
   isNewChat,
   isTypedYesOrNo,
   readPostsAround,
   readTurns,
-  REJECTED,
+  REFUSALS,
+  STILL_OPEN,
   supersedesEarlierPosts,
   toMessages,
   type Turn,
 } from "./prompt.ts";
+import {
+  configuredModel,
+  isRejection,
+  isTemporary,
+  isUnavailable,
+  mayBePictureRejection,
+  type Model,
+} from "./provider.ts";
 import { PRESS_A_BUTTON, WORDING } from "./wording.ts";
 
 /**
@@ -53,6 +63,10 @@ export class Assistant extends AgentObject<Env> {
     const model = configuredModel(this.env);
     if (!model) return "I cannot answer yet, because no language model is configured.";
     return this.withEndpoint((endpoint) => this.#generateAnswer(endpoint, model, message, context));
+  }
+
+  protected onErase(user: UserAddress) {
+    deleteUsage(this.ctx.storage.kv, user);
   }
 
   listOrders(user: UserAddress, before: string | null) {
@@ -95,18 +109,26 @@ export class Assistant extends AgentObject<Env> {
       const turns = await readTurns(endpoint, before, message);
       // The model might claim to have acted, or replace the proposal that the user meant to answer.
       if (isTypedYesOrNo(turns)) return PRESS_A_BUTTON;
+      if (!admitPost(this.ctx.storage.kv, from, message.hash)) return REFUSALS.dailyLimit;
       const calls = await this.#writeDraft(endpoint, model, turns, draft);
       const proposal = calls.find(Boolean);
-      if (!proposal || draft.ending) return draftToReply(draft);
+      if (!proposal || draft.ending) return this.#toReply(draft, message, context);
       // A proposal is posted without the model's text, so the user's "Yes" covers only the action's terms.
       return await this.#approvals.propose(message, context, proposal, calls.length > 1 ? ONLY_ONE : undefined);
     } catch (error) {
-      return draft.ending ? draftToReply(draft) : await this.#apologiseOrRetry(endpoint, message, error);
+      if (draft.ending) return this.#toReply(draft, message, context);
+      return await this.#apologiseOrRetry(endpoint, message, error);
     } finally {
       clearTimeout(timer);
       draft.end("complete");
       this.#drafts.delete(message.hash);
     }
+  }
+
+  /** Returns the reply for a finished draft. A model may claim to have acted, so an open proposal gets a reminder. */
+  #toReply(draft: DraftReply, message: Message, context: MessageContext) {
+    if (draft.ending === "superseded") return undefined;
+    return finalText(draft) + (this.#approvals.hasOpenProposal(message, context) ? STILL_OPEN : "");
   }
 
   /**
@@ -141,7 +163,9 @@ export class Assistant extends AgentObject<Env> {
     const canWait = Date.now() < receivedAt + OUTAGE_MS_MAX && !later.some(readChoice);
     if (isTemporary(error) && canWait) throw error;
     this.onError(error);
-    return isRejection(error) ? REJECTED : "Sorry, I could not get an answer from the model. Please try again later.";
+    if (isUnavailable(error)) return REFUSALS.unavailable;
+    if (isRejection(error)) return REFUSALS.rejected;
+    return "Sorry, I could not get an answer from the model. Please try again later.";
   }
 }
 
@@ -155,8 +179,7 @@ async function endWhenSuperseded(endpoint: Endpoint, message: Message, draft: Dr
   }
 }
 
-function draftToReply({ text, ending }: DraftReply): Reply {
-  if (ending === "superseded") return undefined;
+function finalText({ text, ending }: DraftReply): string {
   if (ending === "stopped") return `${text}\n\n[Stopped]`.trim();
   if (ending === "cut-off") return `${text}\n\n[This answer was cut off]`.trim();
   if (text.trim()) return text.trim();

@@ -1,7 +1,7 @@
 // The HTTP routes that the page uses to reach the assistant. Only signed-in users get this far.
 
-import { configuredModel } from "./model.ts";
 import { assistants } from "./placement.ts";
+import { configuredModel } from "./provider.ts";
 
 export async function routeAssistant(request: Request, env: Env, user: string): Promise<Response> {
   const assistant = assistants(env).getByName("assistant");

@@ -75,11 +75,14 @@ export class DraftReply {
     this.#notify();
   }
 
-  /** Discards the text so far. This closes the streams returned by `read`, so that the page loads the draft again. */
-  clear() {
+  /**
+   * Discards the text so far, except for its start `kept`. This closes the streams returned by `read`, so that the page
+   * loads the draft again.
+   */
+  clear(kept = "") {
     if (this.#ending) return;
-    this.#text = "";
-    this.#bytes = 0;
+    this.#text = kept;
+    this.#bytes = bytesInPost(kept);
     this.#highSurrogate = "";
     this.#revision++;
     this.#notify();
@@ -98,6 +101,9 @@ export class DraftReply {
     const isCleared = () => this.#revision !== revision;
     let offset = 0;
     const text = new ReadableStream<string>({
+      // Vite and other proxies hold back the headers until the first byte, and the page needs them to offer Stop. Its
+      // decoder drops this byte order mark.
+      start: (stream) => stream.enqueue("\ufeff"),
       pull: async (stream) => {
         while (offset === this.#text.length && !this.#ending && !isCleared()) await this.#change.promise;
         if (offset === this.#text.length || isCleared()) return stream.close();

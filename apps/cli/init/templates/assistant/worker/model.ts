@@ -1,20 +1,11 @@
-// Calls the language model, with the AI SDK (https://ai-sdk.dev). To use another provider, change `configuredModel`.
+// Calls the language model, with the AI SDK (https://ai-sdk.dev).
 
-import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import type { JsonValue } from "@conclave/client";
 import type { Proposal } from "@conclave/client/app";
-import {
-  AISDKError,
-  APICallError,
-  type LanguageModelMiddleware,
-  type ModelMessage,
-  RetryError,
-  streamText,
-  tool,
-  wrapLanguageModel,
-} from "ai";
+import { type LanguageModelMiddleware, type ModelMessage, RetryError, streamText, tool, wrapLanguageModel } from "ai";
 import { ACTIONS } from "./actions.ts";
 import type { DraftReply } from "./draft.ts";
+import type { Model } from "./provider.ts";
 import { ReasoningFilter } from "./reasoning.ts";
 import { byteLength } from "./utf8.ts";
 
@@ -38,8 +29,6 @@ const TOOLS = Object.fromEntries(
   ]),
 );
 
-export type Model = ReturnType<typeof wrapLanguageModel>;
-
 /** The maximum total length of the tool call arguments in one answer, in characters. */
 const TOOL_INPUT_MAX = 10_000;
 
@@ -51,12 +40,6 @@ const OUTPUT_BYTES_MAX = 128 * 1024;
 
 /** The finish reasons of a complete answer: the AI SDK's two, and providers' synonyms that it does not translate. */
 const NORMAL_ENDINGS = ["stop", "tool-calls", "eos", "eos_token", "end_turn"];
-
-/** Returns the configured language model, or `undefined` unless MODEL_URL is an HTTP(S) URL and MODEL_NAME is set. */
-export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): Model | undefined {
-  if (!MODEL_URL || !/^https?:\/\//.test(MODEL_URL) || !MODEL_NAME) return undefined;
-  return createOpenAICompatible({ name: "model", baseURL: MODEL_URL, apiKey: MODEL_API_KEY })(MODEL_NAME);
-}
 
 /**
  * Streams the model's text into `draft`. Resolves with one entry per tool call: its proposal, or `undefined` if the
@@ -106,6 +89,7 @@ function draftMiddleware(draft: DraftReply): LanguageModelMiddleware {
         new TransformStream({
           transform(part, output) {
             if (part.type === "text-delta") filter.write(part.delta);
+            if (part.type === "finish") filter.end();
             if (part.type === "text-delta" || part.type === "reasoning-delta") outputBytes += byteLength(part.delta);
             else if (part.type === "tool-input-delta") toolInputLength += part.delta.length;
             else output.enqueue(part);
@@ -116,30 +100,4 @@ function draftMiddleware(draft: DraftReply): LanguageModelMiddleware {
       return { ...rest, stream: others };
     },
   };
-}
-
-/**
- * Returns whether retrying the request may succeed, because the provider was overloaded or unreachable, or the
- * connection dropped.
- */
-export function isTemporary(error: unknown): boolean {
-  if (APICallError.isInstance(error)) return error.isRetryable || error.statusCode === 200;
-  return !AISDKError.isInstance(error) || Object(error).isRetryable === true;
-}
-
-/**
- * Returns whether the provider has permanently rejected the request, for example because of its content, its length or
- * a wrong API key.
- */
-export function isRejection(error: unknown): boolean {
-  const { statusCode = 0, isRetryable } = Object(error);
-  return statusCode >= 400 && statusCode < 500 && !isRetryable;
-}
-
-/**
- * Returns whether the error might mean that the model does not accept pictures. No API reports this up front, so we
- * find out by sending one. llama.cpp rejects pictures with status 500.
- */
-export function mayBePictureRejection(error: unknown): boolean {
-  return APICallError.isInstance(error) && (isRejection(error) || error.statusCode === 500);
 }

@@ -24,8 +24,19 @@ import { PRESS_A_BUTTON } from "./wording.ts";
  */
 const HISTORY_MAX = { posts: 30, bytes: 6_000, bytesPerPost: 2_800 };
 
-/** The reply sent when the provider rejects a prompt. */
-export const REJECTED = 'Sorry, the model did not accept that request. Please rephrase it, or press "New chat".';
+/**
+ * The replies to a message that the model was not allowed to answer. Such turns are left out of later prompts, which
+ * the provider might otherwise reject too.
+ */
+export const REFUSALS = {
+  rejected: 'Sorry, the model did not accept that request. Please rephrase it, or press "New chat".',
+  unavailable: "Sorry, the assistant is unavailable at the moment. Please try again later.",
+  dailyLimit: "You have reached today's limit of messages. You can write again after midnight UTC.",
+};
+
+/** Ends every answer while a proposal is open. It is left out of prompts, so that the model does not imitate it. */
+export const STILL_OPEN =
+  "\n\n[The open proposal has not been carried out. Nothing happens until you press Yes on its card.]";
 
 /** The tool's result for a proposal that the user has not answered. */
 const UNANSWERED = JSON.stringify({ button: null, outcome: "No button was pressed, so nothing has happened." });
@@ -92,10 +103,9 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
     const proposal = readProposal(sent);
     const text = proposal
       ? await readProposalResult(endpoint, message.address, before, post)
-      : readContent(sent.content).text;
+      : readContent(sent.content).text.replaceAll(STILL_OPEN, "");
     const reply = { text: shorten(text), proposal };
-    // Leave out turns that the provider rejected, or it would reject every later prompt too.
-    if (reply.text !== REJECTED) turns.push(toAnsweredTurn(posts, message, reply));
+    if (!Object.values(REFUSALS).includes(reply.text)) turns.push(toAnsweredTurn(posts, message, reply));
     posts = [];
   }
   // The posts that are still unanswered count as history too, and take priority because they are the newest.

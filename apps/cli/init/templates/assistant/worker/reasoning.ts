@@ -1,83 +1,124 @@
-// Keeps a model's reasoning out of its answer. Most servers send the reasoning separately, but some leave it at the
-// start of the text, followed by `</think>`. The opening `<think>` is missing if the server put it in the prompt. The
-// AI SDK's `extractReasoningMiddleware` does not fit, because it must be told in advance which form to expect.
-//
-// Text that starts like a tool's call or result is treated as reasoning too. A small model copies that form from its
-// prompt, and would thereby report an outcome that never happened.
+// Keeps a model's reasoning out of its answer. Most servers send the reasoning separately, but some leave it in the
+// text, between tags. The first opening tag is missing if the server put it in the prompt. The AI SDK's
+// `extractReasoningMiddleware` does not fit, because it must be told in advance which tags and which form to expect.
 
 import type { DraftReply } from "./draft.ts";
 
-/** The tags that start text not meant for the user. Many chat templates put a tool's messages in the last two. */
-const OPENINGS = ["<think>", "<tool_call>", "<tool_response>"];
-const CLOSING = "</think>";
+/** The tags that open reasoning, each with its closing tag. Add your model's if they are missing. */
+const CLOSINGS = new Map([
+  ["<think>", "</think>"],
+  ["<thinking>", "</thinking>"],
+  ["<thought>", "</thought>"],
+  ["<reasoning>", "</reasoning>"],
+  ["<seed:think>", "</seed:think>"],
+  ["[THINK]", "[/THINK]"],
+  ["◁think▷", "◁/think▷"],
+  ["<|START_THINKING|>", "<|END_THINKING|>"],
+  ["<|channel>thought", "<channel|>"],
+  ["<|channel|>analysis<|message|>", "<|channel|>final<|message|>"],
+]);
 
 /**
- * The endings of the text before a closing tag that show that it is only mentioned: an opening quotation mark, or an
- * opening tag that is on the same line or starts an earlier one. Any other closing tag counts, even in a code block,
- * because reasoning often has unbalanced fences, and signing it is worse than losing the start of an answer.
+ * The tags in which many chat templates put a tool's messages. An answer that starts with one is treated as reasoning,
+ * because a small model copies that form from its prompt, and would thereby report an outcome that never happened.
  */
-const BEFORE_MENTION = [/(?<![^\s([])[`'"]$/, /<think>[^<\n]*$/, /\n *<think>[^<]*$/];
+const TOOL_TAGS = ["<tool_call>", "<tool_response>"];
 
-/** How many characters before a closing tag are examined. */
+const TAGS = [...CLOSINGS.keys(), ...CLOSINGS.values(), ...TOOL_TAGS];
+
+/** Matches text up to the next character that could start a tag. */
+const PLAIN_TEXT = /^.[^<[◁]*/s;
+
+const ENDS_IN_OPENING_QUOTE = /(?<![^\s([])[`'"]$/;
+
+/** How many characters before a tag are examined. */
 const LOOKBEHIND = 500;
 
-/**
- * In `start` and `after-reasoning`, the text could still become an opening tag. `untagged` text is shown, but a closing
- * tag would retract it.
- */
-type ReasoningFilterPhase = "start" | "reasoning" | "after-reasoning" | "untagged" | "answer";
+/** `untagged` text precedes the first tag. It is shown, but a closing tag would retract it. */
+type ReasoningFilterPhase = { kind: "untagged" } | { kind: "reasoning"; opening: string } | { kind: "answer" };
 
-/** Appends a model's text to a draft, without the reasoning that precedes the answer. */
+/** Appends a model's text to a draft, without its reasoning. */
 export class ReasoningFilter {
   readonly #draft: DraftReply;
-  #phase: ReasoningFilterPhase = "start";
-  /** The end of the text that is or may be reasoning, without the opening tag. */
-  #text = "";
+  #phase: ReasoningFilterPhase = { kind: "untagged" };
+  /** The end of the text that has been read in this phase. */
+  #before = "";
+  /** Text that is held back until it is clear whether it is a tag, and which character follows it. */
+  #pending = "";
+  /** The last opening tag that looked like a word of a sentence, and the answer up to it. */
+  #word: { opening: string; answer: string } | undefined;
 
   constructor(draft: DraftReply) {
     this.#draft = draft;
   }
 
   write(delta: string): void {
-    if (this.#phase === "answer") return this.#appendAnswer(delta);
-    if (this.#phase === "start" || this.#phase === "after-reasoning")
-      return this.#detectOpeningTag((this.#text + delta).trimStart());
-
-    const text = this.#text + delta;
-    const answer = textAfterReasoning(text, this.#text.length - CLOSING.length + 1);
-    this.#text = text.slice(-(LOOKBEHIND + CLOSING.length));
-    if (answer !== undefined) {
-      if (this.#phase === "untagged") this.#draft.clear();
-      this.#phase = "after-reasoning";
-      this.#detectOpeningTag(answer.trimStart());
-    } else if (this.#phase === "untagged") {
-      this.#draft.append(delta);
+    this.#pending += delta;
+    while (!TAGS.some((tag) => tag.startsWith(this.#pending))) {
+      const token = TAGS.find((tag) => this.#pending.startsWith(tag)) ?? PLAIN_TEXT.exec(this.#pending)![0];
+      this.#pending = this.#pending.slice(token.length);
+      this.#read(token);
     }
   }
 
-  /** Stops the model once the draft is full. Untagged text is not cut off here, because it may be reasoning. */
-  #appendAnswer(delta: string) {
-    this.#draft.append(delta);
-    if (this.#draft.isTruncated) this.#draft.end("cut-off");
+  /** Releases the text that was held back. Call it when the model has finished. */
+  end(): void {
+    this.#read(this.#pending);
   }
 
-  /** Holds back the first characters until it is clear whether they are an opening tag. */
-  #detectOpeningTag(text: string) {
-    this.#text = text;
-    if (OPENINGS.some((tag) => tag.startsWith(text))) return;
-    const opening = OPENINGS.find((tag) => text.startsWith(tag));
-    if (opening) this.#phase = "reasoning";
-    else this.#phase = this.#phase === "start" ? "untagged" : "answer";
-    this.#text = "";
-    this.write(text.slice(opening?.length));
-  }
-}
+  #read(token: string) {
+    const { kind } = this.#phase;
+    if (kind !== "answer" && this.#closesReasoning(token)) {
+      if (kind === "untagged") this.#draft.clear();
+      return this.#enter({ kind: "answer" });
+    }
+    if (this.#word && this.#closesWord(token, this.#word.opening)) {
+      this.#draft.clear(this.#word.answer);
+      return this.#enter({ kind: "answer" });
+    }
+    if (kind !== "reasoning" && this.#opensReasoning(token)) {
+      const isWord = /[\p{L},] $/u.test(this.#before) && /^[ .,]/.test(this.#pending);
+      if (!isWord || this.#draft.isTruncated)
+        return this.#enter({ kind: "reasoning", opening: CLOSINGS.has(token) ? token : "<think>" });
+      this.#word = { opening: token, answer: this.#draft.text };
+    }
 
-/** Returns the text after the first closing tag that starts at `from` or later and is not just a mention. */
-function textAfterReasoning(text: string, from: number): string | undefined {
-  for (let index = text.indexOf(CLOSING, from); index >= 0; index = text.indexOf(CLOSING, index + 1)) {
-    const before = text.slice(Math.max(index - LOOKBEHIND, 0), index);
-    if (!BEFORE_MENTION.some((ending) => ending.test(before))) return text.slice(index + CLOSING.length);
+    this.#before = (this.#before + token).slice(-LOOKBEHIND);
+    if (kind !== "reasoning") this.#draft.append(this.#draft.text ? token : token.trimStart());
+    // Stop the model once the draft is full, unless its text may still turn out to be reasoning.
+    if (kind === "answer" && this.#draft.isTruncated) this.#draft.end("cut-off");
   }
-  return undefined;
+
+  #enter(phase: ReasoningFilterPhase) {
+    this.#phase = phase;
+    this.#before = "";
+    this.#word = undefined;
+  }
+
+  /** An opening tag is only mentioned if it is quoted or in a code block. */
+  #opensReasoning(token: string): boolean {
+    if (!CLOSINGS.has(token)) return TOOL_TAGS.includes(token) && !this.#draft.text;
+    const isInCodeBlock = this.#draft.text.split("```").length % 2 === 0;
+    return !isInCodeBlock && !ENDS_IN_OPENING_QUOTE.test(this.#before);
+  }
+
+  /** A tag that looked like a word did open reasoning if it is closed, except in a phrase that just names the pair. */
+  #closesWord(token: string, opening: string): boolean {
+    const isNamed = [" and ", "...", " ... "].some((link) => this.#before.endsWith(opening + link));
+    return token === CLOSINGS.get(opening) && !isNamed && !ENDS_IN_OPENING_QUOTE.test(this.#before);
+  }
+
+  /**
+   * A closing tag is only mentioned if it is quoted, or if a mentioned opening tag is on the same line or starts an
+   * earlier one. Any other counts, even in a code block, because reasoning often has unbalanced fences, and signing it
+   * is worse than losing the start of an answer.
+   */
+  #closesReasoning(token: string): boolean {
+    const openings = this.#phase.kind === "reasoning" ? [this.#phase.opening] : [...CLOSINGS.keys()];
+    const opening = openings.find((tag) => CLOSINGS.get(tag) === token);
+    if (!opening || ENDS_IN_OPENING_QUOTE.test(this.#before)) return false;
+    const index = this.#before.lastIndexOf(opening);
+    if (index <= this.#before.lastIndexOf(token)) return true;
+    return this.#before.includes("\n", index) && !/\n *$/.test(this.#before.slice(0, index));
+  }
 }
