@@ -85,10 +85,20 @@ test("the starter's table from 0.8.0 opens whole, and a running order stays runn
   const rows = [order("a", { receipt: bytes(9) }), order("b", { status: "running", user: BEN, receipt: bytes(9) })];
   for (const row of rows) addStarterRow(storage, row);
   assert.deepEqual(new OrderStore(storage).readRows(""), rows);
-  assert.deepEqual(Object.keys(storage.dump().tables), ["conclave.orders"]);
 });
 
-test("orders that the starter's own code stored after the migration are added to the others", () => {
+test("after a rollback, the starter's own code finishes and erases the same orders", () => {
+  const storage = objectStorage();
+  addStarterRow(storage, order("a", { user: BEN, receipt: bytes(9) }));
+  new OrderStore(storage).add(order("b", { status: "approved" }));
+  addStarterRow(storage, order("c", { receipt: bytes(9) }));
+  storage.sql.exec("UPDATE orders SET status = 'done' WHERE id = 'b'");
+  storage.sql.exec("DELETE FROM orders WHERE user = ?", BEN);
+  const store = new OrderStore(storage);
+  assert.deepEqual([listAll(store, ANN), store.countPending(ANN), listAll(store, BEN)], [["c", "b"], 0, []]);
+});
+
+test("if the starter's own code first runs after `Approvals`, its orders are added to the others", () => {
   const storage = objectStorage();
   new OrderStore(storage).add(order("a"));
   addStarterRow(storage, order("b", { receipt: bytes(9) }));
