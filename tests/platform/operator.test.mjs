@@ -119,6 +119,17 @@ describe("the operator commands", () => {
     await query(as("other"));
   });
 
+  test("suspending an API key that is not configured warns, and lists the configured ones", async () => {
+    for (const caller of ["api_key:Other", "api_key:othr@192.0.2.1"]) {
+      const { code, stdout } = await runOperator(url, ["suspend-caller", caller]);
+      assert.match(stdout, /^warning: no such API key is configured: .*\bother\b/);
+      assert.equal(code, 3);
+      await operate(url, "resume-caller", caller);
+    }
+    assert.deepEqual(await operate(url, "suspend-caller", "api_key:app@192.0.2.1"), { changed: true });
+    await operate(url, "resume-caller", "api_key:app@192.0.2.1");
+  });
+
   test("an admission token registers a reserved name, and suspending the name blocks its agent", async () => {
     await assert.rejects(registerAgent(url, "admin", as("app")));
     const admissionToken = (await runOperator(url, ["admission-token", "agent:admin"])).stdout.trim();

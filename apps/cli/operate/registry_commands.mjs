@@ -1,11 +1,14 @@
 // The commands that the Registry runs: suspensions, devices, registration tokens and key rotation.
 
 /** @import { Context } from "./commands.mjs" */
+/** @import { Status } from "./deployment_client.mjs" */
 import { Failure } from "../shared/failure.mjs";
 import { formatUtcMinute, formatTable, quoteUntrusted } from "../shared/terminal.mjs";
 
 const DAY_SECONDS = 24 * 60 * 60;
 const HASHED_USER_ID = /^~[\w-]{43}$/;
+const BLOCKED =
+  "The id is blocked in case someone uses it later. If you mistyped it, undo that with `resume-caller`, and suspend the right one.";
 
 /** Creates the handler for one of the four commands that suspend or resume a name or a caller. */
 export function suspensionCommand(
@@ -13,26 +16,41 @@ export function suspensionCommand(
   /** @type {"name" | "caller"} */ subject,
 ) {
   return async (/** @type {Context} */ { deployment, argument }) => {
-    const user = subject === "caller" ? /^user:(.+)$/s.exec(argument)?.[1] : undefined;
     // A user id is never trimmed, because it can contain any character.
-    const target = user === undefined ? argument.trim() : argument;
+    const target = argument.startsWith("user:") ? argument : argument.trim();
     const json = await deployment.call(`${action}-${subject}`, { [subject]: target });
-    if (action === "suspend" && user !== undefined && (await isUnknownUser(deployment, user)))
-      return { json: { ...json, isKnown: false }, text: unknownUserWarning(user), hasWarnings: true };
+    const unknown = action === "suspend" && subject === "caller" && (await explainUnknownCaller(deployment, target));
+    // The suspension stays in place, because someone who can sign in can make calls without registering a device.
+    if (unknown)
+      return { json: { ...json, isKnown: false }, text: `warning: ${unknown}\n${BLOCKED}`, hasWarnings: true };
     const [changed, unchanged] = action === "suspend" ? ["is now", "was already"] : ["is no longer", "was not"];
     return { json, text: `The ${subject} ${quoteUntrusted(target)} ${json.changed ? changed : unchanged} suspended.` };
   };
 }
 
-/** Returns whether the Registry has no device of `user`. Returns `false` for a hashed id, which it cannot look up. */
-async function isUnknownUser(/** @type {Context["deployment"]} */ deployment, /** @type {string} */ user) {
-  return !HASHED_USER_ID.test(user) && (await deployment.call("devices", { user })).devices.length === 0;
+/**
+ * Says why `caller` seems to be mistyped. Returns `undefined` if the deployment knows it, or cannot look it up, as with
+ * a hashed user id or an agent.
+ * @param {Context["deployment"]} deployment @param {string} caller
+ */
+async function explainUnknownCaller(deployment, caller) {
+  const user = /^user:(.+)$/s.exec(caller)?.[1];
+  if (user !== undefined) {
+    if (HASHED_USER_ID.test(user) || (await deployment.call("devices", { user })).devices.length > 0) return undefined;
+    return `no such user is known: ${quoteUntrusted(user)} has no devices. Ids must match exactly, including capitals and spaces.`;
+  }
+  const key = /^api_key:([^@]+)/.exec(caller)?.[1];
+  if (key === undefined) return undefined;
+  const names = apiKeyNames(await deployment.call("status"));
+  if (names.includes(key)) return undefined;
+  return `no such API key is configured: ${quoteUntrusted(key)}. Names are case-sensitive. Configured keys: ${names.join(", ") || "none"}`;
 }
 
-/** The suspension stays in place, because someone who can sign in can make calls without registering a device. */
-const unknownUserWarning = (/** @type {string} */ user) =>
-  `warning: no such user is known: ${quoteUntrusted(user)} has no devices. Ids must match exactly, including capitals and spaces.
-The id is blocked in case someone signs in with it. If you mistyped it, undo that with \`resume-caller\`, and suspend the right one.`;
+/** Returns the API keys' names, as `describe_credentials` in crates/operations/src/configuration lists them. */
+function apiKeyNames(/** @type {Status} */ { settings }) {
+  const credentials = new Map(settings).get("Credentials") ?? "";
+  return /API keys: (?!none;)([^;]+)/.exec(credentials)?.[1].split(", ") ?? [];
+}
 
 /** Runs the `suspended` command, which lists the suspended names and callers. */
 export async function listSuspended(/** @type {Context} */ { deployment }) {
