@@ -35,6 +35,14 @@ let place, encryption;
 const file = (name) => path.join(place, name);
 const verify = (argument = place) => verifyBackup({ argument });
 
+/** Returns `text` with the encodings, line endings and spacing that editors produce. */
+const savedVariants = (text) => [
+  `\ufeff${text}`,
+  Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
+  text.replaceAll("\n", "\r"),
+  text.replaceAll("\n", " \n\n\t"),
+];
+
 beforeEach(async () => {
   Object.assign(process.env, BACKUP_KEY, { CONCLAVE_BACKUP_PUBLIC_KEY: "" });
   place = fs.mkdtempSync(path.join(folder, "backup-"));
@@ -85,17 +93,35 @@ test("a wrong key is reported as such, not as damage", async () => {
   await assert.rejects(verify(), /the key in .*other.txt does not open the backup.*CONCLAVE_BACKUP_KEY_FILE/);
 });
 
+test("keys are accepted in either case, and as editors save them", async () => {
+  const key = `# A comment\n${fs.readFileSync(BACKUP_KEY.CONCLAVE_BACKUP_KEY_FILE, "utf8")}\n`;
+  process.env.CONCLAVE_BACKUP_KEY_FILE = path.join(folder, "saved.txt");
+  for (const content of [...savedVariants(key), key.toLowerCase()]) {
+    fs.writeFileSync(process.env.CONCLAVE_BACKUP_KEY_FILE, content);
+    assert.match((await verify()).text, /^All checksums match/);
+  }
+  process.env.CONCLAVE_BACKUP_PUBLIC_KEY = encryption.publicKeys[0].toUpperCase();
+  assert.deepEqual((await findEncryption()).publicKeys, encryption.publicKeys);
+});
+
+test("a backup's file is rejected in the place of its folder", () =>
+  assert.rejects(verify(file("manifest.json.age")), /manifest.json.age is not a folder/));
+
 for (const version of ["0.7.0", "0.8.0"]) {
   test(`a backup of ${version} is verified without a key, and is described as unencrypted`, async () => {
     const fixture = fs.readFileSync(new URL(`../fixtures/releases/${version}.tar.br`, import.meta.url));
     execFileSync("tar", ["-xf", "-", "starter/backup"], { cwd: place, input: brotliDecompressSync(fixture) });
     place = file("starter/backup");
     process.env.CONCLAVE_BACKUP_KEY_FILE = file("no-such-key.txt");
-    assert.match((await verify()).text, /^All checksums match in the UNENCRYPTED backup/);
+    const manifest = fs.readFileSync(file("manifest.json"), "utf8");
+    for (const content of [...savedVariants(manifest), manifest]) {
+      fs.writeFileSync(file("manifest.json"), content);
+      assert.match((await verify()).text, /^All checksums match in the UNENCRYPTED backup/);
+    }
     await assert.rejects(new BackupArchive(place).requireNoExistingBackup(), /already contains a backup/);
     fs.appendFileSync(file(FIRST_PAGE), "x");
     await assert.rejects(verify(), /000000.page does not match its checksum/);
-    fs.writeFileSync(file("manifest.json"), fs.readFileSync(file("manifest.json"), "utf8").replace("shard-0", "x"));
+    fs.writeFileSync(file("manifest.json"), manifest.replace("shard-0", "x"));
     await assert.rejects(verify(), /manifest.json does not match its checksum/);
   });
 }

@@ -107,7 +107,6 @@ test("an unusable key file is rejected without quoting it", async () => {
     ["", /key.txt contains no private key/],
     [first.public, /key.txt contains no private key/],
     [generated.slice(0, -4), /line 3 of key.txt is not a valid age private key/],
-    [first.secret.toLowerCase(), /line 1 of key.txt is not a valid/],
     [encrypted, /is itself encrypted/],
     [armor.encode(encrypted), /is itself encrypted/],
   ]) {

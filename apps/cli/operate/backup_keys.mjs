@@ -103,7 +103,8 @@ async function readKeyFile(/** @type {string} */ file) {
   const publicKeys = [];
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     try {
-      for (const key of splitKeys(line)) {
+      // The keys' encoding, Bech32, ignores case, but the library accepts only the case that `age-keygen` writes.
+      for (const key of splitKeys(line.toUpperCase())) {
         decrypter.addIdentity(key);
         publicKeys.push(await age.identityToRecipient(key));
       }
@@ -122,7 +123,7 @@ async function readKeyFile(/** @type {string} */ file) {
 async function parsePublicKeys(text, source) {
   if (PRIVATE_KEY_PREFIX.test(text))
     throw new Failure(`${source} contains a private key; use its public key, which starts with age1`);
-  const publicKeys = [...new Set(splitKeys(text))];
+  const publicKeys = [...new Set(splitKeys(text.toLowerCase()))];
   const invalid = new Failure(
     `${source} is not a valid public key; copy the one that \`backup\` or \`age-keygen\` printed, which starts with age1`,
   );

@@ -50,9 +50,11 @@ export function openStore(/** @type {string} */ place) {
 function openFolderStore(/** @type {string} */ root) {
   return {
     read: (name) =>
-      readFile(path.join(root, name), bytesMaxOf(name)).catch((error) =>
-        error.code === "ENOENT" ? undefined : Promise.reject(error),
-      ),
+      readFile(path.join(root, name), bytesMaxOf(name)).catch((error) => {
+        if (error.code === "ENOENT") return undefined;
+        if (error.code !== "ENOTDIR") throw error;
+        throw new Failure(`${path.join(root, path.dirname(name))} is not a folder; a backup is a folder of files`);
+      }),
     async write(name, bytes) {
       checkWritable(name, bytes);
       const file = path.join(root, name);
