@@ -10,8 +10,11 @@ const query = new URLSearchParams(location.search);
 const logOut = () => cookieStore.delete("user");
 
 function Field({ label, name, type = "email" }: { label: string; name: string; type?: string }) {
-  const input = <input name={name} type={type} maxLength={254} defaultValue={query.get(name) ?? ""} required />;
-  return <label>{[label, input]}</label>;
+  return (
+    <label>
+      {label} <input name={name} type={type} maxLength={254} defaultValue={query.get(name) ?? ""} required />
+    </label>
+  );
 }
 
 /** The sign-in form for the stand-in login in worker/stand_ins.ts. */
