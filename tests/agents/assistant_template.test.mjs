@@ -155,6 +155,24 @@ test("a long answer from Workers AI arrives whole, including the tokens that are
   assert.equal((await exchange(bea, "sing", (call) => call.endLikeWorkersAi(tokens))).text, tokens.join(""));
 });
 
+test("a request to Workers AI asks for fewer tokens if they do not fit into the model's context", async () => {
+  await using ben = await deviceOf("ben");
+  const post = await say(ben, "small context");
+  for (const tokens of [8_192, 4_096, 2_048, 1_024]) {
+    const call = await model.next("small context");
+    assert.equal(call.body.max_tokens, tokens);
+    call.fail(...ERRORS.noContext);
+  }
+  assert.match((await replyTo(ben, post)).text, /did not accept/);
+});
+
+test("an API key that the provider quotes in its error is not logged", async () => {
+  await using bev = await deviceOf("bev");
+  await exchange(bev, "quote the key", (call) => call.fail(401, { error: { message: "Unknown key: the-key" } }));
+  await untilLogged(/Unknown key/);
+  assert.doesNotMatch(objects.log, /the-key/);
+});
+
 test("a replayed tool call has content, and has reasoning only if the provider demands it", async () => {
   await using bob = await deviceOf("bob");
   await replyTo(bob, await say(bob, "Yes", await exchange(bob, "a bun", proposing("a bun"))));

@@ -10,7 +10,7 @@ function draftOf(/** @type {string[]} */ deltas) {
   const draft = new DraftReply("user:ann");
   const filter = new ReasoningFilter(draft);
   for (const delta of deltas) filter.write(delta);
-  filter.end();
+  filter.end(true);
   return draft;
 }
 
@@ -27,6 +27,7 @@ test("reasoning is dropped with or without its opening tag, and does not count t
     "",
     "Hm.",
     "\nA stray ` and <think> tag.\n",
+    "They ask about the <think> tag.\nHm.\n",
     "Is `</think>` a tag?",
     "I should use a ```python block.\n",
     "I don`t know.",
@@ -64,6 +65,19 @@ test("reasoning is dropped wherever it stands, in the tags of every common model
     assertAnswer(`\`\`\`\na\n\`\`\`\n${block}b`, "```\na\n```\nb");
   }
   assertAnswer("<think>a <thought>b</thought> c</think>It is <think>\nd\n</think>4.", "It is 4.");
+  assertAnswer("Use ``` fences. <think>Secret</think>Done.", "Use ``` fences. Done.");
+  assertAnswer("Use <thought> tags. <think>Secret</think>Done.", "Use <thought> tags. Done.");
+});
+
+test("text that may be reasoning is not shown, and an answer that loses it is marked as cut off", () => {
+  const draft = new DraftReply("user:ann");
+  const filter = new ReasoningFilter(draft);
+  filter.write("It is, <think> Secret");
+  assert.equal(draft.text, "It is, ");
+  filter.end(false);
+  assert.equal(draft.text, "It is, ");
+  const unclosed = draftOf(["It is <think>Secret"]);
+  assert.deepEqual([unclosed.text, unclosed.ending], ["It is ", "cut-off"]);
 });
 
 test("an oversized draft is cut off only once its text is known to be the answer, not reasoning", () => {
@@ -93,6 +107,14 @@ test("an answer that only mentions the reasoning tags is kept unchanged", () => 
     "Models put `<thought>` first, or use <think> tags.",
     "It looks like <think>...</think>, and starts with <think> and ends with `</think>`.",
     "See [1], where a <",
+    "The tags are:\n- <think> opens reasoning\n- **<thought>** does too (as does <thinking>).",
+    "使用<think>标签。",
+    "Put it in <reasoning></reasoning> tags.",
+    "Use the <thinking> tag, and close it with </thinking> before the answer.",
+    "Use `re.sub(r'(?s)<think>.*?</think>', '', s)` to strip it.",
+    "Like this:\n~~~xml\n<reasoning>Why</reasoning>\n~~~\nThat is all.",
+    'Like this:\n```xml\n<item><reasoning id="a">\nWhy\n</reasoning></item>\n```',
+    `Like this:\n\`\`\`\n<think>\n${"Hm. ".repeat(200)}\n</think>\n\`\`\``,
   ])
     for (const reasoning of ["", "<think>Hm.</think>"]) assertAnswer(reasoning + output, output);
 });

@@ -4,6 +4,9 @@
 // [schema]   https://github.com/cloudflare/cloudflare-docs, workers-ai-models/llama-3.3-70b-instruct-fp8-fast.json
 // [numbers]  https://github.com/cloudflare/ai/issues/651
 // [errors]   https://developers.cloudflare.com/workers-ai/platform/errors/
+// [envelope] https://github.com/anomalyco/opencode/issues/30381 (the format, and code 5006)
+// [key]      https://github.com/cloudflare/workers-sdk/pull/4522 (code 10000)
+// [context]  https://github.com/anomalyco/models.dev/pull/4422
 // [quota]    https://help.openai.com/en/articles/6614457-troubleshooting-api-usage-and-spend-limits
 // [thinking] https://api-docs.deepseek.com/guides/thinking_mode
 
@@ -13,15 +16,16 @@ import { pipeline, Readable } from "node:stream";
 import { json } from "node:stream/consumers";
 import { until } from "./until.mjs";
 
-/** @param {number} code @param {string} message */
-const cloudflareError = (code, message) => ({ success: false, result: null, errors: [{ code, message }] });
+/** See [envelope]. @param {number} code @param {string} message */
+const cloudflareError = (code, message) => ({ success: false, result: {}, errors: [{ code, message }] });
 
-/** The statuses and bodies of providers' errors. See [errors], [quota] and [thinking]. */
+/** The statuses and bodies of providers' errors. See [errors], [key], [context], [quota] and [thinking]. */
 export const ERRORS = {
   wrongKey: [401, cloudflareError(10000, "Authentication error")],
   noSuchModel: [400, cloudflareError(5007, "No such model @cf/typo or task")],
   noNeurons: [429, cloudflareError(3036, "You have used up your daily free allocation of 10,000 neurons.")],
   noCapacity: [429, cloudflareError(3040, "No more data centers to forward the request to")],
+  noContext: [400, { error: { message: "Requested token count exceeds the model's maximum context length" } }],
   noQuota: [429, { error: { message: "You exceeded your current quota", type: "insufficient_quota" } }],
   noCredit: [429, { error: { message: "No prepaid credits remain", code: "credit_balance_exhausted" } }],
   noReasoning: [400, { error: { message: "The reasoning_content in the thinking mode must be passed back" } }],

@@ -75,14 +75,11 @@ export class DraftReply {
     this.#notify();
   }
 
-  /**
-   * Discards the text so far, except for its start `kept`. This closes the streams returned by `read`, so that the page
-   * loads the draft again.
-   */
-  clear(kept = "") {
+  /** Discards the text so far. This closes the streams returned by `read`, so that the page loads the draft again. */
+  clear() {
     if (this.#ending) return;
-    this.#text = kept;
-    this.#bytes = bytesInPost(kept);
+    this.#text = "";
+    this.#bytes = 0;
     this.#highSurrogate = "";
     this.#revision++;
     this.#notify();

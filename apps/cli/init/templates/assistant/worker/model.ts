@@ -41,6 +41,8 @@ const OUTPUT_BYTES_MAX = 128 * 1024;
 /** The finish reasons of a complete answer: the AI SDK's two, and providers' synonyms that it does not translate. */
 const NORMAL_ENDINGS = ["stop", "tool-calls", "eos", "eos_token", "end_turn"];
 
+const isNormalEnding = (reason: string, raw = "") => NORMAL_ENDINGS.includes(reason === "other" ? raw : reason);
+
 /**
  * Streams the model's text into `draft`. Resolves with one entry per tool call: its proposal, or `undefined` if the
  * call is invalid.
@@ -57,15 +59,14 @@ export async function generate(model: Model, messages: ModelMessage[], draft: Dr
     onError: () => {},
   });
   const calls: (Proposal | undefined)[] = [];
-  let ending = "";
+  let isComplete = false;
   for await (const part of stream) {
     if (part.type === "error") throw RetryError.isInstance(part.error) ? part.error.lastError : part.error;
     // The SDK marks a call as `dynamic` if it names an unknown tool or does not match the schema.
     if (part.type === "tool-call") calls.push(part.dynamic ? undefined : toProposal(part));
-    if (part.type === "finish")
-      ending = part.finishReason === "other" ? (part.rawFinishReason ?? "") : part.finishReason;
+    if (part.type === "finish") isComplete = isNormalEnding(part.finishReason, part.rawFinishReason);
   }
-  if (!NORMAL_ENDINGS.includes(ending) || draft.isTruncated) draft.end("cut-off");
+  if (!isComplete || draft.isTruncated) draft.end("cut-off");
   return calls;
 }
 
@@ -89,7 +90,7 @@ function draftMiddleware(draft: DraftReply): LanguageModelMiddleware {
         new TransformStream({
           transform(part, output) {
             if (part.type === "text-delta") filter.write(part.delta);
-            if (part.type === "finish") filter.end();
+            if (part.type === "finish") filter.end(isNormalEnding(part.finishReason.unified, part.finishReason.raw));
             if (part.type === "text-delta" || part.type === "reasoning-delta") outputBytes += byteLength(part.delta);
             else if (part.type === "tool-input-delta") toolInputLength += part.delta.length;
             else output.enqueue(part);

@@ -29,11 +29,19 @@ export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): 
   return createOpenAICompatible({ ...settings, fetch: (url, init) => fetchCompletion(String(url), init) })(MODEL_NAME);
 }
 
-/** Sends the SDK's request in a form that the provider accepts, and limits the size of the response's events. */
-async function fetchCompletion(url: string, init?: RequestInit, reasoning?: string): Promise<Response> {
+/**
+ * Sends the SDK's request in a form that the provider accepts, and limits the size of the response's events. The last
+ * two parameters change when the provider's error asks for it.
+ */
+async function fetchCompletion(
+  url: string,
+  init?: RequestInit,
+  tokens = WORKERS_AI_TOKENS_MAX,
+  reasoning?: string,
+): Promise<Response> {
   const request = JSON.parse(String(init?.body));
   // Other providers get no limit, because some reject this parameter or a value beyond their context.
-  if (/@(cf|hf)\//.test(request.model)) request.max_tokens ??= WORKERS_AI_TOKENS_MAX;
+  if (/@(cf|hf)\//.test(request.model)) request.max_tokens ??= tokens;
   for (const message of request.messages) {
     // Workers AI rejects the `null` that the SDK sends with a tool call.
     message.content ??= "";
@@ -46,8 +54,12 @@ async function fetchCompletion(url: string, init?: RequestInit, reasoning?: stri
 
   const text = await repaired.text().catch((error) => JSON.stringify({ error: error.message }));
   // DeepSeek demands the reasoning of earlier answers, which is not stored. Other providers reject that field.
-  if (!reasoning && text.includes("reasoning_content")) return fetchCompletion(url, init, "(omitted)");
-  throw toError(url, response, text);
+  if (!reasoning && text.includes("reasoning_content")) return fetchCompletion(url, init, tokens, "(omitted)");
+  // Workers AI rejects a request if the prompt and the limit together exceed the model's context.
+  if (request.max_tokens === tokens && tokens > 1_024 && /context (length|window)/.test(text))
+    return fetchCompletion(url, init, tokens / 2, reasoning);
+  const apiKey = new Headers(init?.headers).get("authorization")?.replace("Bearer ", "");
+  throw toError(url, response, apiKey ? text.replaceAll(apiKey, "[API key]") : text);
 }
 
 /** Quotes each event's tokens, and fails if an event is too long. A body that is not a stream counts as one event. */

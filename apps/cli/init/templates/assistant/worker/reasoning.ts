@@ -31,22 +31,27 @@ const PLAIN_TEXT = /^.[^<[◁]*/s;
 
 const ENDS_IN_OPENING_QUOTE = /(?<![^\s([])[`'"]$/;
 
+const CODE_FENCE = /^ *(?:```|~~~).*|```\S*$/m;
+
+/** Matches the text between two tags in a sentence that just names them. */
+const BETWEEN_NAMED_TAGS = /^(|\.\.\.| (and|\.\.\.|(tag|block|token)s?\b.*) )$/s;
+
 /** How many characters before a tag are examined. */
 const LOOKBEHIND = 500;
-
-/** `untagged` text precedes the first tag. It is shown, but a closing tag would retract it. */
-type ReasoningFilterPhase = { kind: "untagged" } | { kind: "reasoning"; opening: string } | { kind: "answer" };
 
 /** Appends a model's text to a draft, without its reasoning. */
 export class ReasoningFilter {
   readonly #draft: DraftReply;
-  #phase: ReasoningFilterPhase = { kind: "untagged" };
-  /** The end of the text that has been read in this phase. */
+  /** The tag that is open, and the text after it, which is withheld. */
+  #reasoning: { opening: string; text: string } | undefined;
+  /** Whether any reasoning has ended. Until then, a closing tag without an opening tag retracts the text so far. */
+  #isAnswer = false;
+  /** The end of the text that has been read since reasoning last started or ended. */
   #before = "";
-  /** Text that is held back until it is clear whether it is a tag, and which character follows it. */
+  /** Text that is held back until it is clear whether it is a tag. */
   #pending = "";
-  /** The last opening tag that looked like a word of a sentence, and the answer up to it. */
-  #word: { opening: string; answer: string } | undefined;
+  /** The opening tags that turned out to be words of the answer. */
+  readonly #mentioned = new Set<string>();
 
   constructor(draft: DraftReply) {
     this.#draft = draft;
@@ -61,64 +66,75 @@ export class ReasoningFilter {
     }
   }
 
-  /** Releases the text that was held back. Call it when the model has finished. */
-  end(): void {
+  /**
+   * Releases the text that was held back. A tag inside a complete answer that was never closed is a word of that
+   * answer, unless it is directly followed by what could be reasoning.
+   */
+  end(isComplete: boolean): void {
     this.#read(this.#pending);
+    this.#pending = "";
+    if (!this.#reasoning || !this.#draft.text) return;
+    const { opening, text } = this.#reasoning;
+    if (!isComplete || /^[a-z\n]/i.test(text)) return this.#draft.end("cut-off");
+    this.#mentioned.add(opening);
+    this.#reasoning = undefined;
+    this.write(opening + text);
+    this.end(true);
   }
 
   #read(token: string) {
-    const { kind } = this.#phase;
-    if (kind !== "answer" && this.#closesReasoning(token)) {
-      if (kind === "untagged") this.#draft.clear();
-      return this.#enter({ kind: "answer" });
+    if (this.#closesReasoning(token)) return this.#close(token);
+    if (!this.#reasoning && this.#opensReasoning(token)) {
+      this.#reasoning = { opening: CLOSINGS.has(token) ? token : "<think>", text: "" };
+      this.#before = "";
+      return;
     }
-    if (this.#word && this.#closesWord(token, this.#word.opening)) {
-      this.#draft.clear(this.#word.answer);
-      return this.#enter({ kind: "answer" });
-    }
-    if (kind !== "reasoning" && this.#opensReasoning(token)) {
-      const isWord = /[\p{L},] $/u.test(this.#before) && /^[ .,]/.test(this.#pending);
-      if (!isWord || this.#draft.isTruncated)
-        return this.#enter({ kind: "reasoning", opening: CLOSINGS.has(token) ? token : "<think>" });
-      this.#word = { opening: token, answer: this.#draft.text };
-    }
-
     this.#before = (this.#before + token).slice(-LOOKBEHIND);
-    if (kind !== "reasoning") this.#draft.append(this.#draft.text ? token : token.trimStart());
+    if (this.#reasoning) this.#reasoning.text += token;
+    else this.#draft.append(this.#draft.text ? token : token.trimStart());
     // Stop the model once the draft is full, unless its text may still turn out to be reasoning.
-    if (kind === "answer" && this.#draft.isTruncated) this.#draft.end("cut-off");
+    if (this.#isAnswer && this.#draft.isTruncated) this.#draft.end("cut-off");
   }
 
-  #enter(phase: ReasoningFilterPhase) {
-    this.#phase = phase;
+  #close(closing: string) {
+    const reasoning = this.#reasoning;
+    this.#reasoning = undefined;
     this.#before = "";
-    this.#word = undefined;
+    if (reasoning && this.#draft.text && BETWEEN_NAMED_TAGS.test(reasoning.text))
+      return this.#draft.append(reasoning.opening + reasoning.text + closing);
+    // Reasoning whose opening tag is in the prompt may use that tag as a word.
+    const isUntagged = !reasoning || (/[\p{L},] $/u.test(this.#draft.text) && /^[ .,].*\n/.test(reasoning.text));
+    if (isUntagged && !this.#isAnswer) this.#draft.clear();
+    this.#isAnswer = true;
   }
 
-  /** An opening tag is only mentioned if it is quoted or in a code block. */
+  /** An opening tag is only mentioned if it is quoted or in code. */
   #opensReasoning(token: string): boolean {
     if (!CLOSINGS.has(token)) return TOOL_TAGS.includes(token) && !this.#draft.text;
-    const isInCodeBlock = this.#draft.text.split("```").length % 2 === 0;
-    return !isInCodeBlock && !ENDS_IN_OPENING_QUOTE.test(this.#before);
-  }
-
-  /** A tag that looked like a word did open reasoning if it is closed, except in a phrase that just names the pair. */
-  #closesWord(token: string, opening: string): boolean {
-    const isNamed = [" and ", "...", " ... "].some((link) => this.#before.endsWith(opening + link));
-    return token === CLOSINGS.get(opening) && !isNamed && !ENDS_IN_OPENING_QUOTE.test(this.#before);
+    const line = this.#before.slice(this.#before.lastIndexOf("\n") + 1);
+    const isInCode = line.split(/(?<!`)`(?!`)/).length % 2 === 0 || this.#openCodeBlock() !== undefined;
+    return !isInCode && !ENDS_IN_OPENING_QUOTE.test(this.#before) && !this.#mentioned.has(token);
   }
 
   /**
-   * A closing tag is only mentioned if it is quoted, or if a mentioned opening tag is on the same line or starts an
-   * earlier one. Any other counts, even in a code block, because reasoning often has unbalanced fences, and signing it
-   * is worse than losing the start of an answer.
+   * A closing tag is only mentioned if it is quoted, or if a mentioned opening tag is on the same line, starts an
+   * earlier one or is in the same code block. Any other counts, even in a code block, because reasoning often has
+   * unbalanced fences, and signing it is worse than losing the start of an answer.
    */
   #closesReasoning(token: string): boolean {
-    const openings = this.#phase.kind === "reasoning" ? [this.#phase.opening] : [...CLOSINGS.keys()];
+    const openings = this.#reasoning ? [this.#reasoning.opening] : this.#isAnswer ? [] : [...CLOSINGS.keys()];
     const opening = openings.find((tag) => CLOSINGS.get(tag) === token);
     if (!opening || ENDS_IN_OPENING_QUOTE.test(this.#before)) return false;
+    // In code, the opening tag may have attributes.
+    if (this.#openCodeBlock()?.includes(opening.slice(0, -1))) return false;
     const index = this.#before.lastIndexOf(opening);
     if (index <= this.#before.lastIndexOf(token)) return true;
     return this.#before.includes("\n", index) && !/\n *$/.test(this.#before.slice(0, index));
+  }
+
+  /** Returns the text of the code block in which the draft ends, if any. */
+  #openCodeBlock(): string | undefined {
+    const parts = this.#draft.text.split(CODE_FENCE);
+    return parts.length % 2 === 0 ? parts.at(-1) : undefined;
   }
 }
