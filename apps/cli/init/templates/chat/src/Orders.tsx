@@ -28,7 +28,8 @@ export function Orders({ user }: { user: UserAddress }) {
             <p dir="auto">{description}</p>
             <small>
               <Time at={approvedAt || undefined} />
-              {reason && ` · ${markHidden(reason)}`}
+              {reason && " · "}
+              <bdi>{markHidden(reason)}</bdi>
             </small>
             <div className="row">
               <StatusBadge status={status} />
