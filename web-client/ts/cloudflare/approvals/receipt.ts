@@ -32,6 +32,7 @@ export async function createReceipt(
   const { file } = await endpoint.excerpt(conversation, { from, to, signal });
   const report = await checkExport(file, { key: await endpoint.registryKey(), wasm, signal });
   const objections = [proposalPosition, yesPosition].flatMap((position) => postObjections(report, position - from));
-  const verdict = judgeReceipt({ objections, warnings: fileWarnings(report), bytes: file.size });
+  const hasOtherPosts = to - from > 1;
+  const verdict = judgeReceipt({ objections, warnings: fileWarnings(report), bytes: file.size, hasOtherPosts });
   return { file: await file.arrayBuffer(), verdict };
 }

@@ -11,7 +11,10 @@ for (const [kind, situation, facts] of /** @type {const} */ ([
   ["retired", "the author of the Yes is retired", { objections: ["date", "inactive-signer"] }],
   ["spoiled", "only another post has a warning", { warnings: ["unclear-member", "spoofing"] }],
   ["spoiled", "it does not fit into a row", { bytes: 1_900_001 }],
+  ["unreliable", "the file has a warning and no other post", { warnings: ["unchecked-file"], hasOtherPosts: false }],
+  ["unreliable", "the proposal and the Yes alone are too large", { bytes: 1_900_001, hasOtherPosts: false }],
 ]))
   test(`a receipt is ${kind} if ${situation}`, () => {
-    assert.equal(judgeReceipt({ objections: [], warnings: [], bytes: 1_900_000, ...facts }).kind, kind);
+    const clean = { objections: [], warnings: [], bytes: 1_900_000, hasOtherPosts: true };
+    assert.equal(judgeReceipt({ ...clean, ...facts }).kind, kind);
   });

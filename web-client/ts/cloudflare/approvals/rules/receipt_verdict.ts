@@ -13,18 +13,20 @@ export interface ReceiptFacts {
   /** The result of `fileWarnings`. */
   readonly warnings: readonly string[];
   readonly bytes: number;
+  /** Whether the receipt has any post besides the proposal and the "Yes". */
+  readonly hasOtherPosts: boolean;
 }
 
 export type ReceiptVerdict =
   | { readonly kind: "usable" }
   /**
    * - `retired`: a member is retired or suspended, so every later receipt from this conversation would fail too.
-   * - `unreliable`: the file is invalid, or the proposal or the "Yes" has a warning.
+   * - `unreliable`: the file is invalid, or the problem is in the proposal or the "Yes", so it may well recur.
    * - `spoiled`: the problem is in another post, which a new proposal's receipt would leave out.
    */
   | { readonly kind: "retired" | "unreliable" | "spoiled"; readonly problems: readonly string[] };
 
-export function judgeReceipt({ objections, warnings, bytes }: ReceiptFacts): ReceiptVerdict {
+export function judgeReceipt({ objections, warnings, bytes, hasOtherPosts }: ReceiptFacts): ReceiptVerdict {
   if (objections.length > 0)
     return {
       kind: objections.includes("inactive-signer") ? "retired" : "unreliable",
@@ -34,5 +36,6 @@ export function judgeReceipt({ objections, warnings, bytes }: ReceiptFacts): Rec
   // whom the user could be confused.
   const problems = warnings.filter((warning) => warning !== "unclear-member");
   if (bytes > BYTES_MAX) problems.push("too-large");
-  return problems.length === 0 ? { kind: "usable" } : { kind: "spoiled", problems };
+  if (problems.length === 0) return { kind: "usable" };
+  return { kind: hasOtherPosts ? "spoiled" : "unreliable", problems };
 }
