@@ -175,6 +175,7 @@ describe("the starter assistant's proposals", () => {
     assert.match((await say(cem, "Yes", old)).text, /more than a day old/);
     const distant = await say(cem, "order juice");
     for (let exchanges = 0; exchanges < 10; exchanges++) await say(cem, "hm");
+    assert.match((await say(cem, "No problem, thanks")).text, /your 3 words/);
     assert.match((await say(cem, "Yes", distant)).text, /^Too much has been said/);
     assert.deepEqual(await ordersOf(cem), []);
   });
@@ -186,6 +187,17 @@ describe("the starter assistant's proposals", () => {
     t.after(() => call("undo"));
     assert.match((await say(cyd, "Yes", proposal)).text, /^The app has changed/);
     assert.deepEqual(await ordersOf(cyd), []);
+  });
+
+  test("a handler that has timed out neither replaces a proposal nor places an order", async () => {
+    await using cas = await deviceOf("cas");
+    const proposal = await say(cas, "order tea");
+    for (const [text, to] of [["order coffee"], ["Yes", proposal]]) {
+      await call("abandonNext");
+      assert.equal((await say(cas, text, to)).text, "rejected");
+    }
+    assert.deepEqual(await ordersOf(cas), []);
+    assert.equal((await say(cas, "Yes", proposal)).text, "Done: Order tea");
   });
 
   test("nothing is proposed in a group", async () => {
@@ -479,8 +491,7 @@ describe("the starter assistant's failure handling", () => {
   test("an action that ignores its signal times out and is retried", async () => {
     await using max = await deviceOf("max");
     const yes = await send(max, "Yes", await say(max, "stall forever"));
-    await replyTo(max, yes, /taking longer/);
-    assert.deepEqual([await statusesOf(max), await call("stallAbortReason")], [["running"], "TimeoutError"]);
+    await until("the timeout", async () => (await call("stallAbortReason")) === "TimeoutError");
     await retryLater(max, yes, 0, /^Done/);
   });
 
@@ -580,6 +591,16 @@ describe("the starter assistant's failure handling", () => {
     for (const { purchase } of pending) purchase.status = 200;
   });
 
+  test("an order finishes without a post if the app has forgotten its conversation", async () => {
+    await using ray = await deviceOf("ray");
+    const { purchase, yes } = await approveRefund(ray, undefined);
+    await until("the call", () => purchase.attempts === 1);
+    await call("forget", ray.address);
+    purchase.response.end();
+    await until("the timer to end", async () => !(await call("hasTimer", yes.hash)));
+    assert.deepEqual(await statusesOf(ray), ["done"]);
+  });
+
   test("erasing a user reports a running order as unknown, and neither retries it nor messages the user", async () => {
     await using rex = await deviceOf("rex");
     const { purchase, yes } = await approveRefund(rex, undefined);
@@ -587,12 +608,24 @@ describe("the starter assistant's failure handling", () => {
     const headers = { authorization: `Bearer ${OPERATOR_TOKEN}`, "content-type": "application/json" };
     const request = { method: "POST", headers, body: JSON.stringify({ user: rex.user, devices: [rex.address] }) };
     const erase = async () => (await fetch(`${objects.url}/conclave/agent-operator/erase`, request)).json();
-    let progress;
-    await until("the erasure", async () => (progress = await erase()).isDone);
-    assert.deepEqual(progress.unknownOrders, [yes.hash]);
-    shop.closeAllConnections();
+    const unknownOrders = [];
+    await call("hold");
+    const erasing = until("the erasure", async () => {
+      const progress = await erase();
+      unknownOrders.push(...(progress.unknownOrders ?? []));
+      return progress.isDone;
+    });
+
+    // The action ends after the conversation is deleted, but before the erasure is complete.
+    await call("whenHeld");
+    purchase.response.end();
     await until("the timer to end", async () => !(await call("hasTimer", yes.hash)));
+    await call("release");
+    await erasing;
+    assert.deepEqual(
+      { unknownOrders, hasConversation: await call("hasConversation", rex.address) },
+      { unknownOrders: [yes.hash], hasConversation: false },
+    );
     assert.deepEqual([await ordersOf(rex), purchase.attempts], [[], 1]);
-    assert.equal(await call("hasConversation", rex.address), false);
   });
 });

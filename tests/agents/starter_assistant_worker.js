@@ -13,11 +13,15 @@ export * from "../../apps/cli/init/templates/chat/worker/index.ts";
 
 let isRegistryDown = false;
 
+// The tests decide when a refund that hangs ends, however slow the machine is.
+if (ACTIONS.refund) ACTIONS.refund.timeoutMs = 300_000;
+
 /** The signal that each attempt of `stall` received. */
 const stallSignals = [];
 /** Ignores its signal, and never finishes its first attempt. */
 ACTIONS.stall = {
   ...ACTIONS.order,
+  timeoutMs: 1,
   run: (_terms, { signal }) => (stallSignals.push(signal) === 1 ? new Promise(() => {}) : undefined),
 };
 /**
@@ -42,6 +46,7 @@ export class Assistant extends RealAssistant {
   #repeats = false;
   #gate;
   #isProgram = false;
+  #isAbandoned = false;
   #firedTimers = [];
   #undo;
   #pausing;
@@ -69,7 +74,10 @@ export class Assistant extends RealAssistant {
     return super.withEndpoint((endpoint) => action(new Proxy(endpoint, { get })));
   }
 
-  /** Makes the next call of `onMessage` block until `release` is called, after the library's own checks have passed. */
+  /**
+   * Makes the next call of `onMessage` or `onErase` block until `release` is called, after the library's own checks
+   * have passed.
+   */
   hold() {
     this.#gate = { reached: Promise.withResolvers(), opened: Promise.withResolvers() };
   }
@@ -97,11 +105,34 @@ export class Assistant extends RealAssistant {
 
   async onMessage(message, given) {
     const context = this.#isProgram ? { ...given, from: message.author } : given;
-    this.#gate?.reached.resolve();
-    await this.#gate?.opened.promise;
+    await this.#passGate();
+    if (this.#isAbandoned) return this.#abandon(message, context);
     if (this.#repeats) await super.onMessage(message, context);
     this.#repeats = false;
     return super.onMessage(message, context);
+  }
+
+  /** Makes the next call of `onMessage` continue after its timeout. Its reply says whether it threw. */
+  abandonNext() {
+    this.#isAbandoned = true;
+  }
+
+  async #abandon(message, context) {
+    this.#isAbandoned = false;
+    const [{ status }] = await Promise.allSettled([
+      super.onMessage(message, { ...context, signal: AbortSignal.abort() }),
+    ]);
+    return status;
+  }
+
+  async onErase(user) {
+    await this.#passGate();
+    await super.onErase?.(user);
+  }
+
+  async #passGate() {
+    this.#gate?.reached.resolve();
+    await this.#gate?.opened.promise;
   }
 
   onTimer(name) {
@@ -204,6 +235,10 @@ export class Assistant extends RealAssistant {
     return (
       this.ctx.storage.sql.exec('SELECT 1 FROM "conclave.timers" WHERE name = ?', `order:${id}`).toArray().length > 0
     );
+  }
+
+  forget(address) {
+    return this.withEndpoint((endpoint) => endpoint.forget(address));
   }
 
   hasConversation(address) {

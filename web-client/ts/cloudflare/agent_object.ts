@@ -388,10 +388,16 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Runs one step of erasing a user. The app's data and the orders go last, once no message can recreate them.
+   * Runs one step of erasing a user. The app's data goes last, once no message can recreate it.
    */
   async #erase(agent: AwakeAgent, opened: AgentComponents, erasure: EraseRequest): Promise<EraseProgress> {
     const { user } = erasure;
+    // The orders go first, so that none starts or ends unreported while the rest is erased. Their ids get a response
+    // of their own, because a later failure would lose them. That response can be lost too, so they are also logged.
+    const unknownOrders = this.#approvals?.erase(user) ?? [];
+    for (const order of unknownOrders) this.#log.warn("a running order was erased, so it has no outcome", { order });
+    if (unknownOrders.length > 0) return { isDone: false, conversations: 0, unknownOrders };
+
     const erased = await eraseUser(this.ctx.storage, opened, erasure);
     if (!erased.isDone) return erased;
     await pruneRecords(this.#records, opened.endpoint);
@@ -403,10 +409,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     await withDeadline({ ms: ON_ERASE_MS_MAX, late: timeoutError }, undefined, (signal) =>
       abortable(Promise.resolve(this.onErase?.(user)), signal),
     );
-    // The orders go after `onErase`, whose failure would otherwise lose their ids. The response can be lost too.
-    const unknownOrders = this.#approvals?.erase(user) ?? [];
-    for (const order of unknownOrders) this.#log.warn("a running order was erased, so it has no outcome", { order });
-    return unknownOrders.length > 0 ? { ...erased, unknownOrders } : erased;
+    // A handler that was still running may have opened a proposal.
+    this.#approvals?.erase(user);
+    return erased;
   }
 
   /** @internal Returns a page of orders for a backup that `routeOperator` has authenticated, without opening. */

@@ -4,7 +4,13 @@
  */
 import type { Reply } from "../../agents/reply.js";
 import type { OrderPage } from "../../agents/rules/order.js";
-import { type Proposal, type ProposalChoice, readChoice, readProposal } from "../../agents/rules/order_posts.js";
+import {
+  type Proposal,
+  PROPOSAL_LIMITS,
+  type ProposalChoice,
+  readChoice,
+  readProposal,
+} from "../../agents/rules/order_posts.js";
 import type { MessageContext } from "../../agents/types.js";
 import type { Endpoint } from "../../endpoint/endpoint.js";
 import { isUser } from "../../rules/addresses.js";
@@ -115,7 +121,12 @@ export class Approvals {
    * @param remark A sentence to put between the terms and the question.
    * @throws whatever the action's schema or `describe` throws.
    */
-  async propose(request: Message, { from }: MessageContext, proposal: Proposal, remark?: string): Promise<Reply> {
+  async propose(
+    request: Message,
+    { from, signal }: MessageContext,
+    proposal: Proposal,
+    remark?: string,
+  ): Promise<Reply> {
     const { actions, wording, proposals } = this.#parts;
     if (!isUser(from)) return wording.notUser;
     if (request.kind !== "direct") return wording.notDirect;
@@ -130,6 +141,8 @@ export class Approvals {
     }
     const content = proposalPost(wording, action.description, stored, remark);
     if (content === undefined) return wording.misleading;
+    // A handler that has timed out must not replace a newer proposal.
+    signal.throwIfAborted();
     proposals.open(from, request.address, request.hash);
     return content;
   }
@@ -140,19 +153,29 @@ export class Approvals {
    *
    * @throws `invalid-options` for any other message, and whatever the action's schema or `describe` throws.
    */
-  async answer(message: Message, { from }: MessageContext): Promise<Reply> {
+  async answer(message: Message, { from, signal }: MessageContext): Promise<Reply> {
     const choice = readChoice(message);
     if (choice === undefined) throw invalidOptionsError("the message is not a Yes or a No: check it with `readChoice`");
     if (!isUser(from)) return this.#parts.wording.notUser;
     // The same "Yes" may be redelivered after a crash, and must not place a second order.
     if (this.#parts.store.get(message.hash) !== undefined) return undefined;
-    return this.#agent.withEndpoint((endpoint) => this.#answer(endpoint, from, message, choice));
+    return this.#agent.withEndpoint((endpoint) => this.#answer(endpoint, from, message, choice, signal));
   }
 
-  /** Returns whether a proposal is waiting for an answer from the author of `message`, in that conversation. */
-  hasOpenProposal(message: Message, { from }: MessageContext): boolean {
-    const open = isUser(from) ? this.#parts.proposals.get(from, message.address) : undefined;
-    return open !== undefined && !isExpired(open);
+  /** Resolves with whether the author of `message` can still approve a proposal after your reply to that message. */
+  async hasOpenProposal(message: Message, { from }: MessageContext): Promise<boolean> {
+    const { address, author, postId } = message;
+    const open = isUser(from) ? this.#parts.proposals.get(from, address) : undefined;
+    if (open === undefined || isExpired(open)) return false;
+    return this.#agent.withEndpoint(async (endpoint) => {
+      const sent = await endpoint.findSent(address, open.request);
+      if (sent === undefined || readProposal(sent) === undefined) return false;
+      if (!sent.isCertified) return true;
+      const proposal = await endpoint.proof(address, sent.postId, { author: endpoint.address });
+      const { position } = await endpoint.proof(address, postId, { author });
+      const yesPosition = position + 2;
+      return yesPosition - proposal.position <= PROPOSAL_LIMITS.posts;
+    });
   }
 
   /** Returns a user's newest orders, or those that are older than the order whose id is `before`. */
@@ -165,7 +188,13 @@ export class Approvals {
     return this.#parts.store.receipt(user, id);
   }
 
-  async #answer(endpoint: Endpoint, user: UserAddress, answer: Message, choice: ProposalChoice): Promise<Reply> {
+  async #answer(
+    endpoint: Endpoint,
+    user: UserAddress,
+    answer: Message,
+    choice: ProposalChoice,
+    signal: AbortSignal,
+  ): Promise<Reply> {
     const { actions, wording, proposals, store } = this.#parts;
     const { address, author, hash, postId } = answer;
     const open = proposals.get(user, address);
@@ -176,11 +205,17 @@ export class Approvals {
       return wording[explainNotOpen(answer, entries, endpoint.address, open !== undefined)];
     }
     if (!choice.isYes) {
+      signal.throwIfAborted();
       proposals.close(user, address);
       return wording.declined;
     }
     const current = descriptionOf(await resolveAction(actions, signed.proposal));
     const { position } = await endpoint.proof(address, postId, { author });
+
+    // If the handler has timed out, the message is delivered again, and that call places the order.
+    signal.throwIfAborted();
+    // The user may have been erased in the meantime.
+    if (proposals.get(user, address) === undefined) return wording.closed;
 
     // There is no `await` from here until the order's timer is set, so these writes are committed atomically.
     proposals.close(user, address);

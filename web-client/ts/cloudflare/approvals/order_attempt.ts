@@ -16,8 +16,13 @@ import { toReason } from "./rules/posts.js";
 import { retryDeadline } from "./rules/retries.js";
 import type { ApprovalWording } from "./rules/wording.js";
 
-/** The timeout for one call of an action. It is short because other orders may be waiting for their turn. */
-const RUN_MS_MAX = 10_000;
+/** The timeout for every step but the action, so that a hanging schema or backend cannot keep the agent open. */
+const STEP_MS_MAX = 60_000;
+
+export function withStepTimeout<T>(closing: AbortSignal, step: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const late = () => new Error(`a step of the order took longer than ${STEP_MS_MAX / 1000} s`);
+  return withDeadline({ ms: STEP_MS_MAX, late }, closing, (signal) => abortable(step(signal), signal));
+}
 
 /** The app's actions and wording, and the stored state of its approvals. */
 export interface ApprovalParts {
@@ -32,19 +37,21 @@ export async function attemptOrder(
   parts: ApprovalParts,
   id: string,
   endpoint: Endpoint,
-  signal: AbortSignal,
+  closing: AbortSignal,
 ): Promise<void> {
-  const { store, actions } = parts;
+  const { store } = parts;
   const order = store.get(id);
   if (order === undefined || !isOrderPending(order.status)) return;
   // Check the deadline first, so that it also ends an order whose schema or `describe` throws.
   if (Date.now() >= retryDeadline(order)) return abandon(parts, order, "timedOut");
-  const action = await resolveAction(actions, JSON.parse(order.proposal) as Proposal);
-  signal.throwIfAborted();
+  const action = await withStepTimeout(closing, () =>
+    resolveAction(parts.actions, JSON.parse(order.proposal) as Proposal),
+  );
   if (action.kind !== "valid" || action.description !== order.description) return abandon(parts, order, "changed");
-  if (order.status === "approved") await storeReceipt(parts, order, endpoint, signal);
+  if (order.status === "approved")
+    await withStepTimeout(closing, (signal) => storeReceipt(parts, order, endpoint, signal));
   // Read the order again, because its user may have been erased in the meantime.
-  if (store.get(id)?.status === "running") await runAction(store, order, action, signal);
+  if (store.get(id)?.status === "running") await runAction(store, order, action, closing);
 }
 
 /** Ends an order without a result. Once it is running, an earlier attempt may have taken effect. */
@@ -73,13 +80,12 @@ async function storeReceipt(parts: ApprovalParts, order: Order, endpoint: Endpoi
   if (verdict.kind === "spoiled" && (newer === undefined || isExpired(newer))) proposals.open(user, conversation, id);
 }
 
-async function runAction(store: OrderStore, { id, user }: Order, action: ResolvedAction, outer: AbortSignal) {
-  const late = () => new DOMException(`the action took longer than ${RUN_MS_MAX / 1000} s`, "TimeoutError");
+async function runAction(store: OrderStore, { id, user }: Order, action: ResolvedAction, closing: AbortSignal) {
+  const ms = action.timeoutMs;
+  const late = () => new DOMException(`the action took longer than ${ms / 1000} s`, "TimeoutError");
   try {
     // Stop waiting at the timeout even if the action ignores its signal.
-    await withDeadline({ ms: RUN_MS_MAX, late }, outer, (signal) =>
-      abortable(action.run({ user, key: id, signal }), signal),
-    );
+    await withDeadline({ ms, late }, closing, (signal) => abortable(action.run({ user, key: id, signal }), signal));
     store.finish(id, "done");
   } catch (error) {
     if (!(error instanceof ActionFailure)) throw error;

@@ -3,6 +3,7 @@ import type { Order } from "../../agents/rules/order.js";
 import type { Proposal } from "../../agents/rules/order_posts.js";
 import type { Endpoint } from "../../endpoint/endpoint.js";
 import { withContext } from "../../rules/content/post_context.js";
+import { hasCode } from "../../rules/errors.js";
 import type { Content } from "../../rules/types.js";
 import type { ApprovalParts } from "./order_attempt.js";
 import { noticePost, outcomePost, proposalPost } from "./rules/posts.js";
@@ -39,9 +40,15 @@ export class OrderPoster {
     if ((await endpoint.findSent(conversation, key)) !== undefined) return;
     await endpoint.pendingSends.runWithPreparation(async () => {
       const content = withContext(body, { at: await endpoint.checkedNow(), after: id, replyTo: id });
-      // A post to an erased user would start their conversation again.
+      // The user may have been erased in the meantime.
       if (this.#parts.store.get(id) === undefined) return;
-      await endpoint.sendOnce(conversation, key, content, { until: "stored", signal: this.#signal });
+      try {
+        await endpoint.sendOnce(conversation, key, content, { until: "stored", signal: this.#signal });
+      } catch (error) {
+        // Retrying cannot help, and the user still finds the outcome in the list of orders.
+        if (!hasCode(error, "blocked", "forgotten")) throw error;
+        endpoint.log.warn("a post about an order was dropped", { order: id, code: error.code });
+      }
     });
   }
 }

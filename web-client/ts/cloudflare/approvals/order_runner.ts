@@ -7,11 +7,9 @@
  */
 import { isOrderPending, type Order } from "../../agents/rules/order.js";
 import type { Endpoint } from "../../endpoint/endpoint.js";
-import { abortable } from "../../rules/util/abort.js";
-import { withDeadline } from "../../time/timer.js";
 import type { TimerContext } from "../timer_context.js";
 import type { AgentLink } from "./agent_link.js";
-import { type ApprovalParts, attemptOrder } from "./order_attempt.js";
+import { type ApprovalParts, attemptOrder, withStepTimeout } from "./order_attempt.js";
 import { OrderPoster } from "./order_poster.js";
 import { AttemptQueue } from "./rules/attempt_queue.js";
 import { isDelayed, nextAttemptAt, retryDeadline } from "./rules/retries.js";
@@ -19,14 +17,6 @@ import { isDelayed, nextAttemptAt, retryDeadline } from "./rules/retries.js";
 /** An order's timer is named after its id, which is a post's hash, as it was in the starter of 0.8.0. */
 const TIMER_PREFIX = "order:";
 export const isOrderTimer = (name: string): boolean => name.startsWith(`${TIMER_PREFIX}pit_`);
-
-/** The timeout for an attempt or a post, so that a hanging schema or backend cannot keep the agent open. */
-const STEP_MS_MAX = 60_000;
-
-function withStepTimeout(closing: AbortSignal, step: (signal: AbortSignal) => Promise<void>): Promise<void> {
-  const late = () => new Error(`a step of the order took longer than ${STEP_MS_MAX / 1000} s`);
-  return withDeadline({ ms: STEP_MS_MAX, late }, closing, (signal) => abortable(step(signal), signal));
-}
 
 export class OrderRunner {
   readonly #agent: AgentLink;
@@ -86,7 +76,7 @@ export class OrderRunner {
 
   async #attempt(id: string, endpoint: Endpoint, closing: AbortSignal): Promise<void> {
     try {
-      await withStepTimeout(closing, (signal) => attemptOrder(this.#parts, id, endpoint, signal));
+      await attemptOrder(this.#parts, id, endpoint, closing);
     } catch (error) {
       closing.throwIfAborted();
       this.#agent.onError(error, { order: id });

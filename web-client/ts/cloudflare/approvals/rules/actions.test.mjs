@@ -10,7 +10,7 @@ const tableWith = (validate) => ({
 test("a schema may validate asynchronously", async () => {
   const actions = tableWith(async (value) => ({ value: Number(value) }));
   const resolved = await resolveAction(actions, { action: "pay", terms: "020" });
-  assert.partialDeepStrictEqual(resolved, { kind: "valid", terms: 20, description: "Pay 20" });
+  assert.partialDeepStrictEqual(resolved, { kind: "valid", terms: 20, description: "Pay 20", timeoutMs: 10_000 });
 });
 
 test("an issue names its term, whichever form its path has", async () => {
@@ -47,4 +47,7 @@ test("an invalid table of actions is rejected with the action's name", () => {
   assert.throws(() => checkActions(undefined), /`actions` must be an object/);
   assert.throws(() => checkActions({ pay: { ...pay, terms: {} } }), /`pay` must be a Standard Schema/);
   assert.throws(() => checkActions({ pay: { ...pay, run: undefined } }), /`pay` needs the functions/);
+  checkActions({ pay: { ...pay, timeoutMs: 300_000 } });
+  for (const timeoutMs of [0, 300_001, "5000"])
+    assert.throws(() => checkActions({ pay: { ...pay, timeoutMs } }), /`timeoutMs` of the action `pay` must be/);
 });

@@ -4,6 +4,9 @@ import { invalidOptionsError } from "../../../rules/errors.js";
 import type { UserAddress } from "../../../rules/types.js";
 import type { TermIssue } from "./wording.js";
 
+/** An action's default timeout is short, because other orders may be waiting for their turn. */
+const TIMEOUT_MS = { default: 10_000, longest: 300_000 };
+
 /** The part of [Standard Schema](https://standardschema.dev) that validates. Zod, Valibot and ArkType implement it. */
 export interface TermsSchema<Terms = unknown> {
   /** The properties that the standard defines. */
@@ -50,9 +53,14 @@ export interface Action<Terms = unknown> {
   describe(terms: Terms): string;
   /**
    * Performs the action. **It must be idempotent,** because it is retried for an hour after a crash, a timeout or any
-   * error other than an {@link ActionFailure}.
+   * error other than an {@link ActionFailure}. A call that ignores its signal may still be running at that point.
    */
   run(terms: Terms, context: ActionContext): void | Promise<void>;
+  /**
+   * The timeout for one call of `run`, in milliseconds. Defaults to 10,000, and can be up to 300,000. Whatever a call
+   * returns or throws after its timeout is ignored.
+   */
+  readonly timeoutMs?: number;
 }
 
 /** The second argument of an action's `run`. */
@@ -61,7 +69,7 @@ export interface ActionContext {
   readonly user: UserAddress;
   /** Identifies the approval, and is the same in every attempt. */
   readonly key: string;
-  /** Aborts after 10 seconds, or when the attempt ends. Pass it to `fetch`. */
+  /** Aborts at the action's timeout, or when the attempt ends. Pass it to `fetch`. */
   readonly signal: AbortSignal;
 }
 
@@ -75,6 +83,7 @@ export interface ResolvedAction {
   readonly kind: "valid";
   readonly terms: unknown;
   readonly description: string;
+  readonly timeoutMs: number;
   run(context: ActionContext): Promise<void>;
 }
 
@@ -98,6 +107,7 @@ export async function resolveAction(actions: ActionTable, proposal: Proposal): P
     kind: "valid",
     terms,
     description: action.describe(terms),
+    timeoutMs: action.timeoutMs ?? TIMEOUT_MS.default,
     run: async (context) => action.run(terms, context),
   };
 }
@@ -130,10 +140,14 @@ export function checkActions(actions: unknown): void {
   if (typeof actions !== "object" || actions === null)
     throw invalidOptionsError("`actions` must be an object that maps names to actions");
   for (const [name, action] of Object.entries(actions)) {
-    const { terms, describe, run } = Object(action) as Partial<Action>;
+    const { terms, describe, run, timeoutMs = TIMEOUT_MS.default } = Object(action) as Partial<Action>;
     if (typeof terms?.["~standard"]?.validate !== "function")
       throw invalidOptionsError(`the \`terms\` of the action \`${name}\` must be a Standard Schema`);
     if (typeof describe !== "function" || typeof run !== "function")
       throw invalidOptionsError(`the action \`${name}\` needs the functions \`describe\` and \`run\``);
+    if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > TIMEOUT_MS.longest) {
+      const rule = `must be an integer from 1 to ${TIMEOUT_MS.longest}, got ${String(timeoutMs)}`;
+      throw invalidOptionsError(`the \`timeoutMs\` of the action \`${name}\` ${rule}`);
+    }
   }
 }

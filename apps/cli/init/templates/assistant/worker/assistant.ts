@@ -126,9 +126,9 @@ export class Assistant extends AgentObject<Env> {
   }
 
   /** Returns the reply for a finished draft. A model may claim to have acted, so an open proposal gets a reminder. */
-  #toReply(draft: DraftReply, message: Message, context: MessageContext) {
+  async #toReply(draft: DraftReply, message: Message, context: MessageContext) {
     if (draft.ending === "superseded") return undefined;
-    return finalText(draft) + (this.#approvals.hasOpenProposal(message, context) ? STILL_OPEN : "");
+    return finalText(draft) + ((await this.#approvals.hasOpenProposal(message, context)) ? STILL_OPEN : "");
   }
 
   /**

@@ -12,13 +12,13 @@ export class Assistant extends AgentObject<Env> {
   /**
    * Receives each post once it is certified, and returns the reply. For a language model, see `--template assistant`.
    */
-  protected onMessage(message: Message, context: MessageContext) {
+  protected async onMessage(message: Message, context: MessageContext) {
     if (readChoice(message)) return this.#approvals.answer(message, context);
 
     const text = contentText(message.content);
     const proposal = parseCommand(text);
     if (proposal) return this.#approvals.propose(message, context, proposal);
-    if (/^(yes|no)\b/i.test(text) && this.#approvals.hasOpenProposal(message, context)) return PRESS_A_BUTTON;
+    if (/^(yes|no)\b/i.test(text) && (await this.#approvals.hasOpenProposal(message, context))) return PRESS_A_BUTTON;
 
     const words = text.match(/\S+/g)?.length ?? 0;
     return `We have both signed and stored your ${words === 1 ? "word" : `${words} words`}. Try "order a pizza".`;
