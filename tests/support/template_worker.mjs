@@ -28,8 +28,8 @@ export function templateWorker(layers, shopUrl) {
   const actions = path.join(folder, "actions.ts");
   fs.writeFileSync(actions, withRefund(fs.readFileSync(actions, "utf8"), shopUrl));
   // Allow spaces in user ids. A real login can return an id with two in a row, which gets a warning in a report.
-  const login = path.join(folder, "login.ts");
-  fs.writeFileSync(login, fs.readFileSync(login, "utf8").replace("EMAIL = /^[", "$& "));
+  const email = path.join(folder, "email.ts");
+  fs.writeFileSync(email, fs.readFileSync(email, "utf8").replace("EMAIL = /^[", "$& "));
   const entry = path.join(folder, "entry.js");
   const source = read("tests/agents/starter_assistant_worker.js");
   fs.writeFileSync(entry, source.replaceAll("../../apps/cli/init/templates/chat/worker/", "./"));
