@@ -22,7 +22,7 @@ const ORDERS = [
   { id: "3", user: "user:ann", conversation: "group:desk,u-ann,u-ben" },
   { id: "4", user: "user:ben", conversation: "group:desk,u-ann,u-ben" },
   { id: "5", user: "agent:program", conversation: "" },
-];
+].map((order) => ({ ...order, approvedAt: 0 }));
 
 const fail = (error) => () => Promise.reject(error);
 
@@ -82,6 +82,18 @@ test("a restore skips an erased user's orders, but not another user's from the s
   assert.deepEqual((await world.run("restore-orders")).json.restoredOrders, { added: 3, kept: 0, erased: 2 });
   assert.deepEqual(world.orders, [ORDERS[1], ORDERS[3], ORDERS[4]]);
   assert.deepEqual(new Set(world.calls), new Set(["status", "erased-devices"]));
+});
+
+test("a backup omits orders placed after its snapshot, whose Registry may not know their devices", async () => {
+  const world = new World();
+  world.orders = [1, 1, 0, 1, -1].map((approvedAt, index) => ({ ...ORDERS[index], approvedAt }));
+  assert.deepEqual((await world.run("backup")).json.orders, { count: 2 });
+  world.orders = [];
+  await world.run("restore-orders");
+  assert.deepEqual(
+    world.orders.map(({ id }) => id),
+    ["3", "5"],
+  );
 });
 
 test("a backup without orders says why, then and later, and warns if they should have been there", async () => {

@@ -130,7 +130,8 @@ async function copyData(context, health, { archive, encryption, manifest }) {
       finished += 1;
     });
     const backendBytes = manifest.bytes;
-    const { orders, warnings } = await backUpOrders(context, health, (page) => addPage(ORDERS, sha256(page), page));
+    const addOrders = (/** @type {Buffer} */ page) => addPage(ORDERS, sha256(page), page);
+    const { orders, warnings } = await backUpOrders(context, health, manifest.takenMs, addOrders);
     manifest.orders = orders;
     if ("omitted" in orders) {
       // Some of the orders must not pass for all of them.

@@ -1,7 +1,7 @@
 // Copies the orders and receipts of an app's agent into a backup, and back. They travel through the agent's operator
 // route, which serves them even while the agent cannot open, and which never exposes its key or conversations.
 
-/** @import { AgentRouteClient, Order, OrderPage } from "../shared/agent_route_client.mjs" */
+/** @import { Order, OrderPage } from "../shared/agent_route_client.mjs" */
 /** @import { AgentHealth } from "./agent_health.mjs" */
 /** @import { BackupArchive, Manifest, OrdersOmission } from "./backup_archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
@@ -37,12 +37,15 @@ export function describeOrders(/** @type {Manifest} */ { orders }) {
 /**
  * Writes the agent's orders with `writePage`, and returns the manifest's entry for them. A failure is returned as a
  * warning, because a backup of the backend alone is better than none. `health` is `undefined` if the agent was skipped.
+ *
+ * Orders placed after the snapshot's time, `takenMs`, are left for the next backup. The snapshot's Registry may lack
+ * their devices, and so could never report their users as erased.
  * @param {Pick<Context, "deployment" | "agent">} context
- * @param {AgentHealth | undefined} health
+ * @param {AgentHealth | undefined} health @param {number} takenMs
  * @param {(page: Buffer) => Promise<void>} writePage
  * @returns {Promise<{ orders: NonNullable<Manifest["orders"]>, warnings: string[] }>}
  */
-export async function backUpOrders({ deployment, agent }, health, writePage) {
+export async function backUpOrders({ deployment, agent }, health, takenMs, writePage) {
   if (health === undefined) return { orders: { omitted: "backend-only" }, warnings: [] };
   if (health.state === "no-route") return { orders: { omitted: "no-route" }, warnings: [] };
   // The caller already warns about an unreachable agent.
@@ -52,26 +55,28 @@ export async function backUpOrders({ deployment, agent }, health, writePage) {
   for (let after = ""; ; ) {
     let page;
     try {
-      page = await readPage(deployment, agent, after);
+      const { version, orders } = await agent.readOrders(after);
+      const last = orders.at(-1);
+      if (last === undefined) return { orders: { count }, warnings: [] };
+      after = last.id;
+      const earlier = orders.filter(({ approvedAt }) => approvedAt <= takenMs);
+      if (earlier.length === 0) continue;
+      page = await withDevices(deployment, { version, orders: earlier });
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
       return { orders: { omitted: "failed" }, warnings: [`the orders were not backed up: ${error.message}`] };
     }
-    const last = page.orders.at(-1);
-    if (last === undefined) return { orders: { count }, warnings: [] };
     await writePage(Buffer.from(JSON.stringify(page)));
     count += page.orders.length;
-    after = last.id;
     showProgress(`Copied ${count} orders`);
   }
 }
 
 /**
- * @param {DeploymentClient} deployment @param {AgentRouteClient} agent @param {string} after
+ * @param {DeploymentClient} deployment @param {OrderPage} page
  * @returns {Promise<StoredPage>}
  */
-async function readPage(deployment, agent, after) {
-  const { version, orders } = await agent.readOrders(after);
+async function withDevices(deployment, { version, orders }) {
   const devices = [];
   for (const order of orders) devices.push(await findDevice(deployment, order));
   return { version, orders, devices };

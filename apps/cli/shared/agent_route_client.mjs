@@ -9,7 +9,8 @@ export const ROUTE_PATH = "/conclave/agent-operator/";
 
 /**
  * @typedef {{ count: number, names: string[], dropped: number }} FailingTimers
- * @typedef {{ id: string, user: string, conversation: string }} Order The fields of an order that the command reads.
+ * @typedef {{ id: string, user: string, conversation: string, approvedAt: number }} Order
+ *   The fields of an order that the command reads.
  * @typedef {{ version: number, orders: Order[] }} OrderPage
  */
 
