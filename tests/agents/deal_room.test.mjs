@@ -218,3 +218,23 @@ test("a deal has one agreement, and once it is closed, support cannot wake a wit
   assert.equal((await readNotes()).notes.length, 3);
   assert.equal((await call("support", `/${id}/quotas/0`, { method: "POST" })).status, 404);
 });
+
+test("while `onAgreement` fails, it is retried with the same offer, and support can delete the deal", async (t) => {
+  const { id, ann, ben, offer, address, groupOf, readDeal } = await begin(t);
+  await callWitnesses(id, "failAgreements");
+  await ann.send(address, answer("I accept", offer));
+  await eventually("the first attempt", () => agreementsIn(id) > 0);
+
+  await using phone = await Endpoint.open(deviceOf("ann"));
+  const second = await phone.send(groupOf(phone), "I offer 4 million");
+  await ben.endpoint.send(groupOf(phone), answer("I accept", second));
+  const key = await ann.registryKey();
+  await eventually("the second acceptance's record", async () => {
+    const record = (await readDeal()).records.find((one) => one.address === groupOf(phone));
+    const file = record && (await (await call("ann", `/${id}/${record.path}`)).blob());
+    return file && (await checkExport(file, { key })).messages.length === 2;
+  });
+
+  assert.equal((await call("support", `/${id}`, { method: "DELETE" })).status, 200);
+  assert.ok(!objects.log.includes(`the offer ${second.hash} was accepted`));
+});

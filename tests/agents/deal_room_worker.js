@@ -11,12 +11,27 @@ const DEALS = {
   },
   get: async (key) => (objects.has(key) ? new Response(objects.get(key).bytes) : null),
   list: async ({ prefix }) => ({ objects: [...objects.values()].filter(({ key }) => key.startsWith(prefix)) }),
+  async delete(keys) {
+    for (const key of [keys].flat()) objects.delete(key);
+  },
+};
+
+/** The deals whose `onAgreement` throws after it has logged its line. */
+const failing = new Set();
+const { log } = console;
+console.log = (line, ...others) => {
+  log(line, ...others);
+  if (failing.has(/^Agreement in deal (\w+)/.exec(line)?.[1])) throw new Error("the payment failed");
 };
 
 const withBucket = (Base) =>
   class extends Base {
     constructor(ctx, env) {
       super(ctx, { ...env, DEALS });
+    }
+
+    failAgreements() {
+      failing.add(this.ledger.deal.id);
     }
 
     forbidWaking() {

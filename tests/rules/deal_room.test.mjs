@@ -14,7 +14,7 @@ registerHooks({
 });
 const { findAgreement } = await import("../../examples/deal-room/rules/agreement.ts");
 const { ANNOUNCED_LENGTH_MAX, Ledger } = await import("../../examples/deal-room/rules/ledger.ts");
-const { describeConversation, describePost, describeUnrecorded } = await import(
+const { describeConversation, describeDevice, describePost, describeUnrecorded } = await import(
   "../../examples/deal-room/rules/statements.ts"
 );
 
@@ -271,6 +271,15 @@ test("the support page names a retired device's user but does not say it is wait
   assert.match(awaiting("signatures", "ann", "ben"), /waiting for Ann to sign/);
 });
 
+test("a device is stated to be retired, and is flagged if the Registry cannot tell, as after an erasure", () => {
+  const [active, retired, ...unknown] = [{}, { retiredAt: 1 }, undefined, new Error("offline")].map((device) => [
+    ...describeDevice("Ann", device),
+  ]);
+  assert.deepEqual(active, []);
+  assert.match(retired[0].text, /^The device of Ann was retired on .*19(69|70)/);
+  for (const [{ text, isWarning }] of unknown) assert.ok(isWarning && text.includes("may have been retired"), text);
+});
+
 test("a post that arrives or is certified after the deal was closed is marked", () => {
   const isMarked = (times) =>
     /after the deal was closed/.test(
@@ -301,20 +310,30 @@ test("a witness admits only one device per user with both witnesses, up to a lim
 function agreementAfter(change) {
   const ledger = begun();
   const posts = [post("first", "ann", "400 EUR?"), post("first", "ben", "I accept.")].map((one, index) => {
+    ledger.onPost(one, false, 10 * (index + 1) - 5);
     certify(ledger, one, 10 * (index + 1));
     return { ...one, from: one.author, isNew: true, isReliable: true };
   });
   const messages = [{ marks: [] }, { marks: [] }];
   change({ ledger, offer: posts[0], answer: posts[1], marks: messages[1].marks });
-  return findAgreement({ posts, report: { messages } }, ledger.deal, ledger.listNotes("first"));
+  return findAgreement({ address: "first", posts, report: { messages } }, ledger);
 }
 
-test("an acceptance of the other user's latest post is an agreement, even if the deal is closed afterwards", () => {
-  assert.deepEqual(
-    agreementAfter(({ ledger }) => ledger.close(21)),
-    { offer: "400 EUR?", acceptance: "I accept." },
-  );
-});
+/** Starts a second conversation before the offer, and certifies a withdrawal in it at `now`. */
+function withdraw(ledger, now, checks) {
+  invite(ledger, "second", "ann2", ["ann2", "ben"]);
+  certify(ledger, post("second", "ann2", "I withdraw"), now, checks);
+}
+
+for (const [what, change] of Object.entries({
+  "the deal is closed afterwards": ({ ledger }) => ledger.close(21),
+  "another conversation starts afterwards": ({ ledger }) => invite(ledger, "second", "ann2", ["ann2", "ben"], 21),
+  "the deal moves afterwards": ({ ledger }) => withdraw(ledger, 21),
+  "a thief posts in another conversation": ({ ledger }) => withdraw(ledger, 15, ["retired", "ok"]),
+})) {
+  test(`an acceptance of the post above it is an agreement, even if ${what}`, () =>
+    assert.deepEqual(agreementAfter(change), { offer: "400 EUR?", acceptance: "I accept." }));
+}
 
 const replyTo = (hash) => ({ type: "data", value: { conclave: "context", at: 1, after: null, replyTo: hash } });
 
@@ -329,10 +348,8 @@ for (const [what, change] of Object.entries({
   "quotes another post": ({ answer }) => answer.content.push(replyTo(`pit_${"A".repeat(43)}`)),
   "was certified after the deal was closed": ({ ledger }) => ledger.close(19),
   "follows the start of another conversation": ({ ledger }) => invite(ledger, "second", "ann2", ["ann2", "ben"], 15),
-  "follows a move to another conversation": ({ ledger }) => {
-    invite(ledger, "second", "ann2", ["ann2", "ben"]);
-    certify(ledger, post("second", "ann2", "I withdraw"), 20);
-  },
+  "follows a move to another conversation": ({ ledger }) => withdraw(ledger, 20),
+  "answers an offer that was withdrawn elsewhere before it was certified": ({ ledger }) => withdraw(ledger, 7),
 })) {
   test(`an acceptance that ${what} is no agreement`, () => assert.equal(agreementAfter(change), undefined));
 }

@@ -11,6 +11,8 @@ export const ANNOUNCED_LENGTH_MAX = 2 ** 21;
 
 export type SeenPost = Post & Pick<PostEvent, "address"> & Partial<Pick<PostEvent, "signedBy" | "storedBy">>;
 
+const arrivalOf = ({ receivedAt, seenAt }: Note) => receivedAt ?? seenAt;
+
 /** Uses the keys `deal`, `note/ADDRESS/HASH`, and `announced/ADDRESS/AUTHOR` for the length of an author's texts. */
 export class Ledger {
   readonly #kv: SyncKvStorage;
@@ -110,6 +112,17 @@ export class Ledger {
 
   listNotes(address: Address): Note[] {
     const notes = Array.from(this.#kv.list<Note>({ prefix: `note/${address}/` }), ([, note]) => note);
-    return notes.sort((a, b) => (a.receivedAt ?? a.seenAt) - (b.receivedAt ?? b.seenAt));
+    return notes.sort((a, b) => arrivalOf(a) - arrivalOf(b));
+  }
+
+  /** Returns false if, before the acceptance, the deal was closed or the offer may have been withdrawn elsewhere. */
+  didOfferStand(address: Address, offer: string, acceptance: string): boolean {
+    const [first, last] = [offer, acceptance].map((hash) => this.#kv.get<Note>(`note/${address}/${hash}`));
+    const acceptedAt = last?.certifiedAt ?? Infinity;
+    const isBetween = (time: number) => time >= (first ? arrivalOf(first) : 0) && time <= acceptedAt;
+    const mayWithdraw = (note: Note) => note.device !== "retired" && isBetween(arrivalOf(note));
+    const others = this.deal?.conversations.filter((one) => one.address !== address) ?? [];
+    if (others.some((one) => isBetween(one.begunAt) || this.listNotes(one.address).some(mayWithdraw))) return false;
+    return acceptedAt <= (this.deal?.closedAt ?? Infinity);
   }
 }

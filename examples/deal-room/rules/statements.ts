@@ -1,6 +1,6 @@
 // Words what the recorder's notes add to a conversation's records, for support staff. Does no I/O.
 import type { HistoryEntry, PendingMembers } from "@conclave/client";
-import { withDisplay } from "@conclave/client/app";
+import { type Device, withDisplay } from "@conclave/client/app";
 import type { AppStatement } from "@conclave/client/verify";
 import type { Conversation, Note } from "./types.ts";
 
@@ -26,6 +26,12 @@ export const warn = (text: string): AppStatement => ({ text, isWarning: true });
 const userOf = ({ users, devices }: Facts, device: string) => users[devices.findIndex((one) => one === device)];
 const hasSameId = (a: Note, b: HistoryEntry) => a.author === b.author && a.postId === b.postId;
 const signersOf = (post: HistoryEntry) => [...post.actionSigners, ...post.durabilitySigners].map(({ agent }) => agent);
+
+/** Describes the result of `deviceOf`. The Registry forgets an erased user's devices, and when they were retired. */
+export function* describeDevice(user: string, device: Device | Error = new Error("it is no longer registered")) {
+  if (device instanceof Error) yield warn(`The device of ${user} may have been retired: ${device.message}.`);
+  else if (device.retiredAt) yield { text: `The device of ${user} was retired on ${timeText(device.retiredAt)}.` };
+}
 
 export function* describeConversation(facts: Facts): Generator<string> {
   const { begunBy, awaited } = facts;

@@ -31,10 +31,8 @@ function NewDeal() {
   function open(event: SubmitEvent<HTMLFormElement>) {
     event.preventDefault();
     setState("opening");
-    api<Deal>("POST", "deals", new FormData(event.currentTarget)).then(
-      ({ id }) => location.assign(`?deal=${id}`),
-      setState,
-    );
+    const opening = api<Deal>("POST", "deals", new FormData(event.currentTarget));
+    opening.then(({ id }) => location.assign(`?deal=${id}`), setState);
   }
   return (
     <form onSubmit={open}>

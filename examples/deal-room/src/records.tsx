@@ -2,7 +2,7 @@
 import { type Endpoint, splitIntoBlocks } from "@conclave/client";
 import { deviceOf } from "@conclave/client/app";
 import { type AppStatement, checkExport, type Report, renderReport } from "@conclave/client/verify";
-import { describeConversation, describePost, describeUnrecorded, timeText, warn } from "../rules/statements.ts";
+import { describeConversation, describeDevice, describePost, describeUnrecorded, warn } from "../rules/statements.ts";
 import type { Facts } from "../rules/statements.ts";
 import type { DealView, Notes } from "../rules/types.ts";
 import { api, useLoaded } from "./api.ts";
@@ -13,11 +13,8 @@ type Props = { deal: DealView; address: string; index: number; endpoint: Endpoin
 async function* describeRetirements({ result }: Report, endpoint: Endpoint, retiredAt: Facts["retiredAt"]) {
   for (const { agent, user } of result?.members.filter((member) => member.user) ?? []) {
     const device = await deviceOf(endpoint, agent, { maxAgeMs: 0 }).catch((error: Error) => error);
-    if (device instanceof Error) yield warn(`The device of ${user} may have been retired: ${device.message}.`);
-    else if (device?.retiredAt) {
-      retiredAt.set(agent, device.retiredAt);
-      yield { text: `The device of ${user?.slice("user:".length)} was retired on ${timeText(device.retiredAt)}.` };
-    }
+    if (!(device instanceof Error)) retiredAt.set(agent, device?.retiredAt);
+    yield* describeDevice(user!.slice("user:".length), device);
   }
 }
 
@@ -47,11 +44,8 @@ async function loadRecords({ deal, address, index, endpoint, isSupport }: Props)
     const stored = deal.files.filter((hash) => isSupport && report.files.some(({ sha256 }) => sha256 === hash));
     const files = await Promise.all(stored.map((hash) => api<Blob>("GET", `deals/${id}/files/${hash}`)));
     if (files.length > 0) report = await checkExport(file, { key, files });
-    records.push({
-      path,
-      report,
-      retirements: await Array.fromAsync(describeRetirements(report, endpoint, retiredAt)),
-    });
+    const retirements = await Array.fromAsync(describeRetirements(report, endpoint, retiredAt));
+    records.push({ path, report, retirements });
   }
   // A conversation's records overlap.
   const posts = [...byHash(records.flatMap(({ report }) => report.result?.posts ?? [])).values()];

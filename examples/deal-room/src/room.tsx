@@ -25,9 +25,8 @@ export function Room({ deal, user, endpoint }: { deal: LiveDeal; user: string; e
     draft?.movedAt === deal.movedAt ? draft : own.findLast((one) => isWaiting(one) && one.begunBy === user);
   const shown = isOpen ? (chosen ?? current)?.address : undefined;
   // Keep the user's own posts visible, even in conversations where none was certified.
-  const rest = own.filter(
-    (one) => one.address !== shown && (one === current || one.hasCertified || one.begunBy === user),
-  );
+  const visible = own.filter((one) => one === current || one.hasCertified || one.begunBy === user);
+  const rest = visible.filter(({ address }) => address !== shown);
 
   // The witness has checked the members of each conversation that it lists.
   const admitted = own.find(({ address }) => address === shown)?.address;
@@ -50,7 +49,7 @@ export function Room({ deal, user, endpoint }: { deal: LiveDeal; user: string; e
   };
   return (
     <div className="room">
-      <p>Support can read every message. To accept the other person's latest message, answer “I accept”.</p>
+      <p>Support can read all messages. To accept, write “I accept” right below the offer and wait for confirmation.</p>
       {isOpen && deal.conversations.some((one) => isWaiting(one) && one.begunBy === other) && (
         <p className="card">{other} has asked for a new conversation. It will start once you have both been online.</p>
       )}

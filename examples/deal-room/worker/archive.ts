@@ -8,10 +8,6 @@ const userPrefix = (user: string) => `users/${encodeURIComponent(user)}/`;
 export class Archive {
   constructor(private readonly bucket: R2Bucket) {}
 
-  async saveDeal(deal: Deal): Promise<void> {
-    await this.bucket.put(`deals/${deal.id}/deal.json`, JSON.stringify(deal));
-  }
-
   async addToLists({ id, title, users }: Deal): Promise<void> {
     for (const user of users) await this.bucket.put(userPrefix(user) + id, "", { customMetadata: { id, title } });
   }
@@ -23,10 +19,8 @@ export class Archive {
     await this.bucket.put(`deals/${id}/records/${name}`, file, { customMetadata: { address } });
   }
 
-  async saveAgreement(id: string, agreement: Agreement): Promise<void> {
-    await this.bucket.put(`deals/${id}/agreement.json`, JSON.stringify(agreement));
-  }
-
+  saveDeal = (deal: Deal) => this.bucket.put(`deals/${deal.id}/deal.json`, JSON.stringify(deal));
+  saveAgreement = (id: string, data: Agreement) => this.bucket.put(`deals/${id}/agreement.json`, JSON.stringify(data));
   readDeal = async (id: string) => (await this.bucket.get(`deals/${id}/deal.json`))?.json<Deal>();
   readAgreement = async (id: string) => (await this.bucket.get(`deals/${id}/agreement.json`))?.json<Agreement>();
   readFile = async (id: string, path: string) => (await this.bucket.get(`deals/${id}/${path}`))?.body;

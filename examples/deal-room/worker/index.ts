@@ -38,13 +38,8 @@ async function openDeal(request: Request, env: Env, archive: Archive, user: stri
   const id = crypto.getRandomValues(new Uint8Array(12)).toHex();
   const a = `agent:deal-${id}-a` as const;
   const b = `agent:deal-${id}-b` as const;
-  const names = {
-    [`user:${user}`]: nameOf(user),
-    [`user:${other}`]: nameOf(other),
-    [a]: "Witness A",
-    [b]: "Witness B",
-  };
-  const deal = { id, title, users: [user, other], names };
+  const names = { [`user:${user}`]: nameOf(user), [`user:${other}`]: nameOf(other) };
+  const deal = { id, title, users: [user, other], names: { ...names, [a]: "Witness A", [b]: "Witness B" } };
   // List the deal first, so that support can find and delete it if a witness fails to start.
   await archive.saveDeal(deal);
   await archive.addToLists(deal);

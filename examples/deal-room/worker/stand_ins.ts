@@ -20,7 +20,7 @@ export async function sendMail(to: string, text: string, deal: Deal): Promise<vo
   console.log(`Mail to ${to}: ${text} ${env.PAGE_URL}?deal=${deal.id}`);
 }
 
-/** Acts on an agreement. A crash can repeat the call, so use the deal's id as your payment's idempotency key. */
+/** Is retried until it returns, so use the deal's id as an idempotency key, and do not throw for a declined card. */
 export async function onAgreement(deal: Deal, { offer }: Agreement): Promise<void> {
   console.log(`Agreement in deal ${deal.id}: the offer ${offer} was accepted.`);
 }

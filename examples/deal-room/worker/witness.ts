@@ -5,7 +5,7 @@ import { checkAuthor } from "@conclave/client/app";
 import { AgentObject, type ConversationRecord, type RecordContext } from "@conclave/client/cloudflare";
 import { findAgreement } from "../rules/agreement.ts";
 import { Ledger, type SeenPost } from "../rules/ledger.ts";
-import type { Deal, Notes } from "../rules/types.ts";
+import type { Agreement, Deal, Notes } from "../rules/types.ts";
 import { Archive } from "./archive.ts";
 import { onAgreement, sendMail } from "./stand_ins.ts";
 
@@ -20,6 +20,7 @@ const MAIL_DELAY_MS = 5_000;
 
 export class Witness extends AgentObject<Env> {
   protected readonly ledger = new Ledger(this.ctx.storage.kv);
+  protected isErasing = false;
 
   async startDeal(deal: Deal, witnesses: AgentAddress[]): Promise<void> {
     this.ledger.create(deal, witnesses);
@@ -37,7 +38,8 @@ export class Witness extends AgentObject<Env> {
   }
 
   async erase(): Promise<void> {
-    await this.close();
+    this.isErasing = true;
+    await this.close().finally(() => (this.isErasing = false));
     await this.ctx.storage.deleteAll();
   }
 
@@ -55,7 +57,7 @@ export class Witness extends AgentObject<Env> {
   }
 }
 
-/** Besides the ledger, stores the times of each side's latest visit and email, under `visit/SIDE` and `mail/SIDE`. */
+/** Also stores the `agreement`, and the times of each side's latest visit and email: `visit/SIDE` and `mail/SIDE`. */
 export class Recorder extends Witness {
   readonly #kv = this.ctx.storage.kv;
   readonly #archive = new Archive(this.env.DEALS);
@@ -63,9 +65,11 @@ export class Recorder extends Witness {
   protected async onRecord(record: ConversationRecord, { signal }: RecordContext): Promise<void> {
     const { deal } = this.ledger;
     if (deal === undefined) return;
-    const agreement = findAgreement(record, deal, this.ledger.listNotes(record.address));
     await this.#archive.saveRecord(deal.id, record, signal);
-    if (agreement === undefined || (await this.#archive.readAgreement(deal.id))) return;
+    const agreement = this.#kv.get<Agreement>("agreement") ?? findAgreement(record, this.ledger);
+    if (agreement === undefined || this.isErasing || (await this.#archive.readAgreement(deal.id))) return;
+    // A retry must report the same agreement, even if a device has been retired or another offer accepted since.
+    this.#kv.put("agreement", agreement);
     await onAgreement(deal, agreement);
     await this.#archive.saveAgreement(deal.id, agreement);
   }
