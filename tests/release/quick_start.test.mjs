@@ -339,6 +339,20 @@ describe("the quick start", () => {
     await page.getByRole("alert").getByText("not logged in to the app").waitFor();
   });
 
+  test("an unrelated error while the app renders nothing does not leave a failure above the page", async () => {
+    await using device = await app.newDevice();
+    const page = await app.open(device);
+    await page.getByRole("button", { name: "Sign in" }).waitFor();
+    // Empty the root for a moment, like an app that is waiting for its session.
+    await page.locator("#root > *").evaluate((form) => {
+      const root = form.parentElement;
+      form.remove();
+      dispatchEvent(new ErrorEvent("error", { message: "An analytics script failed." }));
+      root.append(form);
+    });
+    assert.equal(await page.getByText("could not start").isVisible(), false);
+  });
+
   test("the stand-in login rejects requests for a public hostname, even when it is enabled", async () => {
     assert.equal(await startAssistant({ ...COOKIE, host: "my-app.example" }), 401);
     assert.equal(await startAssistant(COOKIE), 200);
