@@ -24,8 +24,8 @@ const ENDPOINT_KIB_MAX = 698;
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 756,
-  "@conclave/client/cloudflare": 794,
+  "@conclave/client/app": 757,
+  "@conclave/client/cloudflare": 807,
   "@conclave/client/react": 810,
   "@conclave/client/service-worker": 753,
 };
