@@ -207,15 +207,16 @@ test("a retired device cannot start or replace a deal's conversation, and its po
 
 test("a deal has one agreement, and once it is closed, support cannot wake a witness to certify more", async (t) => {
   const { id, ann, ben, offer, address, readDeal, readNotes, recorded } = await begin(t);
+  await ann.send(address, answer("Thanks", offer));
   const { hash } = await ann.send(address, answer("I accept", offer));
-  await recorded(2);
-  await ben.endpoint.send(address, answer("I accept", { hash }));
   await recorded(3);
+  await ben.endpoint.send(address, answer("I accept", { hash }));
+  await recorded(4);
   assert.deepEqual([agreementsIn(id), (await readDeal()).agreement], [1, { offer: offer.hash, acceptance: hash }]);
 
   assert.ok((await call("support", `/${id}/close`, { method: "POST" })).ok);
   await callWitnesses(id, "forbidWaking");
-  assert.equal((await readNotes()).notes.length, 3);
+  assert.equal((await readNotes()).notes.length, 4);
   assert.equal((await call("support", `/${id}/quotas/0`, { method: "POST" })).status, 404);
 });
 

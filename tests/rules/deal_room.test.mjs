@@ -315,7 +315,12 @@ function agreementAfter(change) {
     return { ...one, from: one.author, isNew: true, isReliable: true };
   });
   const messages = [{ marks: [] }, { marks: [] }];
-  change({ ledger, offer: posts[0], answer: posts[1], marks: messages[1].marks });
+  /** Inserts another post of Ben's above his answer. */
+  function interject(...marks) {
+    posts.splice(1, 0, { ...posts[1], ...post("first", "ben", "Thanks") });
+    messages.splice(1, 0, { marks });
+  }
+  change({ ledger, offer: posts[0], answer: posts[1], marks: messages[1].marks, interject });
   return findAgreement({ address: "first", posts, report: { messages } }, ledger);
 }
 
@@ -326,12 +331,13 @@ function withdraw(ledger, now, checks) {
 }
 
 for (const [what, change] of Object.entries({
+  "its author wrote something else first": ({ interject }) => interject(),
   "the deal is closed afterwards": ({ ledger }) => ledger.close(21),
   "another conversation starts afterwards": ({ ledger }) => invite(ledger, "second", "ann2", ["ann2", "ben"], 21),
   "the deal moves afterwards": ({ ledger }) => withdraw(ledger, 21),
   "a thief posts in another conversation": ({ ledger }) => withdraw(ledger, 15, ["retired", "ok"]),
 })) {
-  test(`an acceptance of the post above it is an agreement, even if ${what}`, () =>
+  test(`an acceptance of the other user's latest post is an agreement, even if ${what}`, () =>
     assert.deepEqual(agreementAfter(change), { offer: "400 EUR?", acceptance: "I accept." }));
 }
 
@@ -341,7 +347,8 @@ for (const [what, change] of Object.entries({
   "is unreliable": ({ answer }) => (answer.isReliable = false),
   "answers an unreliable offer": ({ offer }) => (offer.isReliable = false),
   "was in an earlier record": ({ answer }) => (answer.isNew = false),
-  "follows its author's own post": ({ offer }) => (offer.from = "ben"),
+  "follows its author's own post that crossed the offer": ({ interject }) => interject({ kind: "crossed" }),
+  "follows only its author's own posts": ({ offer }) => (offer.from = "ben"),
   "adds a condition": ({ answer }) => (answer.content[0].text = "I accept if it is 300"),
   "has a second part": ({ answer }) => answer.content.push({ type: "data", value: { euros: 300 } }),
   "was written without seeing a post": ({ marks }) => marks.push({ kind: "crossed", isWarning: false }),

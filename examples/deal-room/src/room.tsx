@@ -49,7 +49,7 @@ export function Room({ deal, user, endpoint }: { deal: LiveDeal; user: string; e
   };
   return (
     <div className="room">
-      <p>Support can read all messages. To accept, write “I accept” right below the offer and wait for confirmation.</p>
+      <p>Support can read all messages. To accept the last one received, write “I accept” and await confirmation.</p>
       {isOpen && deal.conversations.some((one) => isWaiting(one) && one.begunBy === other) && (
         <p className="card">{other} has asked for a new conversation. It will start once you have both been online.</p>
       )}
