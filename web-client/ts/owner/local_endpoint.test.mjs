@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHub } from "./event_hub.ts";
 import { LocalEndpoint } from "./local_endpoint.ts";
+import { SignOutSendGate } from "./sign_out_send_gate.ts";
 import { createValues } from "../endpoint/key_value_store.ts";
 import { ConclaveError } from "../rules/errors.ts";
 
@@ -43,4 +44,27 @@ test("acknowledging a batch of deliveries emits one event with only the ids that
   assert.deepEqual(await endpoint.call("acknowledge", [["forgotten", ...many]]), many);
   await assert.rejects(endpoint.call("acknowledge", [["refused", "last"]]), { code: "persistence-failed" });
   assert.deepEqual(reported, [many, ["last"]]);
+});
+
+test("a send that overlaps the device's retirement fails, unless it only waits for a post that gets stored", async () => {
+  /** Starts a send, retires the device, and only then gives the engine's response. */
+  function sendWhileRetiring(untilStored, respond) {
+    const retirement = new AbortController();
+    const { promise, resolve } = Promise.withResolvers();
+    const endpoint = new LocalEndpoint({
+      events: new EventHub({}, "a store"),
+      handle: { send: () => promise.then(respond) },
+      gate: new SignOutSendGate(),
+      retired: retirement.signal,
+    });
+    const sending = endpoint.call("send", ["agent:ben", "[]", "an id", untilStored]);
+    retirement.abort();
+    if (respond) resolve();
+    return sending;
+  }
+  const post = { postId: "an id", hash: "a hash" };
+  const failLookup = () => Promise.reject(new ConclaveError("network-unavailable", "the lookup failed"));
+  assert.equal(await sendWhileRetiring(true, () => post), post);
+  await assert.rejects(sendWhileRetiring(true, failLookup), { code: "device-retired" });
+  await assert.rejects(sendWhileRetiring(false), { code: "device-retired" });
 });

@@ -346,7 +346,10 @@ export class LocalEndpoint {
   }
 }
 
-/** Sends a post. Fails as soon as the agent is known to be retired, because no post can be certified after that. */
+/**
+ * Sends a post. Fails as soon as the agent is known to be retired, because no post can be certified after that.
+ * However, a running `untilStored` call awaits the engine, or it could report a post that does get stored as unsent.
+ */
 async function send(
   { handle, gate, retired, signal }: OperationContext,
   ...post: [to: string, contentJson: string, postId: string, untilStored: boolean, key: string | undefined]
@@ -354,7 +357,8 @@ async function send(
   try {
     retired.throwIfAborted();
     gate.check();
-    return await abortable(handle.send(...post, signal), retired);
+    const [, , , untilStored] = post;
+    return await abortable(handle.send(...post, signal), untilStored ? undefined : retired);
   } catch (thrown) {
     throw retired.aborted ? new ConclaveError("device-retired", "this device is retired") : thrown;
   }

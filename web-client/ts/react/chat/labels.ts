@@ -346,6 +346,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   "network-unavailable": "The server cannot be reached. Try again when you are online.",
   "quota-exceeded": "This browser’s storage is full. Free up some space to continue.",
   "too-large": "The file is too large.",
+  "device-retired": "This device is retired.",
   "newer-schema": "This page is out of date. Reload it.",
   unauthenticated: "Your login is no longer valid. Reload the page and sign in again.",
 };

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChatPresenter } from "./presenter.ts";
 import { CHAT_LABELS } from "./labels.ts";
+import { ConclaveError } from "../../rules/errors.ts";
 
 function presenterOf(props) {
   const invalid = [];
@@ -59,4 +60,8 @@ test("formatTime() shows a question mark for an invalid time", () => {
   const { show, invalid } = presenterOf({});
   assert.deepEqual([show.formatTime(NaN), show.formatTime(9e15)], ["?", "?"]);
   assert.deepEqual(invalid, ["time", "time"]);
+});
+
+test("a retired device's error is explained, instead of being reported as unexpected", () => {
+  assert.equal(CHAT_LABELS.error(new ConclaveError("device-retired", "retired")), "This device is retired.");
 });
