@@ -137,7 +137,7 @@ test("the table of signers lists message numbers as ranges, or counts them if th
   const odd = Array.from({ length: 13 }, (_, index) => 2 * index + 1);
   assert.deepEqual(
     [[], [1, 2, 3, 5], odd].map((numbers) => formatMessageNumbers(numbers, 30)),
-    ["none", "1–3, 5", "13 of 30, the last being 25"],
+    ["not recorded", "1–3, 5", "13 of 30, the last being 25"],
   );
   assert.equal(formatMessageNumbers([1, 2], 2), "all");
 });

@@ -25,12 +25,9 @@ const wordOf = (name, posts, unfinished = 0) => ({
 });
 const SHOWN_OTHERS = { otherPosts: true };
 
-/**
- * Builds the report for `posts`, each given as its author, its content and its context (or `null` for none). The
- * verdict is green unless the posts or the overrides in `change` spoil it.
- */
-function report(posts, change, isKeyTrusted = true) {
-  const result = {
+/** Builds a verified export of `posts`, each given as its author, its content and its context (or `null` for none). */
+function resultOf(posts) {
+  return {
     signaturesValid: true,
     fromFirstPost: true,
     existedBefore: TIME,
@@ -46,9 +43,12 @@ function report(posts, change, isKeyTrusted = true) {
       actionSigners: members,
       durabilitySigners: members,
     })),
-    ...change,
   };
-  const explanation = explainExport(result, isKeyTrusted);
+}
+
+/** Builds the report for `posts`. The verdict is green unless the posts or the overrides in `change` spoil it. */
+function report(posts, change, isKeyTrusted = true) {
+  const explanation = explainExport({ ...resultOf(posts), ...change }, isKeyTrusted);
   return { ...explanation, verdict: computeVerdict(explanation.findings) };
 }
 
@@ -155,6 +155,31 @@ test("a missing completeness confirmation is reported first, whatever other warn
 test("the headline reports a replaced post even if its author is retired and has not confirmed", () => {
   const { headline } = report([OFFER, ["ann", "Hello"], CHEATED], { completeness: [wordOf("ann", 3)], ...BEN_RETIRED });
   assert.match(headline, /no later messages.*shown different messages.*a retired device or a suspended name$/);
+});
+
+test("the verdict counts programs with long ids that wrote nothing, and the findings name them", () => {
+  const [ann, ben] = members;
+  const [one, two] = ["a", "b"].map((end) => ({ ...ann, agent: `agent:deal-f86dd395494d807c93653f8f-${end}` }));
+  const all = [ann, ben, one, two];
+  const reportOf = (author, signers, everyone = all) => {
+    const signed = (post, by) => ({ ...post, actionSigners: by, durabilitySigners: by });
+    const [offer, yes] = resultOf([
+      ["ann", "400 EUR?"],
+      [author, "Yes", { after: hash(1) }],
+    ]).posts;
+    const posts = [signed(offer, everyone), signed(yes, signers)];
+    return report([], { members: everyone, posts, completeness: [{ ...wordOf("", 2), agent: one.agent }] });
+  };
+  const { headline, advice, findings } = reportOf("ben", [ben, one, two]);
+  assert.match(headline, /vouched for by ben and 2 other members, but .* ann, ben and 1 other member have not/);
+  assert.deepEqual(advice, [
+    "A member may just have been offline, but messages could be missing. Ask ann and ben for their export.",
+  ]);
+  assert.match(findings.flatMap(({ details }) => details).join(), /no confirmation from ann, ben and deal-f86\w+-b/);
+
+  assert.match(reportOf(two.agent.slice("agent:".length), [ben, one, two]).advice[0], /ben and deal-f86\w+-b for/);
+  const device = { ...two, user: "user:zoe@example.org" };
+  assert.match(reportOf("ben", [ben, one], [ann, ben, one, device]).advice[0], /ben and zoe@example\.org for/);
 });
 
 test("the `otherPosts` warning mentions that there may just have been too many posts to list", () => {

@@ -9,7 +9,7 @@ import { findingConcerns, concernsText } from "./concern_ranking.js";
 import { type FileMatchResult, type ReportedFile, emptyFileMatching } from "./attachment_matching.js";
 import type { Concern, Finding } from "./finding_types.js";
 import { buildFindings } from "./build_findings.js";
-import { cautionText, completenessText, signedByText } from "./report_headline.js";
+import { cautionText, completenessText, signedBySentences } from "./report_headline.js";
 import { type ReportedMessage, buildReportMessages } from "./report_messages.js";
 import { formatNames } from "./member_names.js";
 import { PADDING_MAX, type RepairKind } from "./repair_export_file.js";
@@ -185,7 +185,7 @@ export function explainExport(
   const findings = buildFindings(result, messages, matching, isKeyTrusted);
   const contents = `The file contains ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${formatNames(members, members)}.`;
   return {
-    headline: signedByText(result, isKeyTrusted) + concernsText(findings, result),
+    headline: signedBySentences(result, isKeyTrusted).join(". ") + concernsText(findings, result),
     advice: buildAdvice(result, messages, findings.flatMap(findingConcerns)),
     caveat: CAVEAT,
     summary: [contents, registrationText(members), deviceScopeCaveat(members), serverKeyTrustText(isKeyTrusted)]

@@ -8,7 +8,7 @@ import type { AgentAddress } from "../rules/types.js";
 import { formatTime } from "../rules/content/text.js";
 import type { Concern } from "./finding_types.js";
 import type { ReportedMessage } from "./report_messages.js";
-import { formatNames } from "./member_names.js";
+import { formatList, formatNames } from "./member_names.js";
 import {
   earliestConfirmationMs,
   hasPendingPosts,
@@ -23,19 +23,42 @@ import {
  */
 const NAMES_MAX = 4;
 
-function memberNamesText(some: readonly { readonly agent: AgentAddress }[], { members }: VerifiedExport): string {
-  if (some.length <= NAMES_MAX) return formatNames(some, members);
-  return `${some.length === members.length ? "all" : `${some.length} of the`} ${members.length} members`;
+/** The length above which an agent's name is probably a generated id, which means nothing to a reader. */
+const READABLE_NAME_LENGTH_MAX = 24;
+
+type Members = readonly { readonly agent: AgentAddress }[];
+
+/**
+ * Returns those of `some` that the verdict names: all except programs that have a long id and wrote nothing, such as a
+ * deal's witnesses. The summary and the findings name every member.
+ */
+function namedMembers(some: Members, { members, posts }: VerifiedExport): Members {
+  return some.filter(
+    ({ agent }) =>
+      agent.length - "agent:".length <= READABLE_NAME_LENGTH_MAX ||
+      members.some((member) => member.agent === agent && member.user !== undefined) ||
+      posts.some(({ author }) => author === agent),
+  );
+}
+
+function memberNamesText(some: Members, result: VerifiedExport): string {
+  const { members } = result;
+  const named = namedMembers(some, result);
+  const others = some.length - named.length;
+  if (some.length > NAMES_MAX || (named.length === 0 && others > 0))
+    return `${some.length === members.length ? "all" : `${some.length} of the`} ${members.length} members`;
+  const names = named.map((member) => formatNames([member], members)).sort();
+  return formatList(others === 0 ? names : [...names, `${others} other ${others === 1 ? "member" : "members"}`]);
 }
 
 /**
- * Returns the start of the headline, which names every author, and then the members who vouch for the order because
- * their own signatures cover every message. If those are exactly the authors, it names them once. Unless the server's
- * key is trusted, it says "in the name of", because a name then proves nothing.
+ * Returns the sentences that start the headline, without full stops. The first names every author, and the second the
+ * members who vouch for the order because their own signatures cover every message. If those are exactly the authors,
+ * there is only one. Unless the server's key is trusted, they say "in the name of", because a name then proves nothing.
  */
-export function signedByText(result: VerifiedExport, isKeyTrusted: boolean): string {
+export function signedBySentences(result: VerifiedExport, isKeyTrusted: boolean): string[] {
   const { posts, members } = result;
-  if (posts.length === 0) return "This file has no messages";
+  if (posts.length === 0) return ["This file has no messages"];
   const authors = members.filter(({ agent }) => posts.some(({ author }) => author === agent));
   const vouchers = members.filter(({ agent }) => countCoveredPosts(agent, result) >= posts.length);
   const witnesses = vouchers.filter((member) => !authors.includes(member));
@@ -45,12 +68,12 @@ export function signedByText(result: VerifiedExport, isKeyTrusted: boolean): str
 
   if (posts.length === 1) {
     const signed = `This message is signed ${byAuthors("its author")}`;
-    return witnesses.length === 0 ? signed : `${signed}. It is witnessed ${by} ${memberNamesText(witnesses, result)}`;
+    return witnesses.length === 0 ? [signed] : [signed, `It is witnessed ${by} ${memberNamesText(witnesses, result)}`];
   }
   if (witnesses.length === 0 && vouchers.length === authors.length)
-    return `These ${posts.length} messages, in this order, are signed ${by} ${authorNames}`;
+    return [`These ${posts.length} messages, in this order, are signed ${by} ${authorNames}`];
   const signed = `These ${posts.length} messages are signed ${byAuthors(authors.length === 1 ? "their author" : "their authors")}`;
-  return `${signed}. Their order is vouched for ${by} ${memberNamesText(vouchers, result)}`;
+  return [signed, `Their order is vouched for ${by} ${memberNamesText(vouchers, result)}`];
 }
 
 /**
@@ -100,11 +123,13 @@ export function completenessText(result: VerifiedExport): string {
   if (result.isExcerpt) return excerptCaveatText(result);
   if (unprovenCompletenessText(result) === "") return `Complete as of ${formatTime(earliestConfirmationMs(result))}.`;
   const silent = unconfirmedMembers(result);
+  const asked = namedMembers(silent, result);
   const request =
-    silent.length > 0 ? `Ask ${memberNamesText(silent, result)} for their export.` : "Ask for a newer export.";
+    asked.length > 0 ? `Ask ${memberNamesText(asked, result)} for their export.` : "Ask for a newer export.";
   // The other members could have replaced anything that a member wrote after the last post that it signed.
   const isUnsigned = silent.some(({ agent }) => countCoveredPosts(agent, result) < result.posts.length);
-  return `${isUnsigned ? "Some" : "Later"} messages may be missing. ${request}`;
+  if (isUnsigned) return `A member may just have been offline, but messages could be missing. ${request}`;
+  return `Later messages may be missing. ${request}`;
 }
 
 /**

@@ -8,13 +8,14 @@ import type { MessageSource } from "./messages.js";
 
 const LEGEND =
   "“Signed” means that a member's software accepted a message at its position in the conversation. “Stored” means that the software confirmed it had saved a copy.";
+const GAPS = "A message does not need every member, so gaps are normal for a member who was offline.";
 
 /** The maximum number of ranges in a cell. Beyond that, the cell gives a count. */
 const RANGES_MAX = 12;
 
-/** Describes ascending message numbers out of `total`, such as "all", "none" or "1–3, 5". */
+/** Describes ascending message numbers out of `total`, such as "all", "not recorded" or "1–3, 5". */
 export function formatMessageNumbers(numbers: readonly number[], total: number): string {
-  if (numbers.length === 0) return "none";
+  if (numbers.length === 0) return "not recorded";
   if (numbers.length === total) return "all";
   const ranges: { first: number; last: number }[] = [];
   for (const number of numbers) {
@@ -43,6 +44,9 @@ export function signersView({ report: { result }, app }: MessageSource, caption?
   if (result === undefined || result.posts.length === 0) return undefined;
   const { members, posts } = result;
   const titles = ["Member", "Messages signed", "Messages stored"];
+  const hasGaps = posts.some(
+    (post) => Math.min(post.actionSigners.length, post.durabilitySigners.length) < members.length,
+  );
   const rows = members
     .map((member) => ({ member, id: formatNames([member], members) }))
     .sort((one, other) => one.id.localeCompare(other.id, "en"))
@@ -65,6 +69,6 @@ export function signersView({ report: { result }, app }: MessageSource, caption?
       element("thead", {}, element("tr", {}, ...titles.map((title) => element("th", { scope: "col" }, title)))),
       element("tbody", {}, ...rows),
     ),
-    element("p", { class: "report-small" }, LEGEND),
+    element("p", { class: "report-small" }, hasGaps ? `${LEGEND} ${GAPS}` : LEGEND),
   );
 }

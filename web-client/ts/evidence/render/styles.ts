@@ -50,6 +50,8 @@ const VERDICT = `
 .conclave-report .report-verdict { padding: clamp(0.75em, 3vw, 1.25em); border: 1px solid var(--_tone); border-radius: 0.75em; background: var(--_tint); }
 .conclave-report .report-verdict h2 { color: var(--_tone); font-size: clamp(1.0625em, 3.5vw, 1.375em); text-wrap: wrap; }
 .conclave-report .report-verdict h2.report-long { font-size: clamp(1em, 3vw, 1.25em); }
+.conclave-report .report-routine { display: block; margin-top: 0.375em; font-size: 0.85em; font-weight: 400; }
+.conclave-report .report-routine::after { content: "."; }
 .conclave-report .report-verdict h2[data-sign]::before {
   content: attr(data-sign); content: attr(data-sign) / ""; display: inline-block; box-sizing: content-box; width: 1.4em; margin-right: 0.5em;
   border: 2px solid; border-radius: 50%; font-size: 0.7em; font-weight: 700; line-height: 1.4; text-align: center; vertical-align: 0.15em;

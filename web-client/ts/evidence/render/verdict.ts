@@ -1,6 +1,7 @@
 /** Renders the coloured box at the top of a report, and defines the colours and symbols that the findings share. */
 import type { Finding } from "../finding_types.js";
 import type { Report } from "../report.js";
+import { signedBySentences } from "../report_headline.js";
 import { type Severity, severityOf } from "../severity.js";
 import { button, type Child, element, untrustedText } from "./dom.js";
 
@@ -54,6 +55,17 @@ export function nextStepButton(
 }
 
 /**
+ * Returns the headline's nodes. If a grey headline has two sentences, only the first is bold, because the second is
+ * routine whenever a member was offline. A headline with a warning is bold throughout.
+ */
+function headlineView({ verdict, headline, result }: Report): Child[] {
+  const sentences = verdict === "open-ended" && result?.signaturesValid ? signedBySentences(result, true) : [];
+  if (sentences.length < 2) return [headline];
+  const lead = `${sentences[0]}. `;
+  return [lead, element("span", { class: "report-routine" }, headline.slice(lead.length))];
+}
+
+/**
  * Renders the coloured verdict box, which has at most three lines, and one line below it. Anything more belongs in the
  * summary, so that the first message is visible on a phone without scrolling.
  */
@@ -68,7 +80,7 @@ export function verdictView(report: Report, fileName: Child, nextStep?: Child): 
     element(
       "div",
       { class: "report-verdict", "data-tone": tone, "data-testid": "verdict", "data-verdict": verdict },
-      element("h2", { class: size, "data-sign": SIGNS[tone] }, headline),
+      element("h2", { class: size, "data-sign": SIGNS[tone] }, ...headlineView(report)),
       ...advice.map((line) => element("p", {}, line)),
     ),
     nextStep,
