@@ -155,7 +155,6 @@ describe("the deal room", () => {
 
   test("a file that the witness could not keep is refused, with the limit", async () => {
     ben = await signIn(BEN, app.origin);
-    await ben.evaluate(() => window.isLastUsed());
     await leave(ben);
     await press(ann, "Try again");
     await ann.locator("input[type=file]").setInputFiles({ ...TERMS, buffer: Buffer.alloc(2 ** 23 + 1) });
@@ -176,10 +175,17 @@ describe("the deal room", () => {
     await ben.goto(link);
     await postOf(ben, "The bike for 400 EUR", "certified");
     await say(ben, "I accept");
+    await ben.getByText("No agreement is on record").waitFor();
+    await ben.getByRole("status").getByText("No agreement yet").waitFor();
     await leave(ben);
     await control(`${dealId()}/releaseRecords`);
     await eventually("the agreement", async () => (await readDeal()).agreement);
     assert.equal(logCount("Agreement in deal"), 1);
+
+    await ben.goto(link);
+    await ben.getByRole("status").getByText("You have an agreement").waitFor();
+    await ben.getByText("Records of conversation 1").click();
+    await recordedPosts(ben).getByText("We recorded this as the agreement").waitFor();
   });
 
   test("130 days later, without its devices or witnesses, the deal is read on new phones and printed", async () => {
@@ -198,7 +204,8 @@ describe("the deal room", () => {
       await page.getByRole("link", { name: "A bike" }).click();
       await recordedPosts(page).getByText("I accept", { exact: true }).waitFor();
       const text = await page.locator("main").innerText();
-      assert.match(text, /reached an agreement.*read-only.*The bike for 400 EUR/s);
+      assert.match(text, /They have agreed.*read-only.*The bike for 400 EUR.*It is identical to/s);
+      assert.doesNotMatch(await page.getByTestId("verdict").innerText(), /deal-|Witness|Read the note/);
       for (const user of [ANN, BEN]) assert.ok(text.includes(`The device of ${user} was retired on`), text);
     }
 
@@ -444,14 +451,20 @@ describe("the deal room", () => {
     await annsFirst.clock.install();
     await annsFirst.goto(link);
     await annsFirst.getByRole("textbox", { name: "Message" }).waitFor();
+    // Stop the page's polling, so that Ann can still write after the deal is closed.
+    let resume;
+    const resumed = new Promise((resolve) => (resume = resolve));
+    await annsFirst.route("**/visit", (route) => resumed.then(() => route.continue()));
     await press(support, "Close the deal");
     await support.getByText("Support closed it on").waitFor();
     // The backdated post put a warning on the first conversation's later records, so its last clean one is kept too.
     await eventually("every record", async () => (await recordedPosts(support).count()) === 4 + 7 + 2);
-    // Ann's page was already open, and finds out when it next polls.
+    await say(annsFirst, "One more thing.", "sent");
+    resume();
     await annsFirst.clock.fastForward(10_000);
     await annsFirst.getByText("Support closed it on").waitFor();
-    assert.equal(await annsFirst.getByRole("textbox").count(), 0);
+    await annsFirst.getByText("Not certified, because the deal was closed").waitFor();
+    assert.equal(await annsFirst.getByRole("textbox").or(annsFirst.getByText("I accept")).count(), 0);
     await leave(annsFirst);
     await press(support, "Delete the deal");
     await support.getByText("There is no such deal").waitFor();

@@ -341,6 +341,26 @@ for (const [what, change] of Object.entries({
     assert.deepEqual(agreementAfter(change), { offer: "400 EUR?", acceptance: "I accept." }));
 }
 
+test("common ways to say “I accept” count, but a condition, a negation or a question never does", () => {
+  const counts = (text) => agreementAfter(({ answer }) => (answer.content[0].text = text)) !== undefined;
+  for (const text of ["Yes, I accept", "I accept!", "Accepted", "I accept your offer", " yes i accept the offer.\n"])
+    assert.ok(counts(text), text);
+  for (const text of [
+    "Yes",
+    "I accept?",
+    "I accept...",
+    "Not accepted",
+    "I do not accept",
+    "No, I accept",
+    "I accept nothing",
+    "I accept your offer if it is 300",
+    "Accepted, but only until Friday",
+    "If it is blue:\nI accept",
+    "I accept\nunless it is red",
+  ])
+    assert.ok(!counts(text), text);
+});
+
 const replyTo = (hash) => ({ type: "data", value: { conclave: "context", at: 1, after: null, replyTo: hash } });
 
 for (const [what, change] of Object.entries({
@@ -349,7 +369,7 @@ for (const [what, change] of Object.entries({
   "was in an earlier record": ({ answer }) => (answer.isNew = false),
   "follows its author's own post that crossed the offer": ({ interject }) => interject({ kind: "crossed" }),
   "follows only its author's own posts": ({ offer }) => (offer.from = "ben"),
-  "adds a condition": ({ answer }) => (answer.content[0].text = "I accept if it is 300"),
+  "answers another acceptance": ({ offer }) => (offer.content[0].text = "I accept"),
   "has a second part": ({ answer }) => answer.content.push({ type: "data", value: { euros: 300 } }),
   "was written without seeing a post": ({ marks }) => marks.push({ kind: "crossed", isWarning: false }),
   "quotes another post": ({ answer }) => answer.content.push(replyTo(`pit_${"A".repeat(43)}`)),

@@ -1,25 +1,14 @@
 // Words what the recorder's notes add to a conversation's records, for support staff. Does no I/O.
-import type { HistoryEntry, PendingMembers } from "@conclave/client";
+import type { HistoryEntry } from "@conclave/client";
 import { type Device, withDisplay } from "@conclave/client/app";
 import type { AppStatement } from "@conclave/client/verify";
-import type { Conversation, Note } from "./types.ts";
+import type { Facts, Note } from "./types.ts";
 
 /** A longer gap is flagged. It exceeds normal clock skew and the time that the witnesses take to certify a post. */
 const GAP_MS_MAX = 300_000;
 /** Waiting longer than this for an answer counts as a silence. */
 const ANSWER_MS_MAX = 86_400_000;
 const STEPS: Record<string, string> = { proposal: "finish a post", signatures: "sign a post", votes: "store a post" };
-
-/** One conversation. `posts` are those in its records, and `now` is set only if it is the deal's current one. */
-export interface Facts extends Conversation {
-  users: string[];
-  posts: HistoryEntry[];
-  notes: Map<string, Note>;
-  retiredAt: Map<string, number | undefined>;
-  awaited?: PendingMembers;
-  closedAt?: number;
-  now?: number;
-}
 
 export const timeText = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" }).format;
 export const warn = (text: string): AppStatement => ({ text, isWarning: true });
@@ -34,7 +23,7 @@ export function* describeDevice(user: string, device: Device | Error = new Error
 }
 
 export function* describeConversation(facts: Facts): Generator<string> {
-  const { begunBy, awaited } = facts;
+  const { begunBy, awaited, retiredAt } = facts;
   // Whoever starts a conversation can pick any of the other user's browsers, even one that is long gone.
   for (const user of facts.changed)
     yield user === begunBy ? `${user} switched to another browser.` : `${begunBy} wrote to another browser of ${user}.`;
@@ -45,8 +34,7 @@ export function* describeConversation(facts: Facts): Generator<string> {
   const since = awaited?.since ? ` since ${timeText(awaited.since)}` : "";
   const step = awaited && `to ${STEPS[awaited.for] ?? "respond"}${since}`;
   for (const member of awaited?.members ?? []) {
-    if (facts.retiredAt.get(member))
-      yield `The device of ${userOf(facts, member)} was retired, and has failed ${step}.`;
+    if (retiredAt.get(member)) yield `The device of ${userOf(facts, member)} was retired, and has failed ${step}.`;
     else yield `The witness has been waiting for ${userOf(facts, member) ?? "the other witness"} ${step}.`;
   }
 }

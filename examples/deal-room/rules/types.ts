@@ -1,5 +1,5 @@
 // The data that the Worker stores and sends to the page. Times are in milliseconds since the epoch.
-import type { Address, AgentAddress, PendingMembers, Post } from "@conclave/client";
+import type { Address, AgentAddress, HistoryEntry, PendingMembers, Post } from "@conclave/client";
 import type { DeviceCheck } from "@conclave/client/app";
 
 /** A user's *side* is their index in `users`. `names` maps the users' and witnesses' addresses to display names. */
@@ -49,6 +49,17 @@ export interface Note extends Omit<Post, "content"> {
   device?: DeviceCheck;
   /** Whether the post made an earlier conversation the current one again. */
   isReturn?: boolean;
+}
+
+/** One conversation. `posts` are those in its records, and `now` is set only if it is the deal's current one. */
+export interface Facts extends Conversation {
+  users: string[];
+  posts: HistoryEntry[];
+  notes: Map<string, Note>;
+  retiredAt: Map<string, number | undefined>;
+  awaited?: PendingMembers;
+  closedAt?: number;
+  now?: number;
 }
 
 export type Notes = { notes: Note[]; awaited?: PendingMembers };

@@ -68,16 +68,17 @@ function Deals({ isSupport }: { isSupport: boolean }) {
   );
 }
 
-/** Shows `children` until the user signs out in any tab, or their session ends. */
+/** Shows `children` once this browser is registered, until the user signs out in any tab or their session ends. */
 function SignedIn({ children }: { children: ReactNode }) {
-  const { isSignedOut, signOut } = useConnection();
+  const { isSignedOut, signOut, status, error } = useConnection();
   if (isSignedOut) return SIGN_IN;
+  if (status === "opening") return <p>Loading…</p>;
   return (
     <>
       <nav>
         <a href="/">All deals</a> <button onClick={() => signOut().catch(alert)}>Sign out</button>
       </nav>
-      {children}
+      {status === "failed" ? <p role="alert">{error?.message}</p> : children}
     </>
   );
 }

@@ -2,9 +2,9 @@
 import { type Endpoint, splitIntoBlocks } from "@conclave/client";
 import { deviceOf } from "@conclave/client/app";
 import { type AppStatement, checkExport, type Report, renderReport } from "@conclave/client/verify";
+import { useState } from "react";
 import { describeConversation, describeDevice, describePost, describeUnrecorded, warn } from "../rules/statements.ts";
-import type { Facts } from "../rules/statements.ts";
-import type { DealView, Notes } from "../rules/types.ts";
+import type { DealView, Facts, Notes } from "../rules/types.ts";
 import { api, useLoaded } from "./api.ts";
 
 type Props = { deal: DealView; address: string; index: number; endpoint: Endpoint; isSupport: boolean };
@@ -34,15 +34,16 @@ function drawRecord(div: Element, deal: DealView, report: Report, retirements: A
 
 async function loadRecords({ deal, address, index, endpoint, isSupport }: Props) {
   const { id, live, users, closedAt } = deal;
+  const load = (path: string) => api<Blob>("GET", `deals/${id}/${path}`);
   const key = await endpoint.registryKey();
   const retiredAt: Facts["retiredAt"] = new Map();
   const records = [];
   for (const { path } of deal.records.filter((one) => one.address === address)) {
-    const file = await api<Blob>("GET", `deals/${id}/${path}`);
+    const file = await load(path);
     let report = await checkExport(file, { key });
-    // Only support also checks the attachments, because they can add up to 128 MiB.
-    const stored = deal.files.filter((hash) => isSupport && report.files.some(({ sha256 }) => sha256 === hash));
-    const files = await Promise.all(stored.map((hash) => api<Blob>("GET", `deals/${id}/files/${hash}`)));
+    // Attachments can add up to 128 MiB, so only support checks more than four.
+    const stored = deal.files.filter((hash) => report.files.some(({ sha256 }) => sha256 === hash));
+    const files = await Promise.all(stored.slice(0, isSupport ? Infinity : 4).map((hash) => load(`files/${hash}`)));
     if (files.length > 0) report = await checkExport(file, { key, files });
     const retirements = await Array.fromAsync(describeRetirements(report, endpoint, retiredAt));
     records.push({ path, report, retirements });
@@ -67,12 +68,13 @@ const byHash = <T extends { hash: string }>(items: T[]) => new Map(items.map((it
 
 export function Records(props: Props) {
   const { deal, address, index, endpoint, isSupport } = props;
-  const stored = JSON.stringify([deal.records, deal.files, deal.agreement, deal.closedAt]);
-  const { value, error } = useLoaded(stored, () => loadRecords(props));
   const { devices, stops } = deal.live?.conversations[index] ?? {};
+  const [isOpen, setIsOpen] = useState(!devices?.includes(endpoint.address));
+  const key = JSON.stringify([isOpen, deal.records, deal.files, deal.agreement, deal.closedAt]);
+  const { value, error } = useLoaded(key, async () => isOpen && loadRecords(props));
   const grant = () => api("POST", `deals/${deal.id}/quotas/${index}`).catch(alert);
   return (
-    <details open={!devices?.includes(endpoint.address)} aria-busy={!value && !error}>
+    <details open={isOpen} onToggle={(event) => setIsOpen(event.currentTarget.open)} aria-busy={!value && !error}>
       <summary>{`Records of conversation ${index + 1}${address === deal.live?.current ? " (current)" : ""}`}</summary>
       {error && <p role="alert">This conversation could not be read. {error.message}</p>}
       {value}

@@ -3,13 +3,17 @@ import { type Address, ConclaveError, type Endpoint } from "@conclave/client";
 import { addressWith, deviceOf } from "@conclave/client/app";
 import { Chat, CHAT_LABELS, type ChatLabels } from "@conclave/client/react";
 import { useState } from "react";
-import type { Conversation, LiveDeal } from "../rules/types.ts";
+import type { Agreement, Conversation, LiveDeal } from "../rules/types.ts";
 import { useLoaded } from "./api.ts";
 
+type Props = { deal: LiveDeal; agreement?: Agreement; user: string; endpoint: Endpoint };
+
+const HOW_TO_ACCEPT = `No agreement yet. To accept the last message you received, write only “I accept”, and wait for
+  this line to change. If it does not, ask for the offer again.`;
 const SIZE_LIMIT = "Each file can be up to 8 MiB, so that the witness can keep a copy.";
 const hasCode = (error: unknown, code: string) => error instanceof ConclaveError && error.code === code;
 
-export function Room({ deal, user, endpoint }: { deal: LiveDeal; user: string; endpoint: Endpoint }) {
+export function Room({ deal, agreement, user, endpoint }: Props) {
   // The group that this user has chosen since the deal last moved. It becomes current with its next certified post.
   const [draft, setDraft] = useState<{ address: Address; movedAt: number }>();
   const [moves, setMoves] = useState(0);
@@ -19,10 +23,8 @@ export function Room({ deal, user, endpoint }: { deal: LiveDeal; user: string; e
   const isOpen = deal.closedAt === undefined;
   const own = deal.conversations.filter(({ devices }) => devices.includes(endpoint.address));
   const current = own.find(({ address }) => address === deal.current);
-  const isWaiting = (one: Conversation) =>
-    one.address !== deal.current && !one.hasCertified && one.begunAt > deal.movedAt;
-  const chosen =
-    draft?.movedAt === deal.movedAt ? draft : own.findLast((one) => isWaiting(one) && one.begunBy === user);
+  const isNew = (one: Conversation) => !one.hasCertified && one.begunAt > deal.movedAt;
+  const chosen = draft?.movedAt === deal.movedAt ? draft : own.findLast((one) => isNew(one) && one.begunBy === user);
   const shown = isOpen ? (chosen ?? current)?.address : undefined;
   // Keep the user's own posts visible, even in conversations where none was certified.
   const visible = own.filter((one) => one === current || one.hasCertified || one.begunBy === user);
@@ -44,17 +46,19 @@ export function Room({ deal, user, endpoint }: { deal: LiveDeal; user: string; e
 
   const labels: Partial<ChatLabels> = {
     displayName: (party) => deal.names[party] ?? party,
+    sent: isOpen ? CHAT_LABELS.sent : "Not certified, because the deal was closed",
     fileSizeLimit: () => SIZE_LIMIT,
     error: (thrown) => (hasCode(thrown, "too-large") ? SIZE_LIMIT : CHAT_LABELS.error(thrown)),
   };
+  const footer = <mark role="status">{agreement ? "You have an agreement. See the records." : HOW_TO_ACCEPT}</mark>;
   return (
     <div className="room">
-      <p>Support can read all messages. To accept the last one received, write “I accept” and await confirmation.</p>
-      {isOpen && deal.conversations.some((one) => isWaiting(one) && one.begunBy === other) && (
+      <p>Support can read all messages.</p>
+      {isOpen && deal.conversations.some((one) => isNew(one) && one.begunBy === other) && (
         <p className="card">{other} has asked for a new conversation. It will start once you have both been online.</p>
       )}
       {problem && <p role="alert">{problem}</p>}
-      {shown && <Chat key={shown} address={shown} labels={labels} onSelect={choose} />}
+      {shown && <Chat key={shown} address={shown} labels={labels} footer={footer} onSelect={choose} />}
       {isOpen && !shown && deal.current && <p>Writing here ends the conversation in your other browser.</p>}
       {isOpen && !shown && <button onClick={() => setMoves(moves + 1)}>{error ? "Try again" : "Continue here"}</button>}
       {rest.toReversed().map(({ address }) => (

@@ -36,8 +36,7 @@ async function openDeal(request: Request, env: Env, archive: Archive, user: stri
   if (typeof title !== "string" || !/^.{1,100}$/.test(title))
     return refuse(400, "Enter a title of 1 to 100 characters.");
   const id = crypto.getRandomValues(new Uint8Array(12)).toHex();
-  const a = `agent:deal-${id}-a` as const;
-  const b = `agent:deal-${id}-b` as const;
+  const [a, b] = ["a", "b"].map((side) => `agent:deal-${id}-${side}` as const);
   const names = { [`user:${user}`]: nameOf(user), [`user:${other}`]: nameOf(other) };
   const deal = { id, title, users: [user, other], names: { ...names, [a]: "Witness A", [b]: "Witness B" } };
   // List the deal first, so that support can find and delete it if a witness fails to start.
