@@ -22,7 +22,9 @@ reject() {
 }
 
 # systemd reads only plain UTF-8, and would ignore the first variable after a byte order mark, or all of them in UTF-16.
-if [ "$(head -c 3 "$secrets" | tr -d '\000')" = "$(printf '\357\273\277')" ] || [ "$(tr -cd '\000' <"$secrets" | wc -c)" -gt 0 ]; then
+start=$(command -p head -c 3 "$secrets" | command -p tr -d '\000')
+nul_count=$(command -p tr -cd '\000' <"$secrets" | command -p wc -c)
+if [ "$start" = "$(printf '\357\273\277')" ] || [ "$nul_count" -gt 0 ]; then
   printf 'error: variables in %s would be ignored; save it as UTF-8 without a byte order mark\n' "$secrets" >&2
   exit 1
 fi
