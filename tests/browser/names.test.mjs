@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
-import { OPERATOR, operate } from "../support/operator.mjs";
+import { OPERATOR, operate, postCommand } from "../support/operator.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabHelpers } from "../support/tabs.mjs";
 
@@ -17,7 +17,7 @@ describe("a Registry with open registration", () => {
     assert.equal(await open(page, "support"), "ConclaveError not-admitted");
     const { token } = await command("admission-token", "support");
     assert.equal(await open(page, "support", { admissionToken: token }), undefined);
-    await command("suspend-name", "spammer");
+    await postCommand(suite.deployment.url, "suspend-name", { name: "spammer" });
     assert.equal(await open(page, "spammer"), "ConclaveError not-admitted");
     await command("resume-name", "spammer");
     assert.equal(await open(page, "spammer"), undefined);

@@ -235,7 +235,7 @@ describe("backup and restore", () => {
     const expected = await readAll();
     const { takenMs } = await operate(deployment.url, "backup", place);
     await sayToAll("lost");
-    await operate(deployment.url, "suspend-name", "spammer");
+    await postCommand(deployment.url, "suspend-name", { name: "spammer" });
     await operate(deployment.url, "restore", place, "--keep-registry");
     assert.deepEqual(await readAll(), expected);
     assert.deepEqual((await operate(deployment.url, "suspended")).names, ["spammer"]);

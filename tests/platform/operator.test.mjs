@@ -134,6 +134,10 @@ describe("the operator commands", () => {
     await assert.rejects(registerAgent(url, "admin", as("app")));
     const admissionToken = (await runOperator(url, ["admission-token", "agent:admin"])).stdout.trim();
     const { headers } = await registerAgent(url, "admin", { ...as("app"), admissionToken });
+    const mistyped = await runOperator(url, ["suspend-name", "admni"]);
+    assert.match(mistyped.stdout, /^warning: no such name is registered: "admni"\.\n.*`resume-name`/);
+    assert.equal(mistyped.code, 3);
+    assert.deepEqual(await operate(url, "resume-name", "admni"), { changed: true });
     await operate(url, "suspend-name", "agent:admin");
     assert.equal((await expectFailure(() => query(as("app", headers)))).code, Code.PermissionDenied);
     await operate(url, "resume-name", "admin");

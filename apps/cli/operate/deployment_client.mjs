@@ -47,7 +47,7 @@ export const REGISTRY_LOST_MESSAGE = "waiting for a restore";
  *   "largest-callers": { callers: (Usage & { caller: string })[] },
  *   "delete-topic": { deleted: number, cursor: unknown },
  *   "delete-file": { deleted: number },
- *   "suspend-name": { changed: boolean },
+ *   "suspend-name": { changed: boolean, isKnown: boolean },
  *   "resume-name": { changed: boolean },
  *   "suspend-caller": { changed: boolean },
  *   "resume-caller": { changed: boolean },

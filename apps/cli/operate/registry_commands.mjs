@@ -7,8 +7,8 @@ import { formatUtcMinute, formatTable, quoteUntrusted } from "../shared/terminal
 
 const DAY_SECONDS = 24 * 60 * 60;
 const HASHED_USER_ID = /^~[\w-]{43}$/;
-const BLOCKED =
-  "The id is blocked in case someone uses it later. If you mistyped it, undo that with `resume-caller`, and suspend the right one.";
+const blocked = (/** @type {"name" | "caller"} */ subject) =>
+  `It is blocked in case someone uses it later. If you mistyped it, undo that with \`resume-${subject}\`, and suspend the right one.`;
 
 /** Creates the handler for one of the four commands that suspend or resume a name or a caller. */
 export function suspensionCommand(
@@ -18,11 +18,15 @@ export function suspensionCommand(
   return async (/** @type {Context} */ { deployment, argument }) => {
     // A user id is never trimmed, because it can contain any character.
     const target = argument.startsWith("user:") ? argument : argument.trim();
+    /** @type {{ changed: boolean, isKnown?: boolean }} */
     const json = await deployment.call(`${action}-${subject}`, { [subject]: target });
-    const unknown = action === "suspend" && subject === "caller" && (await explainUnknownCaller(deployment, target));
+    const unknown =
+      subject === "name"
+        ? json.isKnown === false && `no such name is registered: ${quoteUntrusted(target)}.`
+        : action === "suspend" && (await explainUnknownCaller(deployment, target));
     // The suspension stays in place, because someone who can sign in can make calls without registering a device.
     if (unknown)
-      return { json: { ...json, isKnown: false }, text: `warning: ${unknown}\n${BLOCKED}`, hasWarnings: true };
+      return { json: { ...json, isKnown: false }, text: `warning: ${unknown}\n${blocked(subject)}`, hasWarnings: true };
     const [changed, unchanged] = action === "suspend" ? ["is now", "was already"] : ["is no longer", "was not"];
     return { json, text: `The ${subject} ${quoteUntrusted(target)} ${json.changed ? changed : unchanged} suspended.` };
   };

@@ -31,7 +31,9 @@ pub fn handle(
     };
     let changed = |is_changed: bool| json!({ "changed": is_changed });
     let response = match command {
-        OperatorCommand::SuspendName(name) => changed(registry.suspend(&name)?),
+        OperatorCommand::SuspendName(name) => {
+            json!({ "changed": registry.suspend(&name)?, "isKnown": registry.is_registered(&name)? })
+        }
         OperatorCommand::ResumeName(name) => changed(registry.resume(&name)?),
         OperatorCommand::SuspendCaller(caller) => changed(registry.suspend_caller(&caller)?),
         OperatorCommand::ResumeCaller(caller) => changed(registry.resume_caller(&caller)?),

@@ -12,6 +12,14 @@ use conclave_sql::Sql;
 pub const SUSPENDED_NAMES_MAX: u64 = 10_000;
 
 impl<S: Sql> Registry<S> {
+    /// Returns whether an agent or a device has registered `name`.
+    ///
+    /// # Errors
+    /// `INTERNAL` if storage fails.
+    pub fn is_registered(&self, name: &AgentName) -> Result<bool, Status> {
+        Ok(self.is_name_taken(name)?)
+    }
+
     /// Suspends `name`, which need not be registered. Returns `false` if it was already suspended.
     ///
     /// # Errors
