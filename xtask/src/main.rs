@@ -16,6 +16,7 @@ mod folders;
 mod fuzz;
 mod lint;
 mod lock;
+mod output;
 mod progress;
 mod release;
 mod sim;

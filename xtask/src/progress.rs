@@ -3,6 +3,8 @@
 
 use std::{fmt::Display, sync::OnceLock, time::Instant};
 
+use crate::output;
+
 static START: OnceLock<Instant> = OnceLock::new();
 
 /// Returns the number of seconds since the first progress line was printed.
@@ -11,15 +13,16 @@ fn elapsed_seconds() -> f64 {
 }
 
 pub(crate) fn step(what: impl Display) {
-    eprintln!("[{:6.1} s] {what}", elapsed_seconds());
+    output::eprint(&format!("[{:6.1} s] {what}\n", elapsed_seconds()));
 }
 
 /// Prints an error and its causes, outermost first.
 pub(crate) fn failure(error: &anyhow::Error) {
-    eprintln!("error: {error}");
+    output::eprint(&format!("error: {error}\n"));
     for cause in error.chain().skip(1) {
         for (index, line) in cause.to_string().lines().enumerate() {
-            eprintln!("{}{line}", if index == 0 { "  because: " } else { "           " });
+            let prefix = if index == 0 { "  because: " } else { "           " };
+            output::eprint(&format!("{prefix}{line}\n"));
         }
     }
 }

@@ -25,6 +25,7 @@ use self::{
 };
 use crate::{
     cli::{Layer, TestArguments},
+    output,
     sim::mutants,
     threads::run_in_parallel,
     tools::{Tools, browsers::Browser},
@@ -64,7 +65,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
         files.retain(|file| ready.can_run(file));
         node::run(workspace, &ready, &files, plan.filter(), scale, &summary);
     }
-    print!("{}", summary.text(plan.describe_skipped().as_deref()));
+    output::print(&summary.text(plan.describe_skipped().as_deref()));
     Ok(summary.is_success())
 }
 

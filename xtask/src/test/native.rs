@@ -12,7 +12,7 @@ use super::{
     outcome::{Outcome, TestTiming},
     plan::Plan,
 };
-use crate::{build::test_program, children, workspace::Workspace};
+use crate::{build::test_program, children, output, workspace::Workspace};
 
 /// The module name that marks tests to be skipped in the quick run.
 const THOROUGH: &str = "thorough::";
@@ -102,7 +102,7 @@ fn run_and_count(mut runner: Command) -> anyhow::Result<Outcome> {
         if let Some(test) = TestTiming::from_nextest_line(&plain) {
             outcome.tests.push(test);
         } else {
-            eprintln!("{line}");
+            output::eprint(&format!("{line}\n"));
             let counts = Counts::from_nextest_line(&plain).or_else(|| Counts::from_cargo_line(&plain));
             outcome.counts += counts.unwrap_or_default();
         }

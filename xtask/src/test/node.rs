@@ -16,7 +16,7 @@ use super::{
     scale::Scale,
     summary::Summary,
 };
-use crate::{children, workspace::Workspace};
+use crate::{children, output, workspace::Workspace};
 
 /// How long one test may take before it is considered hung. [`Scale`] multiplies this timeout,
 /// [`STALL_TIMEOUT`] and [`BACKGROUND_TIMEOUT`].
@@ -138,7 +138,7 @@ fn run_file(
     let reported_bytes = || fs::metadata(&report).map_or(0, |metadata| metadata.len());
     let status = children::run_unless_stalled(&file.path(), &mut node, stall_timeout, reported_bytes);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
-    eprint!("{log}");
+    output::eprint(&log);
     let mut outcome = Outcome::from_tap(file.name(), &fs::read_to_string(report)?);
     if file.queue() == Queue::Background {
         // Background tests spend most of their time waiting for the CPU, so their timings would crowd the

@@ -6,7 +6,7 @@ use std::time::Duration;
 use fs_err as fs;
 
 use super::{node::literal_pattern, outcome::Outcome};
-use crate::{children, tools::Tools, workspace::Workspace};
+use crate::{children, output, tools::Tools, workspace::Workspace};
 
 /// How long `npm test` may produce no output before it is considered hung. It competes with the builds for
 /// CPU time.
@@ -31,6 +31,6 @@ pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) ->
     let logged_bytes = || fs::metadata(&log).map_or(0, |metadata| metadata.len());
     let status = children::run_unless_stalled("npm test", &mut node, STALL_TIMEOUT, logged_bytes);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
-    eprint!("{log}");
+    output::eprint(&log);
     Ok(Outcome::from_log(&log).with_exit_status(&log, status))
 }
