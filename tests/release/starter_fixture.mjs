@@ -127,7 +127,7 @@ async function recordOrders(starter) {
 function prolongProposals(machine) {
   const file = "node_modules/@conclave/client/dist/agents/rules/order_posts.js";
   const source = machine.read(file);
-  const edited = source.replace("openMs: ", "$&36_500 * ");
+  const edited = source.replace("openMs:", "$&36_500*");
   assert.notEqual(edited, source, `${file} does not define openMs`);
   machine.write(file, edited);
 }
