@@ -7,7 +7,7 @@ import { addressWith, deviceOf, checkAuthor, listDevices } from "../../target/cl
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { texts } from "../support/machine.mjs";
-import { OPERATOR, operate } from "../support/operator.mjs";
+import { OPERATOR, operate, postCommand } from "../support/operator.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -57,7 +57,7 @@ test("a device lost in a restore cannot re-register if its name is suspended, an
   const lost = await device("fay", "lost");
   await lost.close();
   await operate(deployment.url, "restore", `${folder.path}/suspended`, "--replace-registry");
-  await operate(deployment.url, "suspend-name", lost.address);
+  await postCommand(deployment.url, "suspend-name", { name: lost.name });
   const warnings = [];
   const logger = { debug() {}, info() {}, error() {}, warn: (...line) => warnings.push(JSON.stringify(line)) };
   await using reopened = await device("fay", "lost", { logger });
