@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::{
-    children,
+    children, output,
     tools::{self, ToolStatus, browsers::Browser},
     workspace::Workspace,
 };
@@ -11,7 +11,7 @@ use crate::{
 /// Prints one line for each tool.
 pub(crate) fn run(workspace: &Workspace) {
     for found in check_tools(workspace) {
-        println!("{}", format_status(&found));
+        output::print(&format!("{}\n", format_status(&found)));
     }
 }
 

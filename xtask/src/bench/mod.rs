@@ -27,7 +27,7 @@ use crate::{
     build::{self, Options, gateway},
     children,
     cli::{BenchArguments, Family, Part},
-    progress,
+    output, progress,
     tools::{Tools, browsers::Browser},
     workspace::Workspace,
 };
@@ -91,7 +91,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
         let figures = measure(workspace, &tools, *family, arguments.quick, earlier.as_ref())
             .with_context(|| format!("measuring {name}"))?;
         regressions.extend(figures.iter().filter(|figure| figure.is_regression()).cloned());
-        println!("\n{}", page::format_table(&figures));
+        output::print(&format!("\n{}\n", page::format_table(&figures)));
         if !is_full_run(arguments, parts.as_deref()) {
             progress::step(format_args!("a quick or partial run is not written to {PAGE}"));
             continue;
@@ -115,10 +115,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
         progress::step(format_args!("{name} is written to {PAGE}"));
     }
     if !regressions.is_empty() {
-        println!(
-            "These rows exceed a budget or show a slowdown:\n\n{}",
+        output::print(&format!(
+            "These rows exceed a budget or show a slowdown:\n\n{}\n",
             page::format_table(&regressions)
-        );
+        ));
     }
     Ok(regressions.is_empty())
 }
