@@ -18,18 +18,27 @@ export function suspensionCommand(
   return async (/** @type {Context} */ { deployment, argument }) => {
     // A user id is never trimmed, because it can contain any character.
     const target = argument.startsWith("user:") ? argument : argument.trim();
-    /** @type {{ changed: boolean, isKnown?: boolean }} */
     const json = await deployment.call(`${action}-${subject}`, { [subject]: target });
-    const unknown =
-      subject === "name"
-        ? json.isKnown === false && `no such name is registered: ${quoteUntrusted(target)}.`
-        : action === "suspend" && (await explainUnknownCaller(deployment, target));
-    // The suspension stays in place, because someone who can sign in can make calls without registering a device.
-    if (unknown)
-      return { json: { ...json, isKnown: false }, text: `warning: ${unknown}\n${blocked(subject)}`, hasWarnings: true };
+    if (action === "suspend") {
+      const unknown =
+        subject === "name" ? explainUnknownName(json, target) : await explainUnknownCaller(deployment, target);
+      // The suspension stays in place, because someone who can sign in can make calls without registering a device.
+      if (unknown) {
+        const text = `warning: ${unknown}\n${blocked(subject)}`;
+        return { json: { ...json, isKnown: false }, text, hasWarnings: true };
+      }
+    }
     const [changed, unchanged] = action === "suspend" ? ["is now", "was already"] : ["is no longer", "was not"];
     return { json, text: `The ${subject} ${quoteUntrusted(target)} ${json.changed ? changed : unchanged} suspended.` };
   };
+}
+
+/**
+ * Says why `name` seems to be mistyped. Returns `undefined` unless the Registry reports it as unknown.
+ * @param {{ changed: boolean, isKnown?: boolean }} result @param {string} name
+ */
+function explainUnknownName({ isKnown }, name) {
+  return isKnown === false ? `no such name is registered: ${quoteUntrusted(name)}.` : undefined;
 }
 
 /**
