@@ -25,7 +25,7 @@ const ENDPOINT_KIB_MAX = 698;
  */
 const LAYERED_KIB_MAX = {
   "@conclave/client/app": 757,
-  "@conclave/client/cloudflare": 807,
+  "@conclave/client/cloudflare": 808,
   "@conclave/client/react": 810,
   "@conclave/client/service-worker": 753,
 };

@@ -11,6 +11,7 @@ import { DurableObject } from "cloudflare:workers";
 import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
+import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint, EndpointOptions, OpenOptions } from "../endpoint/endpoint.js";
 import { createLog } from "../endpoint/log.js";
 import { openInDurableObject } from "../endpoint/open_variants.js";
@@ -24,13 +25,14 @@ import type { Reply } from "../agents/reply.js";
 import type { MessageContext } from "../agents/types.js";
 import { agentLinks, type AttachedApprovals } from "./approvals/agent_link.js";
 import type { OrderRow } from "./approvals/rules/order_backup.js";
-import { AwakeAgent, type AgentComponents } from "./awake_agent.js";
+import type { AgentComponents } from "./agent_components.js";
+import { AwakeAgent } from "./awake_agent.js";
 import { getAwakeAgentMap } from "./awake_agent_map.js";
 import { eraseUser } from "./erasure.js";
 import { ErasureLeftovers, queuedTopics } from "./erasure_leftovers.js";
 import { toHealthProblem, requireKeyInRegistry } from "./health.js";
 import { AgentSuccessionStore } from "./agent_succession_store.js";
-import { restartMaintenance } from "./maintenance.js";
+import { MaintenanceRunner, restartMaintenance } from "./maintenance.js";
 import { loopbackBackendOptions } from "./loopback_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { RecordQueue } from "./record_queue.js";
@@ -563,14 +565,21 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
           this.#report(new Error("the former agent's pending records are lost, so some posts or files have no record"));
         this.#records.clear();
       }
-      const budget = new ReplyBudget(storage);
-      const storageCleanup = new StorageCleanup(storage, endpoint.clock, this.#report);
-      const admitsAll = (given.accept ?? "all") === "all";
-      const webhook = { url, signingKey };
-      const parts = getClientServices(endpoint);
-      const leftovers = new ErasureLeftovers(storage, endpoint);
-      const records = this.onRecord && new RecordRunner(storage, endpoint, this.onRecord.bind(this));
-      return { endpoint, parts, webhook, budget, storageCleanup, leftovers, records, admitsAll, concurrency };
+      // An endpoint in a Durable Object always has a cache, because it loads conversations on demand.
+      const cache = endpoint.conversationCache as ConversationCache;
+      return {
+        endpoint,
+        cache,
+        webhook: { url, signingKey },
+        budget: new ReplyBudget(storage),
+        maintenance: new MaintenanceRunner(storage, cache),
+        storageCleanup: new StorageCleanup(storage, endpoint.clock, this.#report),
+        parts: getClientServices(endpoint),
+        leftovers: new ErasureLeftovers(storage, endpoint),
+        records: this.onRecord && new RecordRunner(storage, endpoint, this.onRecord.bind(this)),
+        admitsAll: (given.accept ?? "all") === "all",
+        concurrency,
+      };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;

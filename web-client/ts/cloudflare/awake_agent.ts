@@ -1,92 +1,41 @@
 /**
- * `AwakeAgent` runs one *opening* (the period from waking to going back to sleep) and decides when it ends. Cloudflare
- * bills an object for every second that its endpoint is open, but an agent that closes too early leaves work undone.
- * Start at `#run`.
+ * `AwakeAgent` runs one *opening*, the period from waking to going back to sleep. Each opening uses a new instance.
+ * Start at `State` and `#run`.
  *
- * A `MessageServer` handles the messages, `#fireTimers` the app's timers, and a `RecordRunner` its records. After an
- * idle timeout, the agent closes the endpoint and tells the `AlarmSchedule` when to reopen it. Each opening uses a new
- * instance.
+ * While the agent is open, a `HandlerRunner` handles its messages and timers, and a `RecordRunner` its records. Once
+ * the `IdleMonitor` finds no more work, the agent closes the endpoint and tells the `AlarmSchedule` when to reopen it.
  */
-import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
-import type { WebhookTarget } from "../endpoint/push/targets.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
-import { InterruptibleSleep, sleepOrThrow, startTimer } from "../time/timer.js";
-import { hasCode } from "../rules/errors.js";
+import { sleepOrThrow } from "../time/timer.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { UserAddress } from "../rules/types.js";
-import { abortable, linkedController } from "../rules/util/abort.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { whenSettled } from "../rules/util/when_settled.js";
-import type { ClientServices } from "../app/client_services.js";
-import { MessageServer } from "../agents/server.js";
-import type { MessageHandler } from "../agents/types.js";
-import { CrashLoopGuard } from "./crash_loop_guard.js";
-import type { ErasureLeftovers } from "./erasure_leftovers.js";
+import type { AgentComponents, AppHandlers } from "./agent_components.js";
 import { HandlerSlots } from "./handler_concurrency_slots.js";
-import { MaintenanceRunner } from "./maintenance.js";
+import { HandlerRunner } from "./handler_runner.js";
+import { IdleMonitor } from "./idle_monitor.js";
+import { findDueJob, type BackgroundJob } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
-import type { RecordRunner } from "./record_runner.js";
-import type { ReplyBudget } from "./reply_budget.js";
 import { LimitErrorDeduplicator } from "./rules/limit_errors.js";
 import type { AlarmSchedule } from "./alarm_schedule.js";
-import { runTimerHandler, type TimerContext } from "./timer_context.js";
 import type { Timers } from "./timers.js";
-import type { StorageCleanup } from "./storage_cleanup.js";
 
-/**
- * The idle timeout, measured from the last envelope. Other members assume that the agent stays awake for half of this
- * time.
- */
-const IDLE_TIMEOUT_MS = 10_000;
-
-/**
- * How long the agent stays open while the deployment is unreachable or is rejecting its requests. Staying open costs
- * money, whereas sleeping until an alarm does not.
- */
-const OFFLINE_WAIT_MS_MAX = 60_000;
-
-/**
- * The delay before a failed message is first retried. The agent usually closes in the meantime, and an alarm reopens
- * it.
- */
-const FIRST_RETRY_MS = 60_000;
+/** The phases of an opening. The agent goes through them in this order, but can skip to `closing` from any of them. */
+type State =
+  /** The endpoint is opening, and calls from the app wait for it. */
+  | { readonly phase: "opening"; readonly handlers?: undefined }
+  /** The agent is handling messages and timers. */
+  | { readonly phase: "open"; readonly handlers: HandlerRunner }
+  /** `giveWay` is waiting for the running handlers and tasks to finish, and no new ones start. */
+  | { readonly phase: "draining"; readonly handlers: HandlerRunner }
+  /** The agent accepts no more work, and is closing or closed. It has no handlers if it never reached `open`. */
+  | { readonly phase: "closing"; readonly handlers: HandlerRunner | undefined };
 
 /** The abort reason that `giveWay` uses to close the agent. It does not indicate a failure. */
 const GAVE_WAY = /* @__PURE__ */ new Error("the Worker's code was reloaded, or the agent was paused");
-
-/** The endpoint and the other components that exist while the agent is awake. */
-export interface AgentComponents {
-  readonly endpoint: Endpoint;
-  readonly parts: ClientServices;
-  readonly webhook: WebhookTarget;
-  readonly budget: ReplyBudget;
-  readonly storageCleanup: StorageCleanup;
-  readonly leftovers: ErasureLeftovers;
-  /** Absent if the app's class has no `onRecord`. */
-  readonly records: RecordRunner | undefined;
-  /** Whether the agent accepts every invitation, that is, whether its `accept` option is `"all"`. */
-  readonly admitsAll: boolean;
-  /** The maximum number of concurrent calls to the app's `onMessage` and `onTimer`. */
-  readonly concurrency: number;
-}
-
-/**
- * Returns the endpoint's conversation cache. An endpoint in a Durable Object always has one, because it loads
- * conversations on demand.
- */
-const getConversationCache = (endpoint: Endpoint): ConversationCache => endpoint.conversationCache as ConversationCache;
-
-/** The handlers that the app defines in its `AgentObject` subclass. */
-export interface AppHandlers {
-  readonly onMessage: MessageHandler;
-  readonly onTimer: (name: string, context: TimerContext) => Promise<void>;
-  /** Returns when the next call of `onRecord` is due, or `Infinity` if there is none. */
-  readonly recordsDueAt: () => number;
-  /** Reports an error. `ids` identifies what failed, for the log. */
-  readonly onError: (error: unknown, ids?: LogFields) => void;
-}
 
 /** Reports each limit that the endpoint hits to the app's `onError`, until the endpoint closes. */
 async function reportLimitErrors({ endpoint, admitsAll }: AgentComponents, app: AppHandlers): Promise<void> {
@@ -107,29 +56,20 @@ export class AwakeAgent {
   readonly #storage: ObjectStorage;
   readonly #timers: Timers;
   readonly #app: AppHandlers;
-  /** Aborted when the agent stops accepting work. If it failed, the error is the abort reason. */
-  readonly #closing = new AbortController();
+  readonly #idle: IdleMonitor;
   readonly #webhookFlush = new CoalescingTask(() => this.#flushWebhooks());
-  /** The number of operations in progress that keep the agent open. */
-  #activeCalls = 0;
-  /** The time of the most recent activity: a webhook, a call, maintenance or a message acknowledgement. */
-  #lastActiveAt = Date.now();
-  #server: MessageServer | undefined;
-  /**
-   * The concurrency limiter for the app's `onMessage` and `onTimer`. Each call holds a slot until it finishes or times
-   * out. Set once the agent is open.
-   */
-  #slots: HandlerSlots | undefined;
   /** Tracks the calls of `runTask`, which are not limited here. */
   readonly #tasks = new HandlerSlots(Infinity);
-  /** The sleep until the earliest timer is due, interrupted whenever the app sets a timer. */
-  readonly #timerWait = new InterruptibleSleep();
+  /** Cancels the work in progress when the `closing` phase starts. If the agent failed, the error is the reason. */
+  readonly #closing = new AbortController();
+  #state: State = { phase: "opening" };
 
   constructor(schedule: AlarmSchedule, storage: ObjectStorage, timers: Timers, app: AppHandlers) {
     this.#schedule = schedule;
     this.#storage = storage;
     this.#timers = timers;
     this.#app = app;
+    this.#idle = new IdleMonitor(() => this.#state.handlers?.hasMessages === true, app.onError);
   }
 
   /** Opens the agent with `open`, and runs it in the background until it closes. Must be called only once. */
@@ -152,7 +92,7 @@ export class AwakeAgent {
 
   /** Whether the agent has started to close, and so accepts no more work. */
   get isClosing(): boolean {
-    return this.#closing.signal.aborted;
+    return this.#state.phase === "closing";
   }
 
   /**
@@ -160,9 +100,10 @@ export class AwakeAgent {
    * instance of the Durable Object can open it.
    */
   giveWay(): void {
-    const close = (): void => this.#closing.abort(GAVE_WAY);
-    if (this.#slots === undefined) close();
-    else void Promise.all([this.#slots.drain(), this.#tasks.drain()]).then(close);
+    const { phase, handlers } = this.#state;
+    if (handlers === undefined) return this.#startClosing(GAVE_WAY);
+    if (phase === "open") this.#state = { phase: "draining", handlers };
+    void Promise.all([handlers.drain(), this.#tasks.drain()]).then(() => this.#startClosing(GAVE_WAY));
   }
 
   /**
@@ -171,23 +112,23 @@ export class AwakeAgent {
    */
   async waitForMessagesOf(user: UserAddress, ms: number): Promise<boolean> {
     const over = new AbortController();
-    const ended = Promise.resolve(this.#slots?.waitForSender(user)).then(() => true);
+    const ended = Promise.resolve(this.#state.handlers?.waitForMessagesOf(user)).then(() => true);
     return Promise.race([ended, sleepOrThrow(ms, over.signal).then(() => false)]).finally(() => over.abort());
   }
 
   /** Notifies the agent that the app has set a timer, which may now be the earliest. */
   onTimerSet(): void {
-    this.#timerWait.interrupt();
+    this.#state.handlers?.onTimerSet();
   }
 
   /** Flushes the stored webhooks to the endpoint in the background. */
   onWebhook(): void {
-    this.#keepOpenDuring(() => this.#webhookFlush.run()).catch((error: unknown) => this.#closing.abort(error));
+    this.#idle.keepOpenDuring(() => this.#webhookFlush.run()).catch(this.#startClosing);
   }
 
   /** Runs `action` once the agent has opened, and keeps the agent open until it finishes. */
   withComponents<T>(action: (opened: AgentComponents) => T | Promise<T>): Promise<T> {
-    return this.#keepOpenDuring(async () => {
+    return this.#idle.keepOpenDuring(async () => {
       const result = await action(await this.#opened);
       this.#schedule.resetCrashBackoff();
       return result;
@@ -201,7 +142,7 @@ export class AwakeAgent {
   async runTask(task: (endpoint: Endpoint, closing: AbortSignal) => Promise<void>, ids: LogFields): Promise<void> {
     const closing = this.#closing.signal;
     try {
-      await this.#keepOpenDuring(() =>
+      await this.#idle.keepOpenDuring(() =>
         this.#tasks.run(closing, async () => task((await this.#opened).endpoint, closing)),
       );
     } catch (error) {
@@ -215,12 +156,14 @@ export class AwakeAgent {
    */
   async runMaintenance(): Promise<boolean> {
     // Expected: opening the agent or reading the store failed, which `#run` reports.
-    const maintenance = await this.#findDueMaintenanceJob().catch(() => undefined);
-    if (maintenance === undefined || this.isClosing) return false;
-    await this.#keepOpenDuring(() => maintenance.runSlice()).catch((error: unknown) => {
+    const job = await this.#findDueJob().catch(() => undefined);
+    if (job === undefined || this.isClosing) return false;
+    try {
+      await this.#idle.keepOpenDuring(() => job.runSlice());
+    } catch (error) {
       // Expected: `giveWay` closed the endpoint during this slice, which is repeated the next time the agent opens.
       if (this.#closing.signal.reason !== GAVE_WAY) this.#app.onError(error);
-    });
+    }
     return true;
   }
 
@@ -228,14 +171,12 @@ export class AwakeAgent {
    * Returns the background job that is due, if any, after waiting for pending webhooks to be flushed. Failures to open
    * or subscribe are reported by `#run`.
    */
-  async #findDueMaintenanceJob(): Promise<MaintenanceRunner | StorageCleanup | undefined> {
-    const { endpoint, webhook, storageCleanup } = await this.#opened;
+  async #findDueJob(): Promise<BackgroundJob | undefined> {
+    const { endpoint, webhook, maintenance, storageCleanup } = await this.#opened;
     // Expected: `enablePush` failed, which `#run` also encounters and reports.
     await Promise.allSettled([this.#webhookFlush.whenIdle(), endpoint.enablePush(webhook)]);
-    const maintenance = new MaintenanceRunner(this.#storage, getConversationCache(endpoint));
-    const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
-    if (isDue) return maintenance;
-    return storageCleanup.dueAt() <= Date.now() ? storageCleanup : undefined;
+    const isOffline = endpoint.state.connection.state === "offline";
+    return findDueJob(isOffline ? [storageCleanup] : [maintenance, storageCleanup]);
   }
 
   /** Hands over every pending record, and rejects if one fails. */
@@ -249,25 +190,25 @@ export class AwakeAgent {
   }
 
   async #flushWebhooks(): Promise<void> {
-    await new PendingWebhooks(this.#storage).flush(getConversationCache((await this.#opened).endpoint));
-  }
-
-  async #keepOpenDuring<T>(work: () => Promise<T>): Promise<T> {
-    this.#activeCalls += 1;
-    try {
-      return await work();
-    } finally {
-      this.#activeCalls -= 1;
-      this.#lastActiveAt = Date.now();
-    }
+    const { cache } = await this.#opened;
+    await new PendingWebhooks(this.#storage).flush(cache);
   }
 
   /**
-   * Serves messages and timers until the agent is idle, then closes the endpoint. Returns the time at which the agent
-   * must next wake, unless a webhook arrives first.
+   * Enters the `closing` phase and cancels the work in progress. `reason` is an error, `GAVE_WAY`, or absent if the
+   * agent is idle. Only the first call has an effect.
+   */
+  readonly #startClosing = (reason?: unknown): void => {
+    this.#state = { phase: "closing", handlers: this.#state.handlers };
+    this.#closing.abort(reason);
+  };
+
+  /**
+   * Serves messages, timers and records until the agent is idle, then closes the endpoint. Returns the time at which
+   * the agent must next wake, unless a webhook arrives first.
    */
   async #run(): Promise<number> {
-    const closing = this.#closing;
+    const closing = this.#closing.signal;
     let opened: AgentComponents | undefined;
     let serving: Promise<void> | undefined;
     let firing: Promise<void> | undefined;
@@ -275,33 +216,34 @@ export class AwakeAgent {
     let recording: Promise<void> | undefined;
     try {
       opened = await this.#opened;
-      const { endpoint, webhook, storageCleanup, records } = opened;
-      watching = records?.watch().catch((error: unknown) => closing.abort(error));
+      const { endpoint, cache, webhook, maintenance, storageCleanup, records } = opened;
+      watching = records?.watch().catch(this.#startClosing);
       recording = records
-        ?.run(closing.signal, (work) => this.#keepOpenDuring(work), this.#app.onError)
-        .catch((error: unknown) => closing.abort(error));
-      // Subscribe in the background. `#waitForIdle` repeats the call before closing, and reports any failure.
+        ?.run(closing, (work) => this.#idle.keepOpenDuring(work), this.#app.onError)
+        .catch(this.#startClosing);
+      // Subscribe in the background. `waitForQuiet` repeats the call before closing, and reports any failure.
       endpoint
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
       void reportLimitErrors(opened, this.#app);
-      const slots = (this.#slots = new HandlerSlots(opened.concurrency));
-      const server = (this.#server = this.#createServer(opened, slots));
-      serving = server.run().then(() => {
-        if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
-      });
-      serving.catch((error: unknown) => closing.abort(error));
-      firing = this.#fireTimers(endpoint, slots).catch((error: unknown) => closing.abort(error));
+
+      const handlers = this.#createHandlers(opened);
+      if (this.#state.phase === "opening") this.#state = { phase: "open", handlers };
+      serving = handlers.serveMessages();
+      serving.catch(this.#startClosing);
+      firing = handlers.fireTimers().catch(this.#startClosing);
+
+      // There must be no `await` between the last check of `isIdle` and closing, or work could arrive in between.
       let isQuiet: boolean;
-      do isQuiet = await this.#waitForIdleOrTimeout(opened);
-      while (!isQuiet || !this.#isIdle());
-      closing.signal.throwIfAborted();
-      closing.abort();
+      do isQuiet = await this.#idle.waitForQuiet(endpoint, webhook, closing);
+      while (!isQuiet || !this.#idle.isIdle);
+      closing.throwIfAborted();
+      this.#startClosing();
+
       await serving;
-      const maintenanceAt = await new MaintenanceRunner(this.#storage, getConversationCache(endpoint)).dueAt();
-      return Math.min(maintenanceAt, storageCleanup.dueAt(), await getConversationCache(endpoint).unloadAll());
+      return Math.min(await maintenance.dueAt(), storageCleanup.dueAt(), await cache.unloadAll());
     } finally {
-      closing.abort();
+      this.#startClosing();
       if (serving !== undefined) await whenSettled(serving);
       await firing;
       await recording;
@@ -311,91 +253,15 @@ export class AwakeAgent {
     }
   }
 
-  #createServer({ parts, budget, concurrency }: AgentComponents, slots: HandlerSlots): MessageServer {
-    const guard = new CrashLoopGuard(this.#storage);
-    const handler: MessageHandler = (message, context) => {
-      const { id, from, signal } = context;
-      const onMessage = () => this.#app.onMessage(message, context);
-      return slots.run(signal, () => abortable(guard.run(id, onMessage), signal), from);
+  #createHandlers(opened: AgentComponents): HandlerRunner {
+    const agent = {
+      app: this.#app,
+      storage: this.#storage,
+      schedule: this.#schedule,
+      timers: this.#timers,
+      idle: this.#idle,
+      closing: this.#closing.signal,
     };
-    return new MessageServer(parts, handler, {
-      concurrency,
-      signal: this.#closing.signal,
-      firstRetryMs: FIRST_RETRY_MS,
-      isSuspect: (id) => guard.isSuspect(id),
-      replies: budget,
-      onError: this.#app.onError,
-      onEvent: ({ kind }) => {
-        if (kind !== "acknowledged") return;
-        this.#schedule.resetCrashBackoff();
-        this.#lastActiveAt = Date.now();
-      },
-    });
-  }
-
-  /** Fires timers as they fall due, until the agent closes. Waiting for a timer does not keep the agent open. */
-  async #fireTimers(endpoint: Endpoint, slots: HandlerSlots): Promise<void> {
-    const closing = this.#closing.signal;
-    const handle = async (name: string): Promise<void> => {
-      await runTimerHandler(endpoint, closing, (context) => this.#app.onTimer(name, context));
-      this.#schedule.resetCrashBackoff();
-    };
-    const fire = () => this.#timers.fireNext(handle, this.#app.onError);
-    while (!closing.aborted) {
-      const { dueAt } = this.#timers;
-      await this.#timerWait.sleep(dueAt - Date.now(), closing);
-      if (dueAt <= Date.now()) await this.#keepOpenDuring(() => slots.run(closing, fire));
-    }
-  }
-
-  /**
-   * Waits for the agent to become idle, like `#waitForIdle`, but resolves with `false` after `OFFLINE_WAIT_MS_MAX`.
-   * Throws if the agent is closing, or if by that deadline it is only waiting for a deployment that is unreachable or
-   * is throttling it.
-   */
-  async #waitForIdleOrTimeout(opened: AgentComponents): Promise<boolean> {
-    const closing = this.#closing.signal;
-    const waiting = linkedController(closing);
-    const { signal } = waiting;
-    const cancel = startTimer(() => waiting.abort(), OFFLINE_WAIT_MS_MAX);
-    try {
-      return await abortable(this.#waitForIdle(opened, signal), signal);
-    } catch (error) {
-      if (!signal.aborted || closing.aborted) throw error;
-      const { connection, limits } = opened.endpoint.state;
-      if (this.#isWorking() || (connection.state === "online" && limits.length === 0)) return false;
-      const why = limits[0] ? `is throttling it (limit ${limits[0].category})` : `is unreachable: ${connection.detail}`;
-      throw new Error(`the agent is closing with unfinished work because the deployment ${why}`);
-    } finally {
-      cancel();
-      waiting.abort();
-    }
-  }
-
-  /**
-   * Waits for the idle timeout. Resolves with `true` if no work arrived in the meantime and the webhook is subscribed
-   * to every topic.
-   */
-  async #waitForIdle({ endpoint, webhook }: AgentComponents, signal: AbortSignal): Promise<boolean> {
-    await sleepOrThrow(this.#isWorking() ? IDLE_TIMEOUT_MS : this.#lastActiveAt + IDLE_TIMEOUT_MS - Date.now(), signal);
-    if (!this.#isIdle()) return false;
-    await endpoint.waitUntilIdle({ quietMs: IDLE_TIMEOUT_MS, signal });
-    if (!this.#isIdle()) return false;
-    // Wait until every topic that the agent reads has a push subscription.
-    await endpoint.enablePush(webhook).catch((thrown: unknown) => {
-      // The deployment has no capacity to register the webhook at all. That is not fatal, because the periodic sweep
-      // (`maintenance.ts`) still finds new envelopes.
-      if (!hasCode(thrown, "resource-exhausted")) throw thrown;
-      this.#app.onError(thrown);
-    });
-    return true;
-  }
-
-  #isWorking(): boolean {
-    return this.#activeCalls > 0 || this.#server?.isBusy === true;
-  }
-
-  #isIdle(): boolean {
-    return !this.#isWorking() && Date.now() >= this.#lastActiveAt + IDLE_TIMEOUT_MS;
+    return new HandlerRunner(agent, opened);
   }
 }

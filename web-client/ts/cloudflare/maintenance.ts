@@ -31,7 +31,20 @@ const STEPS = { sweep: 1, scrub: 20 };
  */
 export const restartMaintenance = ({ kv }: ObjectStorage): void => void kv.delete(KEY);
 
-export class MaintenanceRunner {
+/** Work that runs in time slices, at most one per alarm. */
+export interface BackgroundJob {
+  /** Returns when the next time slice is due, in milliseconds since the epoch. */
+  dueAt(): number | Promise<number>;
+  runSlice(): Promise<void>;
+}
+
+/** Returns the first of `jobs` that is due, if any. */
+export async function findDueJob(jobs: readonly BackgroundJob[]): Promise<BackgroundJob | undefined> {
+  for (const job of jobs) if ((await job.dueAt()) <= Date.now()) return job;
+  return undefined;
+}
+
+export class MaintenanceRunner implements BackgroundJob {
   readonly #kv: ObjectStorage["kv"];
   readonly #cache: ConversationCache;
 
@@ -40,7 +53,6 @@ export class MaintenanceRunner {
     this.#cache = cache;
   }
 
-  /** Returns when the next time slice is due, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
     return maintenanceDueAt(this.#readState(), await this.#cache.pushSubscriptionGeneration());
   }
