@@ -27,6 +27,7 @@ updates:
       - /apps/cli/init/templates/*
       - /examples/xmtp-bridge
       - /examples/xmtp-hello
+      - /tests/bench/peer
       - /tests/logins
       - /tests/oracles/identity
       - /tests/xmtp

@@ -5,7 +5,6 @@
 
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../support/agents.mjs";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
@@ -20,8 +19,9 @@ import { TURNS, TURN_MS, WARM_UP_MS, chosenParts, isQuick, repeatNearGoal, repor
 import { startBaseline } from "./support/baseline.mjs";
 import { BUILDS, CURRENT, measureAlternately, isComparison, reportBuilds } from "./support/builds.mjs";
 import { COMPARED_TURNS } from "./support/limits.mjs";
-import { RAISED_LIMITS, portAndPid, median } from "./support/load.mjs";
+import { portAndPid, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
+import { SOCKET_VARIABLES, socketVariablesFor } from "./support/socket_variables.mjs";
 
 const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
@@ -45,13 +45,6 @@ const SLEEP_MS = 12_000;
 const SLEEPS = isQuick ? 1 : 3;
 /** The pause before publishing to a shard that is awake. Without it, the publish would benefit from warm CPU caches. */
 const PAUSE_MS = 500;
-
-const variables = {
-  ...RAISED_LIMITS,
-  CONCLAVE_MAX_SOCKET_CALLS: 1e9,
-  CONCLAVE_KEEPALIVE_INTERVAL_MS: 3_600_000,
-  CONCLAVE_MAX_PONG_WAIT_MS: 7_200_000,
-};
 
 /**
  * A WebSocket client that makes one call at a time. A message that starts with a head frame is the response to a call,
@@ -201,15 +194,7 @@ async function measureWaking(deployment) {
   );
 }
 
-/** Returns `variables` under the names that the Worker in the folder `worker` accepts, which changed after 0.7.0. */
-function variablesFor(worker) {
-  const modules = fs.globSync(`${worker}/**/*.wasm`);
-  if (modules.some((file) => fs.readFileSync(file).includes("MAX_SOCKET_CALLS"))) return variables;
-  const { CONCLAVE_MAX_SOCKET_CALLS: calls, ...others } = variables;
-  return { ...others, CONCLAVE_SOCKET_CALLS: calls };
-}
-
-const deploy = (worker) => Deployment.start({ shards: 1, direct: true, variables: variablesFor(worker), worker });
+const deploy = (worker) => Deployment.start({ shards: 1, direct: true, variables: socketVariablesFor(worker), worker });
 
 async function measureThisBuild() {
   const deployment = await deploy(CURRENT.worker);
@@ -222,8 +207,8 @@ async function measureThisBuild() {
     await Promise.all([deployment.stop(), baseline.stop()]);
   }
   // `reportPrice` starts its own deployment, because the one above does not count events or rows.
-  await reportPrice("on WebSockets", socketsMs, variables);
-  await reportPrice("over HTTP", httpMs, { ...variables, ...CALLS_OVER_HTTP });
+  await reportPrice("on WebSockets", socketsMs, SOCKET_VARIABLES);
+  await reportPrice("over HTTP", httpMs, { ...SOCKET_VARIABLES, ...CALLS_OVER_HTTP });
 }
 
 async function compareBuilds() {
