@@ -24,6 +24,20 @@ use sha2::{Digest, Sha256};
 /// that the random source is broken.
 pub const AGENT_ID_ATTEMPTS_MAX: usize = 8;
 
+/// What a registration attempt is entitled to, provided that its proof of possession is valid.
+enum Access {
+    /// The operation has already succeeded, and gets this response. A retry needs no token, because the first
+    /// attempt may have used up a one-time token, and is not rate-limited.
+    Retry(RegisterResult),
+    /// The operator or the app has granted the requested name to the caller, who is exempt from the admission
+    /// token, the rate limit and the name policy.
+    NameGranted,
+    /// The caller may register, subject to the rate limit and the name policy.
+    Admitted,
+    /// The deployment requires an admission token, and the caller's is missing or wrong.
+    Denied,
+}
+
 impl<S: Sql> Registry<S> {
     /// Processes a registration attempt, and returns either the agent card or a refusal. Must be called
     /// inside a transaction.
@@ -34,24 +48,15 @@ impl<S: Sql> Registry<S> {
         randomness: &mut dyn Randomness,
     ) -> Result<RegisterResult, Failure> {
         let request = &attempt.request;
-        let stored = self.find_response_for_retry(request)?;
-        let is_granted = attempt.is_authenticated_program() || self.has_name_token(attempt, now_ns)?;
-        // A retry of a successful registration is always permitted, because the first attempt may have used
-        // up its one-time token.
-        let is_permitted = stored.is_some() || is_granted;
+        let access = self.decide_access(attempt, now_ns)?;
         // Check the rate limit before the signature, so that a flood is cheap to reject.
-        let charge = if is_permitted {
-            None
-        } else {
-            self.check_rate_limit(&attempt.caller, now_ns)?
+        let charge = match access {
+            Access::Retry(_) | Access::NameGranted => None,
+            Access::Admitted | Access::Denied => self.check_rate_limit(&attempt.caller, now_ns)?,
         };
-        let shared_token = self.configuration.admission_token.as_ref();
-        let is_admitted = is_permitted
-            || attempt.device_owner().is_some()
-            || shared_token.is_none_or(|token| token.matches(attempt.admission_token.as_deref()));
         // An invalid proof and an invalid admission token return the same error, so that a caller cannot tell
         // which check failed.
-        if !(request.is_proven_by(&attempt.proof) && is_admitted) {
+        if !request.is_proven_by(&attempt.proof) || matches!(access, Access::Denied) {
             return Err(Failure(Status::unauthenticated(
                 "the proof of possession or the admission token is invalid",
             )));
@@ -59,10 +64,10 @@ impl<S: Sql> Registry<S> {
         if self.is_suspended(&request.agent_name)? {
             return Ok(RegisterResult::Refusal(Refusal::NameSuspended.into()));
         }
-        if let Some(response) = stored {
+        if let Access::Retry(response) = access {
             return Ok(response);
         }
-        if let Some(rejection) = self.find_rejection(attempt, is_granted, now_ns)? {
+        if let Some(rejection) = self.find_rejection(attempt, &access, now_ns)? {
             return Ok(RegisterResult::Refusal(rejection.into()));
         }
         let card = self.issue_card(request, attempt.device_owner(), now_ns, randomness)?;
@@ -73,12 +78,30 @@ impl<S: Sql> Registry<S> {
         Ok(RegisterResult::AgentCard(card.into()))
     }
 
-    /// Returns the first reason to refuse a new registration attempt, if any. `is_granted` is whether the
-    /// operator or the app has granted the requested name to the caller.
+    /// Classifies an attempt by the first rule that applies to it.
+    fn decide_access(&self, attempt: &RegistrationAttempt, now_ns: u64) -> Result<Access, Failure> {
+        if let Some(response) = self.find_response_for_retry(&attempt.request)? {
+            return Ok(Access::Retry(response));
+        }
+        if attempt.is_authenticated_program() || self.has_name_token(attempt, now_ns)? {
+            return Ok(Access::NameGranted);
+        }
+        // A user's login takes the place of the admission token when the user registers a device.
+        if attempt.device_owner().is_some() {
+            return Ok(Access::Admitted);
+        }
+        Ok(match &self.configuration.admission_token {
+            None => Access::Admitted,
+            Some(token) if token.matches(attempt.admission_token.as_deref()) => Access::Admitted,
+            Some(_) => Access::Denied,
+        })
+    }
+
+    /// Returns the first reason to refuse a new registration attempt, if any.
     fn find_rejection(
         &self,
         attempt: &RegistrationAttempt,
-        is_granted: bool,
+        access: &Access,
         now_ns: u64,
     ) -> Result<Option<Refusal>, Failure> {
         let name = &attempt.request.agent_name;
@@ -100,7 +123,7 @@ impl<S: Sql> Registry<S> {
         if self.is_name_taken(name)? {
             return Ok(Some(Refusal::NameTaken));
         }
-        if is_granted {
+        if matches!(access, Access::NameGranted) {
             return Ok(None);
         }
         let is_reserved = self

@@ -1,5 +1,6 @@
 //! Tests the Registry through its RPCs, on SQLite.
 
+mod access;
 mod agent_states;
 mod backup_comparison;
 mod devices;
