@@ -8,6 +8,7 @@ mod completed_posts;
 mod evidence;
 mod loading;
 mod mac;
+mod pending_decisions;
 mod post_intents;
 mod record_outline;
 mod record_packing;
@@ -161,7 +162,7 @@ impl ConversationMetadata {
 
 /// Checks, one record at a time, that a conversation's certified records and anchors form one chain.
 pub(crate) struct ChainVerifier {
-    /// The index of the walk's current anchor.
+    /// The index of the anchor in `position`.
     anchor_index: usize,
     position: HistoryPosition,
     records: u64,
@@ -169,13 +170,13 @@ pub(crate) struct ChainVerifier {
 }
 
 impl ChainVerifier {
-    /// Starts a walk before the conversation's first record.
-    pub(crate) fn start(base: &ConversationMetadata) -> Self {
+    /// Creates a verifier that expects the conversation's first record.
+    pub(crate) fn start(metadata: &ConversationMetadata) -> Self {
         ChainVerifier {
             anchor_index: 0,
             position: HistoryPosition {
                 record_hash: None,
-                anchor_hash: *base.anchors[0].anchor.hash(),
+                anchor_hash: *metadata.anchors[0].anchor.hash(),
             },
             records: 0,
             posts: SeenPosts::default(),
@@ -187,12 +188,12 @@ impl ChainVerifier {
     /// conversation's MAC.
     pub(crate) fn verify_next_record(
         &mut self,
-        base: &ConversationMetadata,
+        metadata: &ConversationMetadata,
         row: &CertifiedRecordRow,
     ) -> Result<UnverifiedRecordOutline, CorruptRowError> {
         require_consistent(row, row.ordinal == self.records, "a record is missing before it")?;
-        let outline = UnverifiedRecordOutline::from_row(row, &base.membership)?;
-        self.advance_to_anchor(base, &row.anchor_hash)
+        let outline = UnverifiedRecordOutline::from_row(row, &metadata.membership)?;
+        self.advance_to_anchor(metadata, &row.anchor_hash)
             .map_err(|problem| corrupt_row_error(row, problem))?;
         require_consistent(
             row,
@@ -212,7 +213,7 @@ impl ChainVerifier {
     /// hashes or signatures. The next record must extend the page's last record.
     fn skip_page(
         &mut self,
-        base: &ConversationMetadata,
+        metadata: &ConversationMetadata,
         page: &RecordPageRow,
     ) -> Result<(), CorruptRowError> {
         require_consistent(
@@ -221,7 +222,7 @@ impl ChainVerifier {
             "a record is missing before it",
         )?;
         for facts in &page.records {
-            self.advance_to_anchor(base, &facts.anchor_hash)
+            self.advance_to_anchor(metadata, &facts.anchor_hash)
                 .map_err(|problem| corrupt_row_error(page, problem))?;
             self.position.record_hash = Some(facts.record_hash);
             self.records += 1;
@@ -232,27 +233,28 @@ impl ChainVerifier {
     /// Advances through the anchors until it reaches `anchor_hash`, the anchor of the next record.
     fn advance_to_anchor(
         &mut self,
-        base: &ConversationMetadata,
+        metadata: &ConversationMetadata,
         anchor_hash: &AnchorHash,
     ) -> Result<(), &'static str> {
         while *anchor_hash != self.position.anchor_hash {
             self.anchor_index += 1;
-            base.advance_to_anchor(self.anchor_index, &mut self.position)?;
+            metadata.advance_to_anchor(self.anchor_index, &mut self.position)?;
         }
         Ok(())
     }
 
     /// Checks that the stored head matches the end of the chain, and that any anchors after the last record
     /// extend it.
-    pub(crate) fn finish(mut self, base: &ConversationMetadata) -> Result<(), CorruptRowError> {
-        let state = &base.state;
+    pub(crate) fn finish(mut self, metadata: &ConversationMetadata) -> Result<(), CorruptRowError> {
+        let state = &metadata.state;
         let agrees =
             state.head_record_hash == self.position.record_hash && state.record_count() == Some(self.records);
         require_consistent(state, agrees, "the head is not the last record")?;
-        while self.anchor_index + 1 < base.anchors.len() {
+        while self.anchor_index + 1 < metadata.anchors.len() {
             self.anchor_index += 1;
-            let row = &base.anchors[self.anchor_index].row;
-            base.advance_to_anchor(self.anchor_index, &mut self.position)
+            let row = &metadata.anchors[self.anchor_index].row;
+            metadata
+                .advance_to_anchor(self.anchor_index, &mut self.position)
                 .map_err(|problem| corrupt_row_error(row, problem))?;
         }
         Ok(())
