@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { before, describe, test } from "node:test";
 import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
+import { sendWithEnter } from "../support/chat_page.mjs";
 import { demoHelpers } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
@@ -214,7 +215,7 @@ describe("the demo", () => {
     await (await question).dismiss();
     await page.context().setOffline(false);
     await alice.holds(grownBy("with a file"));
-    await alice.field.press("Enter");
+    await sendWithEnter(alice.page);
     await bob.holds(grownBy("the next draft"));
   });
 

@@ -7,7 +7,7 @@ import { after, describe, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AgentWindow } from "../support/browser.mjs";
-import { waitForPaint, waitForCertified } from "../support/chat_page.mjs";
+import { sendWithEnter, waitForPaint, waitForCertified } from "../support/chat_page.mjs";
 import { demoHelpers } from "../support/demo.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
@@ -33,7 +33,7 @@ describe("post contexts in the demo", () => {
     const texts = [];
     const arrives = (text) => bob.holds([...texts, text]).then(() => (texts.push(text), waitForPaint(bob.page)));
     const post = (text) => mallory.send(address, text).then(() => arrives(text));
-    const finish = (text) => input.press("Enter").then(() => arrives(text));
+    const finish = (text) => sendWithEnter(bob.page).then(() => arrives(text));
     const reply = (text) => input.fill(text).then(() => finish(text));
 
     await bob.talkTo("mallory");

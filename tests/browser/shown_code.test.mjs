@@ -7,7 +7,7 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessible } from "../support/accessibility.mjs";
 import { collectErrors } from "../support/browser.mjs";
-import { waitForPaint } from "../support/chat_page.mjs";
+import { sendWithEnter, waitForPaint } from "../support/chat_page.mjs";
 import { holdCheck, releaseCheck } from "../support/hold_store_check.mjs";
 import { makeProject, root } from "../support/project.mjs";
 import { controlQuota } from "../support/quota.mjs";
@@ -179,7 +179,7 @@ describe("sample code in the documentation", () => {
   const write = (page, text) =>
     field(page)
       .fill(text)
-      .then(() => field(page).press("Enter"));
+      .then(() => sendWithEnter(page));
   const shows = (page, ...texts) => {
     const certified = page.locator('[data-status="certified"] .conclave-post-text');
     return until(texts.join(), async () => String(await certified.allTextContents()) === String(texts));
@@ -220,7 +220,7 @@ describe("sample code in the documentation", () => {
     await shows(first, "hello", "hi");
     assert.equal(await first.evaluate(() => window.openings), 1);
     await first.close();
-    await field(second).press("Enter");
+    await sendWithEnter(second);
     await shows(second, "hello", "hi", "a draft");
     assert.deepEqual([...first.said, ...second.said], []);
   });
@@ -243,7 +243,8 @@ describe("sample code in the documentation", () => {
     await page.reload();
     await choose(page);
     await shows(page, "hello", "hi");
-    await write(page, "too early");
+    await field(page).fill("too early");
+    await field(page).press("Enter");
     assert.equal(await field(page).inputValue(), "too early");
     assert.match(await page.locator(".conclave-notice").textContent(), /^Checking your stored posts/);
     await page.evaluate(releaseCheck);
@@ -288,7 +289,7 @@ describe("sample code in the documentation", () => {
     const page = await visitApp(context, "german", imports, element);
     await page.getByRole("heading", { name: "Bobs Laden" }).waitFor();
     await page.getByRole("textbox", { name: "Nachricht" }).fill("Guten Tag");
-    await page.keyboard.press("Enter");
+    await sendWithEnter(page);
     await page.getByText(/^\d?\d:\d\d Beglaubigt$/).waitFor();
     const styles = await page.locator(".conclave-bubble").evaluate((bubble) => {
       const { backgroundColor, borderRadius, fontSize } = getComputedStyle(bubble);

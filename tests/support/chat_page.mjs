@@ -20,6 +20,15 @@ export async function send(page, text) {
   await press(page, "Send");
 }
 
+/**
+ * Presses Enter in the message field once the chat can send. A chat that is still loading ignores the key.
+ * @param {Page} page
+ */
+export async function sendWithEnter(page) {
+  const composer = page.locator(".conclave-field", { has: page.locator("button[aria-disabled=false]") });
+  await composer.getByRole("textbox").press("Enter");
+}
+
 /** @param {Page} page @param {string} text */
 export const waitForCertified = (page, text) =>
   page.locator(".conclave-post[data-status=certified]", { hasText: text }).waitFor();
