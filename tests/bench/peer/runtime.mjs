@@ -6,6 +6,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { createInterface } from "node:readline";
+import { DatabaseSync } from "node:sqlite";
 import { build } from "esbuild";
 import { findWorkerd } from "../../../apps/cli/shared/native_binaries.mjs";
 import { v8FlagsFromEnv, writeWorkerdFiles } from "../../../apps/cli/shared/runtime_config.mjs";
@@ -72,12 +73,24 @@ export class Runtime {
     return preciseCpuMs(this.pid);
   }
 
+  /**
+   * Ends the process, and checkpoints its databases so that the next one has no write-ahead log to recover. A graceful
+   * shutdown does the same, but takes ten seconds with partyserver.
+   */
   async stop() {
+    await this.#kill();
+    for (const file of fs.globSync(`${this.#folder.path}/state/**/*.sqlite`)) {
+      using database = new DatabaseSync(file);
+      database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+    }
+  }
+
+  async #kill() {
     if (this.#process?.kill("SIGKILL")) await once(this.#process, "exit");
   }
 
   async [Symbol.asyncDispose]() {
-    await this.stop();
+    await this.#kill();
     this.#folder.remove();
   }
 }
