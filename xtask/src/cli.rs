@@ -276,6 +276,9 @@ pub(crate) enum Family {
     Query,
     /// Delivering envelopes to streams.
     Streams,
+    /// The backend against partyserver with SQLite: a cold isolate, an app with a login, publishing, reading
+    /// and broadcasting. Linux only.
+    Peer,
     /// Draining a long queue of push notifications, and the delay that this causes for others.
     Push,
     /// The calls, rows and connections needed for a post and for an XMTP commit, with 16 shards and with one.
@@ -302,7 +305,8 @@ pub(crate) struct BenchArguments {
     #[arg(long)]
     pub(crate) quick: bool,
     /// Compare the client (in Chromium) and the backend with those of COMMIT, whose builds are cached in
-    /// target/against. `CONCLAVE_BENCH_PARTS` selects a subset of: start,post,paced,counts,visit,backend.
+    /// target/against. `CONCLAVE_BENCH_PARTS` selects a subset of: start, post, paced, counts, visit,
+    /// backend, cold, topics, read, single and readers, separated by commas without spaces.
     #[arg(long, value_name = "COMMIT", conflicts_with = "families")]
     pub(crate) against: Option<String>,
 }

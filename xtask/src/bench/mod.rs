@@ -37,7 +37,7 @@ const PAGE: &str = "tests/bench/README.md";
 
 impl Family {
     /// The benchmark families whose scripts support `--against`.
-    const COMPARABLE: &[Self] = &[Self::Browser, Self::Sockets];
+    const COMPARABLE: &[Self] = &[Self::Browser, Self::Sockets, Self::Peer];
 
     /// Returns the name of the family's script and table.
     fn name(self) -> &'static str {
@@ -50,6 +50,7 @@ impl Family {
             Self::Publish => "publish",
             Self::Query => "query",
             Self::Streams => "streams",
+            Self::Peer => "peer",
             Self::Push => "push",
             Self::Shards => "shards",
             Self::Growth => "growth",
@@ -59,7 +60,9 @@ impl Family {
     /// Returns the parts that must be built before this family can run.
     fn parts(self) -> &'static [Part] {
         match self {
-            Self::Publish | Self::Query | Self::Streams | Self::Push | Self::Growth => &[Part::Worker],
+            Self::Publish | Self::Query | Self::Streams | Self::Peer | Self::Push | Self::Growth => {
+                &[Part::Worker]
+            }
             Self::Objects | Self::Sockets | Self::Shards => &[Part::Worker, Part::Client],
             Self::Browser | Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
@@ -145,6 +148,9 @@ fn measure(
             Browser::Chromium.env_variable(),
             Browser::Chromium.find_or_install()?,
         );
+    }
+    if family == Family::Peer && earlier.is_none() {
+        tools.install_standalone(workspace, "tests/bench/peer")?;
     }
     if let Some(earlier) = earlier {
         command.arg("--against").arg(&earlier.folder);
