@@ -1,5 +1,7 @@
 //! Asks the app that hosts the backend to identify a caller (docs/decisions/0065-users-and-devices.md).
 
+use std::{cell::Cell, rc::Rc};
+
 use conclave_grpc_web::Status;
 use conclave_limits::LoginStatus;
 use js_sys::{Function, Promise, Reflect};
@@ -11,15 +13,34 @@ use crate::{bindings::error_message, time};
 
 /// The timeout for the app's `authenticate` callback.
 const DEADLINE_MS: u32 = 5_000;
+/// How often one request can call `authenticate` without risking its quota. D1, where logins are often
+/// stored, fails after 1,000 queries in one invocation. Only the calls on a WebSocket can exceed this number.
+const CALLS_WITHIN_QUOTA: u32 = 250;
 
 /// The host app's `authenticate` callback, bound to one HTTP request. Its type is declared in
 /// `edge/js/index.d.ts`.
 #[derive(Clone)]
-pub(crate) struct AppLogin(Function);
+pub(crate) struct AppLogin {
+    callback: Function,
+    calls: Rc<Cell<u32>>,
+}
 
 impl AppLogin {
-    pub(crate) const fn new(callback: Function) -> Self {
-        Self(callback)
+    pub(crate) fn new(callback: Function) -> Self {
+        Self {
+            callback,
+            calls: Rc::default(),
+        }
+    }
+
+    /// Repeats [`Self::authenticate`] for an open stream, which a failure does not end. A failure counts as a
+    /// logout once the request may have used up its quota, because a client could otherwise keep its stream
+    /// after a logout by making many calls first.
+    pub(crate) async fn recheck(&self, authorization: Option<String>) -> Result<LoginStatus, Status> {
+        match self.authenticate(authorization).await {
+            Err(_) if self.calls.get() > CALLS_WITHIN_QUOTA => Ok(LoginStatus::Absent),
+            result => result,
+        }
     }
 
     /// Asks the app to identify the caller of one call, whose credential is `authorization`.
@@ -28,8 +49,9 @@ impl AppLogin {
     /// UNAVAILABLE if the app throws or times out, and INTERNAL if its result is malformed. The reason is
     /// logged but not returned.
     pub(crate) async fn authenticate(&self, authorization: Option<String>) -> Result<LoginStatus, Status> {
+        self.calls.set(self.calls.get().saturating_add(1));
         let pending = async {
-            let returned = self.0.call1(&JsValue::UNDEFINED, &authorization.into())?;
+            let returned = self.callback.call1(&JsValue::UNDEFINED, &authorization.into())?;
             JsFuture::from(Promise::resolve(&returned)).await
         };
         let (problem, status): (_, fn(&'static str) -> Status) =

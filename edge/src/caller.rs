@@ -67,6 +67,11 @@ impl RpcCall {
         check_location_limit(&self.platform, &self.caller, settings).await
     }
 
+    /// Returns the value of the `conclave-login` header, if the host app identified the caller as a user.
+    pub(crate) fn login_id(&self) -> Option<String> {
+        self.app_login.user().map(|user| user.principal_id().to_string())
+    }
+
     /// Makes this call's stream end when the host app stops accepting the login that opened it.
     pub(crate) fn recheck_login(
         &self,
@@ -75,7 +80,7 @@ impl RpcCall {
     ) {
         if let Some(app) = self.head.app_login().cloned() {
             let authorization = authentication::authorization_header(&self.head);
-            let authenticate = async move || app.authenticate(authorization.clone()).await;
+            let authenticate = async move || app.recheck(authorization.clone()).await;
             backend.recheck_login(session, self.app_login.clone(), authenticate);
         }
     }

@@ -8,7 +8,7 @@ use std::{
 use bytes::Bytes;
 use conclave_grpc_web::{
     Code, Encoding, Status, Trailers,
-    cors::{EXPOSED_HEADERS, NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
+    cors::{EXPOSED_HEADERS, LOGIN_HEADER, NOW_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     server::{self, RESPONSE_HTTP_STATUS},
 };
 use conclave_limits::{Evictable, EvictionLevel, Lease};
@@ -143,13 +143,15 @@ impl RpcCall {
     }
 
     /// Returns `fields` plus the headers that every response has: the request id, the time, and the Router
-    /// instance if it is known.
+    /// instance and the login if they are known.
     fn with_common_headers(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Vec<(String, String)> {
         let request_id = (REQUEST_ID_HEADER, self.recorder.request_id());
         let instance = instance.map(|instance| (ROUTER_INSTANCE_HEADER, instance));
         let now = (time::now_ms() / 1_000).to_string();
         let own = [request_id, (NOW_HEADER, &now)];
-        let all = fields.iter().copied().chain(own).chain(instance);
+        let login_id = self.login_id();
+        let login = login_id.as_deref().map(|id| (LOGIN_HEADER, id));
+        let all = fields.iter().copied().chain(own).chain(instance).chain(login);
         all.map(|(name, value)| (name.to_owned(), value.to_owned()))
             .collect()
     }

@@ -9,7 +9,7 @@ use std::{cell::RefCell, rc::Rc};
 use bytes::Bytes;
 use conclave_grpc_web::{
     Encoding, Status, Trailers,
-    cors::{REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
+    cors::{LOGIN_HEADER, REQUEST_ID_HEADER, ROUTER_INSTANCE_HEADER},
     head_frame::{self, CallHead, HEAD_BYTES_MAX},
     server,
     websocket_call_budget::{CALL_BYTES_MAX, CallBudget, SUBPROTOCOL},
@@ -56,19 +56,12 @@ pub(crate) fn accept(upgrade: &CallMetadata, path: &str, platform: &WorkerPlatfo
     let settings = environment::settings(&platform.env).ok()?;
     // A page from a disallowed origin must not consume the memory allowance of its visitor's IP address.
     caller::check_access(upgrade, &settings).ok()?;
-    // A handshake's headers never change, but a cookie can be renewed or replaced by another user's. Each
-    // call must present the current login, so if the headers may carry a login, calls must use HTTP.
-    let calls_max = if upgrade.may_carry_login() {
-        0
-    } else {
-        settings.backend.socket_calls
-    };
     let calls = SocketCalls {
         upgrade: upgrade.clone(),
         platform: platform.clone(),
         caller: caller::guest_caller(upgrade),
         links: None,
-        budget: Rc::new(RefCell::new(CallBudget::new(calls_max))),
+        budget: Rc::new(RefCell::new(CallBudget::new(0))),
     };
     let socket = CallSocket::new(SUBPROTOCOL, EARLY_BYTES_MAX);
     let response = socket.response();
@@ -94,6 +87,7 @@ async fn open_stream(socket: &CallSocket, mut calls: SocketCalls) -> Result<(), 
     let settings = environment::settings(&calls.platform.env)?;
     let (frame, _) =
         CallHead::parse_head_frame(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
+    let confirms_login = frame.promises_to_confirm_login();
     let mut call = calls.new_call(Subscribe::PATH, frame);
     let opened = async {
         call.admit(&settings).await?;
@@ -108,6 +102,15 @@ async fn open_stream(socket: &CallSocket, mut calls: SocketCalls) -> Result<(), 
     fields.push(REQUEST_ID_HEADER, call.recorder.request_id());
     if let Some(instance) = session.router_instance() {
         fields.push(ROUTER_INSTANCE_HEADER, instance);
+    }
+    // A handshake's headers never change, but its cookie can be deleted or replaced by another user's. If
+    // the headers may carry a login, only a client that keeps confirming it over HTTP can make calls.
+    let login_to_confirm = call.login_id().filter(|_| confirms_login);
+    if let Some(id) = &login_to_confirm {
+        fields.push(LOGIN_HEADER, id);
+    }
+    if login_to_confirm.is_some() || !calls.upgrade.may_carry_login() {
+        *calls.budget.borrow_mut() = CallBudget::new(settings.backend.socket_calls);
     }
     let greeting = encode_message(fields, &calls.budget.borrow(), &[]);
     let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);

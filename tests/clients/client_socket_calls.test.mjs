@@ -19,7 +19,12 @@ const SUCCESS = [frame(Buffer.from("socket")), frame(Buffer.from("grpc-status:0\
  */
 async function start(t, greeting = "") {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  t.mock.method(globalThis, "fetch", async () => messageResponse("xmtp.backend.v1.PublishResponse", {}));
+  const browser = { login: "ann" };
+  t.mock.method(globalThis, "fetch", async () => {
+    const response = messageResponse("xmtp.backend.v1.PublishResponse", {});
+    response.headers.set("conclave-login", browser.login);
+    return response;
+  });
   const socket = Object.assign(new EventTarget(), { protocol: "conclave.calls", send() {}, close() {} });
   globalThis.WebSocket = function WebSocket() {
     return socket;
@@ -39,7 +44,7 @@ async function start(t, greeting = "") {
         (await connection.unary("/xmtp.backend.v1.PublishService/Publish", new Uint8Array(bytes), options)).message,
       ),
     ) || "http";
-  return { stream, emit, say, publish, tick: (ms) => t.mock.timers.tick(ms) };
+  return { browser, connection, stream, emit, say, publish, tick: (ms) => t.mock.timers.tick(ms) };
 }
 
 test("out-of-order responses are matched to their calls, and a rejected call is not retried", async (t) => {
@@ -65,6 +70,55 @@ for (const [fault, cause] of Object.entries(FAULTS)) {
     assert.deepEqual([await running, await world.publish()], ["http", "http"]);
   });
 }
+
+/** Like `start`, for a socket that was opened as the user "ann", whom an HTTP call has since confirmed. */
+async function startWithLogin(t) {
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => (nowMs += 1));
+  const world = await start(t, "conclave-login:ann");
+  assert.equal(await world.publish(), "http");
+  return world;
+}
+
+const DOUBTS = {
+  "a sign-out": ({ connection }) => connection.doubtLogin(),
+  "a check of the connection, as when a tab becomes visible": ({ connection }) => connection.reconnectNow(),
+  async "a response for another user"({ browser, connection }) {
+    browser.login = "ben";
+    await connection.unary("/xmtp.backend.v1.QueryService/Query", new Uint8Array());
+    browser.login = "ann";
+  },
+};
+for (const [name, cause] of Object.entries(DOUBTS)) {
+  test(`a socket with a login needs another HTTP call after ${name}`, async (t) => {
+    const world = await startWithLogin(t);
+    await cause(world);
+    assert.equal(await world.publish(), "http");
+    const next = world.publish();
+    await settle();
+    world.say("id:1", ...SUCCESS);
+    assert.equal(await next, "socket");
+  });
+}
+
+test("a call is repeated over HTTP if the socket's login is rejected, but not on a socket without one", async (t) => {
+  for (const [status, code] of [
+    [16, "unauthenticated"],
+    [7, "permission-denied"],
+  ]) {
+    for (const [open, expected] of [
+      [startWithLogin, "http"],
+      [start, code],
+    ]) {
+      const { say, publish } = await open(t);
+      const running = publish().catch((failure) => failure.status.code);
+      await settle();
+      say(`id:1\r\ngrpc-status:${status}\r\ncalls:stop`);
+      assert.equal(await running, expected);
+      t.mock.reset();
+    }
+  }
+});
 
 test("a large call uses HTTP, as does a ninth concurrent call even if the first eight were cancelled", async (t) => {
   const { publish } = await start(t);

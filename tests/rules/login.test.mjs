@@ -9,6 +9,7 @@ import { CallFailure, localStatus } from "../../web-client/ts/backend/transport/
 import { encode } from "../../web-client/ts/backend/transport/wire.ts";
 import { parseLogin } from "../../web-client/ts/deployment/login.ts";
 import { admitLogin } from "../../web-client/ts/endpoint/login/admit_login.ts";
+import { LoginClient } from "../../web-client/ts/endpoint/login/login_client.ts";
 import { LoginRecord } from "../../web-client/ts/endpoint/login/login_record.ts";
 import { LoginWatcher } from "../../web-client/ts/endpoint/login/login_watcher.ts";
 import { createEndpointOpener } from "../../web-client/ts/react/endpoint_opener.ts";
@@ -48,6 +49,26 @@ function browser() {
   };
   return world;
 }
+
+test("a tab tells the engine to doubt its socket's login when another user is found, or at a sign-out", async (t) => {
+  for (const end of [
+    (world) => ((world.caller = "ben"), world.becomeVisible()),
+    (_, tab) => tab.setState("signed-out"),
+  ]) {
+    const world = browser();
+    const watcher = new LoginWatcher(world.connection, ANN, undefined);
+    t.after(() => watcher.stop());
+    const call = t.mock.fn(async () => undefined);
+    new LoginClient({ call, closed: new Promise(() => undefined) }, watcher, true);
+    end(world, watcher);
+    await watcher.checking;
+    assert.deepEqual(
+      call.mock.calls.map(({ arguments: [operation] }) => operation),
+      ["doubtLogin"],
+    );
+    watcher.stop();
+  }
+});
 
 test("a tab that confirms its login clears another tab's record that it had ended, and then works offline", async (t) => {
   const world = browser();

@@ -14,11 +14,13 @@ pub const AGENT_HEADER: &str = "conclave-agent";
 /// The response header that carries the server's time, in seconds since the Unix epoch. Clients use it to
 /// timestamp their proofs of identity.
 pub const NOW_HEADER: &str = "conclave-now";
+/// The response header that carries the principal id of the user whom the app's `authenticate` identified.
+pub const LOGIN_HEADER: &str = "conclave-login";
 /// The header that identifies a request in the log.
 pub const REQUEST_ID_HEADER: &str = "x-request-id";
 
 /// The response headers that a cross-origin page may read.
-pub const EXPOSED_HEADERS: &str = "grpc-status, grpc-message, grpc-status-details-bin, x-request-id, conclave-router-instance, conclave-now";
+pub const EXPOSED_HEADERS: &str = "grpc-status, grpc-message, grpc-status-details-bin, x-request-id, conclave-router-instance, conclave-now, conclave-login";
 /// The HTTP methods that a cross-origin page may use.
 pub const ALLOWED_METHODS: &str = "POST, OPTIONS";
 /// The allowed request headers if a preflight does not list any.

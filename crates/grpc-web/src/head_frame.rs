@@ -100,6 +100,13 @@ impl CallHead {
     pub fn socket_call_id_and_path(&self) -> Option<(u32, &str)> {
         self.0.get("id")?.parse().ok().zip(self.0.get("path"))
     }
+
+    /// Returns whether the first frame on a WebSocket promises that the client will make calls only while a
+    /// recent HTTP response has named the same user as the socket's greeting.
+    #[must_use]
+    pub fn promises_to_confirm_login(&self) -> bool {
+        self.0.get("calls") == Some("confirm-login")
+    }
 }
 
 impl std::fmt::Debug for CallHead {
@@ -156,6 +163,14 @@ mod tests {
             CallHead::parse_head_frame(&frame(&"a:b\n".repeat(LINES_MAX + 1))),
             Err(HeadError::TooLong)
         );
+    }
+
+    #[test]
+    fn only_the_exact_field_promises_to_confirm_the_login() {
+        for (lines, promises) in [("calls:confirm-login", true), ("calls:stop", false), ("", false)] {
+            let (head, _) = CallHead::parse_head_frame(&frame(lines)).expect("valid");
+            assert_eq!(head.promises_to_confirm_login(), promises, "{lines}");
+        }
     }
 
     #[test]

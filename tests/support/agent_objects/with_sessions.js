@@ -1,6 +1,6 @@
 // @ts-nocheck
-// An app with the backend, login sessions and a clock that a test can advance. A caller's bearer token is its session
-// id. `POST /test/COMMAND` runs one of `COMMANDS`.
+// An app with the backend, login sessions and a clock that a test can advance. A caller's bearer token or cookie is
+// its session id. `POST /test/COMMAND` runs one of `COMMANDS`.
 
 import * as conclave from "conclave/worker";
 
@@ -36,7 +36,7 @@ const broken = new Set();
 let hidesAccessList = false;
 
 function authenticate({ headers }) {
-  const id = headers.get("authorization")?.replace("Bearer ", "");
+  const id = headers.get("authorization")?.replace("Bearer ", "") ?? headers.get("cookie");
   checks.set(id, (checks.get(id) ?? 0) + 1);
   if (broken.has(id)) throw new Error("the session store is down");
   return sessions.has(id) ? { user: sessions.get(id) } : null;

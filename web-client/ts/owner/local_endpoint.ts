@@ -202,6 +202,7 @@ export const OPERATIONS = {
   statistics: defineOperation([], ({ connection }) => connection.counters.get()),
   clearStatistics: defineOperation([], ({ connection }) => connection.counters.clear()),
   wake: defineOperation([], ({ handle }) => handle.wake()),
+  doubtLogin: defineOperation([], ({ connection }) => connection.doubtLogin()),
   noteActivity: defineOperation([toActivity], ({ reports }, noted) => reports?.recordActivity(noted)),
   markDue: defineOperation([String, String], ({ handle }, topic, sequenceId) =>
     handle.schedule_conversation_load(topic, BigInt(sequenceId)),

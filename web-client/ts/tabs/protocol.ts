@@ -14,7 +14,7 @@
  * when an operation changes, or when the format of this package's entries in `Endpoint.values` does. Otherwise a tab
  * could write the new format through a store owner that has not migrated the store.
  */
-export const PROTOCOL = 17;
+export const PROTOCOL = 18;
 
 /** The maximum number of in-flight calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;

@@ -102,11 +102,11 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 17,
+        protocol: 18,
         values: 5,
         operations:
           `acknowledge admitAddress agents announceSends arrivals card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset
-          contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered
+          contacts conversations createUpload doubtLogin drain findSent forget history holdSends invitations isRegistered
           listValues load markDue name next noteActivity nudge peek peekPage peerTopics preview principal principals pushRound pushServerKey pushTarget
           readValue registryKey retire safetyNumber scrub send
           sendOnce settled signHead startViewEvents statistics subscribe sweep timestamp unloadAll

@@ -136,6 +136,11 @@ export class Connection {
     this.#shared.credential.treatCredentialAsLogin();
   }
 
+  /** Makes the agent's calls use HTTP until one has confirmed the WebSocket's login again. */
+  doubtLogin(): void {
+    this.#duplex?.calls?.doubtLogin();
+  }
+
   /** The settings that this connection uses for HTTP requests. */
   get http(): HttpSettings {
     return this.#http;

@@ -56,10 +56,14 @@ export async function sendRequest(
     const reason = describeError(cause, [options.token, options.proof, ...http.secrets]);
     return localStatus("unavailable", `the deployment cannot be reached: ${reason}`, cause);
   };
+  const sendOverHttp = (): Promise<Response> => {
+    // Use `abortable`, because a custom `fetch` may ignore the signal.
+    const sent = abortable(http.send(path, fields, body, signal), signal);
+    return socket?.observe(sent) ?? sent;
+  };
   try {
     const socketResponse = socket && (await abortable(socket.call(path, fields, body), signal));
-    // Use `abortable`, because a custom `fetch` may ignore the signal.
-    const response = socketResponse ?? (await abortable(http.send(path, fields, body, signal), signal));
+    const response = socketResponse ?? (await sendOverHttp());
     const now = Number(response.headers.get("conclave-now"));
     if (now > 0) onTime?.(now);
     const items = parseResponseBody(

@@ -12,6 +12,7 @@ import { splitHeadFrame } from "./frames.ts";
 
 const PATH = "/a.B/Subscribe";
 const HANDSHAKE = [`ws://127.0.0.1${PATH}`, ["conclave.calls", "grpc-web"]];
+const PROMISE = { calls: "confirm-login" };
 const UPDATE = Buffer.from("update");
 
 const settle = () => new Promise(setImmediate);
@@ -92,7 +93,7 @@ for (const [name, caller, head] of [
     const [socket] = sockets;
     socket.open();
     assert.deepEqual(socket.handshake, HANDSHAKE);
-    assert.deepEqual(socket.head, head);
+    assert.deepEqual(socket.head, { ...head, ...PROMISE });
     assert.deepEqual(
       socket.sent.slice(1).map((bytes) => Buffer.from(bytes)),
       [frame(UPDATE)],
@@ -122,7 +123,7 @@ test("a rejected token is renewed once, and a second rejection is reported as th
   for (const [index, token] of ["token1", "token2"].entries()) {
     const socket = sockets[index];
     socket.open();
-    assert.deepEqual([socket.handshake, socket.head], [HANDSHAKE, { authorization: `Bearer ${token}` }]);
+    assert.deepEqual([socket.handshake, socket.head], [HANDSHAKE, { authorization: `Bearer ${token}`, ...PROMISE }]);
     assert.deepEqual(
       socket.sent.slice(1).map((bytes) => Buffer.from(bytes)),
       [frame(UPDATE)],

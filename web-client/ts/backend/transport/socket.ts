@@ -155,7 +155,8 @@ export function openSocketTransport(
   const onOpen = () => {
     if (phase !== "connecting") return;
     phase = "open";
-    if (hasHeadFrame) socket.send(prependHeadFrame(identityHeaders(caller)));
+    // Without the promise to follow `rules/socket_login.ts`, a socket with a login could carry no calls.
+    if (hasHeadFrame) socket.send(prependHeadFrame({ ...identityHeaders(caller), calls: "confirm-login" }));
     flush();
   };
   if (early !== undefined && early.readyState === WebSocket.OPEN) onOpen();

@@ -5,6 +5,14 @@
  */
 import { type HeaderFields, GRPC_WEB, ROUTER_INSTANCE, splitHeadFrame, prependHeadFrame } from "./frames.js";
 import type { Bytes } from "../../rules/util/bytes.js";
+import {
+  afterHttpResponse,
+  doubt,
+  type Instant,
+  loginFromGreeting,
+  mayCarryCalls,
+  type SocketLogin,
+} from "./rules/socket_login.js";
 
 /** Matches the RPCs that may be sent over the socket. Both are safe to retry over HTTP. */
 const SOCKET_RPCS = /(PublishService\/Publish|RegistryService\/Lookup)$/;
@@ -22,6 +30,12 @@ const RESPONSE_TIMEOUT_MS = 5_000;
 const REPLACE_AFTER_MS = 10_000;
 /** The numeric code of the gRPC status UNAVAILABLE. */
 const UNAVAILABLE = "14";
+/** The numeric codes of UNAUTHENTICATED and PERMISSION_DENIED, with which the server rejects a login. */
+const LOGIN_REJECTIONS = ["16", "7"];
+/** The header in which the greeting and each HTTP response identify the user whom the app has recognised. */
+const LOGIN = "conclave-login";
+
+const now = (): Instant => ({ wallMs: Date.now(), monotonicMs: performance.now() });
 
 /**
  * A complete response received over the WebSocket. It is not a `Response`, which would needlessly wrap the bytes in a
@@ -57,6 +71,7 @@ export class SocketCalls {
    *   replaced.
    */
   #state: "off" | "open" | "spent" = "off";
+  #login: SocketLogin = { kind: "none" };
   #lastId = 0;
   #replacement: ReturnType<typeof setTimeout> | undefined;
 
@@ -72,6 +87,7 @@ export class SocketCalls {
   async call(path: string, fields: HeaderFields, body: Uint8Array): Promise<SocketResponse | undefined> {
     if (this.#state === "spent") this.#scheduleReplacement();
     if (this.#state !== "open" || this.#running.size === RUNNING_MAX || !SOCKET_RPCS.test(path)) return undefined;
+    if (!mayCarryCalls(this.#login, now())) return undefined;
     const id = String((this.#lastId += 1));
     const message = prependHeadFrame({ id, path, ...fields }, body);
     if (message.length > CALL_BYTES_MAX) return undefined;
@@ -90,6 +106,19 @@ export class SocketCalls {
     });
   }
 
+  /** Awaits the response to an HTTP call that has just been sent, and confirms or doubts the socket's login by it. */
+  async observe(sent: Promise<Response>): Promise<Response> {
+    const sentAt = now();
+    const response = await sent;
+    this.#login = afterHttpResponse(this.#login, response.headers.get(LOGIN), sentAt, now());
+    return response;
+  }
+
+  /** If the socket was opened with a login, makes calls use HTTP until a new one has confirmed it. */
+  doubtLogin(): void {
+    this.#login = doubt(this.#login, now());
+  }
+
   /**
    * Handles an incoming WebSocket message if it is the server's greeting or the response to a call. Returns `false` for
    * any other message.
@@ -102,15 +131,16 @@ export class SocketCalls {
     if (id === null) {
       this.routerInstance = headers.get(ROUTER_INSTANCE) ?? undefined;
       this.#state = mustStop ? "off" : "open";
+      this.#login = loginFromGreeting(headers.get(LOGIN), now());
       return true;
     }
     if (mustStop) this.#scheduleReplacement();
     headers.set("content-type", GRPC_WEB);
-    // Retry an UNAVAILABLE call over HTTP, because the cause may be specific to this socket, such as having run out of
-    // subrequests.
-    this.#running.get(id)?.(
-      headers.get("grpc-status") === UNAVAILABLE ? undefined : { status: 200, headers, pieces: [body] },
-    );
+    // Retry over HTTP if the cause may be specific to this socket, which may have run out of subrequests, or have a
+    // cookie that has been renewed since the handshake.
+    const status = headers.get("grpc-status") ?? "";
+    const needsHttp = status === UNAVAILABLE || (this.#login.kind !== "none" && LOGIN_REJECTIONS.includes(status));
+    this.#running.get(id)?.(needsHttp ? undefined : { status: 200, headers, pieces: [body] });
     return true;
   }
 

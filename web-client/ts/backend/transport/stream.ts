@@ -127,6 +127,7 @@ export class Stream {
    * when a stream opens.
    */
   checkLiveness(): void {
+    this.calls?.doubtLogin();
     if (this.#phase.kind !== "open") return;
     if (this.#probe === undefined || this.#credential.isLogin) return this.reopen();
     this.#phase = { kind: "probing" };

@@ -78,6 +78,9 @@ export class LoginClient implements EndpointClient {
       ? { kind: "connection", state: "offline", since: Date.now(), detail, nextAttemptAt: null, isSignedOut }
       : undefined;
     for (const watcher of this.#watchers) watcher([this.#signedOut ?? this.#reported]);
-    if (!isSignedOut) this.#client.call("wake", []).catch(this.log.failureHandler("waking the endpoint"));
+    // The engine may run in another tab or a worker, whose WebSocket still has the login that has just ended.
+    // Expected: the call fails if the engine has stopped, and then it has no socket either.
+    if (isSignedOut) this.#client.call("doubtLogin", []).catch(() => undefined);
+    else this.#client.call("wake", []).catch(this.log.failureHandler("waking the endpoint"));
   }
 }
