@@ -22,12 +22,13 @@ const START = {
   upperCaseLatitude: 0x4c415449,
 };
 const STARTS = /* @__PURE__ */ new Set(Object.values(START));
-/** Whether a sequence in `STARTS` can end with a given pair of bytes. It keeps the search fast. */
-const CAN_END = /* @__PURE__ */ (() => {
+/** Whether a given pair of adjacent bytes occurs in any sequence of `STARTS`. */
+const IS_IN_START = /* @__PURE__ */ (() => {
   const table = new Uint8Array(1 << 16);
-  for (const start of STARTS) table[start & 0xffff] = 1;
+  for (const start of STARTS) for (const shift of [0, 8, 16]) table[(start >> shift) & 0xffff] = 1;
   return table;
 })();
+const SIGNATURE_BYTES_MIN = 8;
 
 const JPEG_APP1 = 0xffe1;
 const XMP_HEADER = "http://ns.adobe.com/xap/1.0/\0";
@@ -124,17 +125,28 @@ function visit(data: Region, at: number, start: number, found: XmpSegments): num
   }
 }
 
+/**
+ * Returns the first offset at or after `from` where a signature may start, or -1. A sequence of four bytes contains
+ * three adjacent pairs, so testing only every third pair misses none.
+ */
+function findStart(view: DataView, from: number): number {
+  const last = view.byteLength - SIGNATURE_BYTES_MIN;
+  for (let first = from; first <= last; first += 3) {
+    if (!IS_IN_START[view.getUint16(first + 2)]) continue;
+    for (let at = first; at <= Math.min(first + 2, last); at++) if (STARTS.has(view.getUint32(at))) return at;
+  }
+  return -1;
+}
+
 /** Erases the position from all Exif, XMP and MP4 metadata in `data`, which can be a whole JPEG or GIF. */
 export function eraseEmbeddedPositions(data: Region): void {
   data.charge(data.length);
   const found: XmpSegments = { packets: [], extensions: new Map() };
-  const { bytes } = data;
-  // No signature is shorter than eight bytes.
-  for (let at = 0; at + 8 <= bytes.length; at++) {
-    const end = ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0);
-    if (!CAN_END[end]) continue;
-    const start = ((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16) | end;
-    if (STARTS.has(start)) at += Math.max(visit(data, at, start, found) - 1, 0);
+  const view = new DataView(data.bytes.buffer, data.bytes.byteOffset, data.length);
+  let at = findStart(view, 0);
+  while (at >= 0) {
+    const handled = visit(data, at, view.getUint32(at), found);
+    at = findStart(view, at + Math.max(handled, 1));
   }
   eraseXmpSegments(data, found);
 }

@@ -194,6 +194,16 @@ describe("what a file carries besides its main picture", () => {
       assert.deepEqual(await cleaned(build(LOCATED.jpeg)), build(clean));
   });
 
+  test("metadata is found at any offset, after a near miss, and in a file's last bytes", async () => {
+    for (const gap of ["", "\0", "\0\0", "Ex", "Lat", "http", "lati\0"]) {
+      for (const trailer of [exif(), exif({ isLittleEndian: true }), xmp(), xmpSegment(xmp()), VIDEO])
+        await cleaned(join(jpeg(), gap, trailer));
+      for (const word of ["latitude", "Latitude", "LATITUDE"])
+        assert.equal(await outcomeOf(join(jpeg(), gap, word)), "unknown");
+      assert.equal(await outcomeOf(join(jpeg(), gap, "Exif\0")), "absent");
+    }
+  });
+
   test("Exif and XMP in Photoshop's resources, and XMP in a GIF, are cleaned", async () => {
     await cleaned(jpeg(segment(0xed, "Photoshop 3.0\x008BIM\x04\x22", exif(), "8BIM\x04\x24", xmp())));
     await cleaned(join(PICTURES.gif.subarray(0, -1), "!\xff\x0bXMP DataXMP", xmp(), ";"));
