@@ -36,7 +36,22 @@ const pageName = (/** @type {string} */ object, /** @type {number} */ number) =>
   return `${object}/${String(number).padStart(6, "0")}.page`;
 };
 
-const toBuffer = (/** @type {Uint8Array} */ bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+/**
+ * Encrypts or decrypts `bytes` with the library's streaming interface, because the other one copies its result several
+ * times.
+ * @param {Buffer} bytes @param {(input: ReadableStream<Uint8Array>) => Promise<ReadableStream<Uint8Array>>} cipher
+ */
+async function applyCipher(bytes, cipher) {
+  const input = new ReadableStream({
+    start(controller) {
+      controller.enqueue(bytes);
+      controller.close();
+    },
+  });
+  const chunks = [];
+  for await (const chunk of await cipher(input)) chunks.push(chunk);
+  return Buffer.concat(chunks);
+}
 
 /** One backup, in a folder or a bucket. */
 export class BackupArchive {
@@ -61,7 +76,7 @@ export class BackupArchive {
   /** @param {Encryption} encryption @param {Manifest} manifest */
   writeManifest(encryption, manifest) {
     const file = { format: FORMAT, sha256: sha256(JSON.stringify(manifest)), manifest };
-    return this.#write(encryption, MANIFEST, `${JSON.stringify(file, null, 2)}\n`);
+    return this.#write(encryption, MANIFEST, Buffer.from(`${JSON.stringify(file, null, 2)}\n`));
   }
 
   /**
@@ -140,15 +155,15 @@ export class BackupArchive {
     return file.manifest;
   }
 
-  /** @param {Encryption} encryption @param {string} name @param {Buffer | string} content */
+  /** @param {Encryption} encryption @param {string} name @param {Buffer} content */
   async #write({ encrypter }, name, content) {
-    await this.#store.write(name + ENCRYPTED, toBuffer(await encrypter.encrypt(content)));
+    await this.#store.write(name + ENCRYPTED, await applyCipher(content, (input) => encrypter.encrypt(input)));
   }
 
   /** @param {Decryption} decryption @param {string} name @param {Buffer} bytes */
   async #decrypt({ decrypter, keyFile }, name, bytes) {
     try {
-      return toBuffer(await decrypter.decrypt(bytes));
+      return await applyCipher(bytes, (input) => decrypter.decrypt(input));
     } catch (error) {
       // The library has no error types. Once the key has opened the manifest, a page that it cannot open is damaged.
       if (name !== MANIFEST || !errorMessage(error).includes("no identity matched"))

@@ -65,7 +65,7 @@ function openFolderStore(/** @type {string} */ root) {
 }
 
 async function readFile(/** @type {string} */ file, /** @type {number} */ bytesMax) {
-  const bytes = await readAtMost(createReadStream(file), bytesMax);
+  const bytes = await readAtMost(createReadStream(file, { highWaterMark: MIB }), bytesMax);
   if (bytes === undefined) throw new TooLargeFailure(file, bytesMax, "the backup is damaged, so use another copy");
   return bytes;
 }
