@@ -267,6 +267,8 @@ pub(crate) enum Family {
     Trips,
     /// The cost of running an agent in a Durable Object as its conversations grow. Linux only.
     Objects,
+    /// Backups, erasure, removing a photo's location, orders and records, at two sizes. Linux only.
+    Features,
     /// The backend's cost per post over WebSockets and HTTP, and the first publish after an idle period.
     /// Linux only.
     Sockets,

@@ -46,6 +46,7 @@ impl Family {
             Self::Node => "node",
             Self::Trips => "trips",
             Self::Objects => "objects",
+            Self::Features => "features",
             Self::Sockets => "sockets",
             Self::Publish => "publish",
             Self::Query => "query",
@@ -63,7 +64,7 @@ impl Family {
             Self::Publish | Self::Query | Self::Streams | Self::Peer | Self::Push | Self::Growth => {
                 &[Part::Worker]
             }
-            Self::Objects | Self::Sockets | Self::Shards => &[Part::Worker, Part::Client],
+            Self::Objects | Self::Features | Self::Sockets | Self::Shards => &[Part::Worker, Part::Client],
             Self::Browser | Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }
