@@ -34,10 +34,11 @@ export async function measureErasure() {
   await using app = await App.start("desk");
   // The first erasure also compiles the Worker's code.
   await measureUser(app, "first", { devices: 1, posts: POSTS });
-  const unknown = await measureUser(app, "unknown", { devices: 0, posts: 0 });
-  const usual = await measureUser(app, "usual", { devices: 1, posts: POSTS });
   const long = await measureUser(app, "long", { devices: 1, posts: 10 * POSTS });
   const wide = await measureUser(app, "wide", { devices: 10, posts: POSTS });
+  // The small cases come last, so that any remaining warm-up cannot flatter the growth.
+  const unknown = await measureUser(app, "unknown", { devices: 0, posts: 0 });
+  const usual = await measureUser(app, "usual", { devices: 1, posts: POSTS });
   const report = (what, pair, goal) => reportPair(`\`erase-user\` with ${what}`, [pair], (costs) => costs, { goal });
   report(`${POSTS} posts (baseline: a user without data)`, [unknown, usual], 2);
   report(`${10 * POSTS} posts (baseline: ${POSTS} posts)`, [usual, long], LINEAR);
