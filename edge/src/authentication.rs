@@ -13,8 +13,8 @@ use conclave_credentials::{
 use conclave_grpc_web::Status;
 use conclave_operations::configuration::variables;
 use conclave_proto::xmtp::backend::v1::auth_configuration::SigningKey;
-use conclave_topiclog::evm::TransportError;
 use conclave_topiclog::platform::Platform;
+use conclave_wallet::evm::TransportError;
 use js_sys::Uint8Array;
 use wasm_bindgen::JsValue;
 use worker::{console_error, console_warn};

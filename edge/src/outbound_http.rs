@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
-use conclave_topiclog::evm::{EvmChainVerifier, Transport, TransportError};
 use conclave_topiclog::{
     Configuration,
-    blockchain_verifier::{ChainVerifier, NoChainVerifier},
     platform::{PushRequest, PushResponse},
 };
 use conclave_url::HttpUrl;
+use conclave_wallet::blockchain_verifier::{ChainVerifier, NoChainVerifier};
+use conclave_wallet::evm::{EvmChainVerifier, Transport, TransportError};
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::JsCast as _;
 use worker::{Env, console_error};

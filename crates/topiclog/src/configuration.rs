@@ -6,10 +6,11 @@ use conclave_identity::HandlePolicy;
 use conclave_limits::{LimitScale, RateSettings};
 use conclave_proto::xmtp::backend::v1 as wire;
 use conclave_push::PushSettings;
+use conclave_wallet::chain_node_routes::ChainNodeRoutes;
 
 use crate::{
-    archive::ArchiveSettings, chain_node_routes::ChainNodeRoutes, files::FileSettings, host::PAGE_ROWS,
-    resource_budgets::ResourceBudgets, session::output_queue::OUTPUT_BYTES_MAX,
+    archive::ArchiveSettings, files::FileSettings, host::PAGE_ROWS, resource_budgets::ResourceBudgets,
+    session::output_queue::OUTPUT_BYTES_MAX,
 };
 
 /// The shard count of a new deployment if `CONCLAVE_SHARDS` is unset.

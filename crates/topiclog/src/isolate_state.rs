@@ -6,13 +6,10 @@ use std::{
 };
 
 use conclave_identity::StateCache;
+use conclave_wallet::blockchain_verifier::{ChainVerifier, NoChainVerifier};
 
 use crate::{
-    Configuration,
-    activity_metrics::ActivityMetrics,
-    backend::quotas::IsolateQuotas,
-    blockchain_verifier::{ChainVerifier, NoChainVerifier},
-    callers::CallerState,
+    Configuration, activity_metrics::ActivityMetrics, backend::quotas::IsolateQuotas, callers::CallerState,
 };
 
 /// Size of the cache of verified association states, in bytes. Enough for a few thousand inboxes.

@@ -11,11 +11,8 @@
 //! - [`configuration`]: the operator's settings and their published form;
 //! - [`resource_budgets`]: the limits on storage and memory;
 //! - [`backend`]: handles each RPC in the Worker by calling the Durable Objects. Start here;
-//! - [`blockchain_verifier`], [`chain_node_routes`]: the interface for wallet verification, and each
-//!   blockchain's nodes;
 //! - [`isolate_state`]: the state that a process keeps between requests;
 //! - `callers`: the part of that state that meters and checks callers;
-//! - [`evm`]: verifies wallet signatures against the nodes of EVM chains;
 //! - [`session`]: a client's stream, which the Worker serves over message streams to the shards;
 //! - [`shard`]: the object that stores topics and orders their envelopes;
 //! - [`RetentionEpoch`]: decides which of a conversation's expired envelopes a shard retains;
@@ -38,15 +35,12 @@
 pub mod activity_metrics;
 pub mod archive;
 pub mod backend;
-pub mod blockchain_verifier;
 pub mod call_result;
 mod callers;
-pub mod chain_node_routes;
 pub mod command;
 pub mod configuration;
 pub mod deployment_record;
 mod envelope_meta;
-pub mod evm;
 pub mod files;
 mod grpc_status;
 pub mod host;

@@ -19,7 +19,8 @@ use conclave_identity::{
 };
 use conclave_proto::xmtp::backend::v1::{AuthConfiguration, auth_configuration::SigningKey};
 use conclave_registry::{NamePolicy, RegistryConfiguration};
-use conclave_topiclog::{Configuration, chain_node_routes::ChainNodeRoutes};
+use conclave_topiclog::Configuration;
+use conclave_wallet::chain_node_routes::ChainNodeRoutes;
 
 use crate::configuration::{
     AccessPolicy, ConfigurationError, DurableObjectPlacement, OPERATOR, OperationsSettings, PREFIX, Settings,

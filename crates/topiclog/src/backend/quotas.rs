@@ -11,10 +11,10 @@ use bytes::Bytes;
 use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
 use conclave_grpc_web::Status;
 use conclave_limits::{BucketTable, CallerId, EvictionLevel, Lease, LeasePool, rate_limited};
+use conclave_wallet::evm::client::CONCURRENT_REQUESTS;
 
 use super::{Backend, CallContext, request_body::body_memory_bytes};
 use crate::{
-    evm::client::CONCURRENT_REQUESTS,
     grpc_status,
     platform::Platform,
     resource_budgets::candidate_payers,

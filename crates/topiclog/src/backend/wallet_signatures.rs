@@ -11,13 +11,11 @@ use conclave_proto::xmtp::backend::v1::{
     verify_smart_contract_wallet_signatures_request::Signature,
     verify_smart_contract_wallet_signatures_response::Response,
 };
+use conclave_wallet::blockchain_verifier::{BlockChoice, ChainCost, ChainSignatureQuery};
 use prost::Message as _;
 
 use super::{Backend, CallContext, query::invalid_request};
-use crate::{
-    blockchain_verifier::{BlockChoice, ChainCost, ChainSignatureQuery},
-    platform::Platform,
-};
+use crate::platform::Platform;
 
 /// The length of a hash that a wallet signs, in bytes.
 const HASH_BYTES: usize = 32;

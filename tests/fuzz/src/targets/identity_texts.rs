@@ -2,8 +2,8 @@
 
 use conclave_envelope::Topic;
 use conclave_identity::{AccountId, EthereumAddress, InboxHandle, LookupKey};
-use conclave_topiclog::chain_node_routes::ChainNodeRoutes;
 use conclave_url::HttpUrl;
+use conclave_wallet::chain_node_routes::ChainNodeRoutes;
 
 /// Checks that formatting a parsed value reproduces the input, in lower case if the value is
 /// case-insensitive.

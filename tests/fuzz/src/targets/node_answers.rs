@@ -1,7 +1,7 @@
 //! Fuzzes the parsers of responses from EVM chain nodes.
 
-use conclave_topiclog::blockchain_verifier::BlockChoice;
-use conclave_topiclog::evm::rpc::{NodeFault, parse_block, parse_verdict};
+use conclave_wallet::blockchain_verifier::BlockChoice;
+use conclave_wallet::evm::rpc::{NodeFault, parse_block, parse_verdict};
 
 /// Checks that a response that is valid for one block or chain is rejected for any other.
 pub fn run(data: &[u8]) {

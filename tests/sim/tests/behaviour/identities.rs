@@ -15,7 +15,8 @@ use conclave_proto::xmtp::{
     },
     identity::associations::IdentityUpdate,
 };
-use conclave_topiclog::{Backend, IsolateState, blockchain_verifier::ChainVerifier};
+use conclave_topiclog::{Backend, IsolateState};
+use conclave_wallet::blockchain_verifier::ChainVerifier;
 use prost::Message as _;
 
 use super::world::{Worker, World};

@@ -15,9 +15,9 @@ use conclave_proto::{
         ClientEnvelope, identity_service::VerifySmartContractWalletSignatures, publish_error::Reason,
     },
 };
-use conclave_topiclog::{
-    CallContext, Configuration,
-    blockchain_verifier::{ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier},
+use conclave_topiclog::{CallContext, Configuration};
+use conclave_wallet::blockchain_verifier::{
+    ChainSignatureQuery, ChainUnavailable, ChainVerdict, ChainVerifier,
 };
 use futures_channel::oneshot;
 use futures_util::future::{LocalBoxFuture, ready};
