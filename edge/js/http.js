@@ -30,7 +30,7 @@ const TEXT_TYPE = "application/grpc-web-text";
 
 /**
  * The size of the pieces into which a stream session splits long frames (`PIECE_BYTES` in
- * crates/topiclog/src/session/memory_accounting.rs).
+ * crates/topiclog/src/worker/stream/memory_accounting.rs).
  */
 const FULL_PIECE_BYTES = 64 << 10;
 

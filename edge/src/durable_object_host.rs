@@ -11,9 +11,9 @@ use conclave_grpc_web::{Code, Status};
 use conclave_operations::registry_commands;
 use conclave_registry::{Registry, RegistryOpenError};
 use conclave_topiclog::{
-    host::{ObjectProgramHost, RegistryHandler, data_lost_error},
+    messages::{grpc_status::data_lost_error, shard_count_redirect},
+    objects::host::{ObjectProgramHost, RegistryHandler},
     platform::{ObjectName, ObjectPlatform as _, SocketId},
-    shard_count_redirect,
 };
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -8,8 +8,9 @@ use conclave_limits::retry_delay_ms;
 use conclave_operations::telemetry::Route;
 use conclave_topiclog::{
     Backend, CallContext,
-    backend::{Download, UploadRequestHead},
-    files::{self, DOWNLOAD_HEADERS, Digest, FILE_BYTES_MAX, TICKET_HEADER},
+    configuration::FILE_BYTES_MAX,
+    messages::files::{self, DOWNLOAD_HEADERS, Digest, TICKET_HEADER},
+    worker::rpc::{Download, UploadRequestHead},
 };
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -13,7 +13,7 @@ use conclave_proto::{
     conclave::operator::v1::operator_service::GetStatus,
     grpc::health::v1::{health::Check, health_check_response::ServingStatus},
 };
-use conclave_topiclog::{Backend, CallContext, SERVER_VERSION, archive::storage_report::ShardStorageReport};
+use conclave_topiclog::{Backend, CallContext, SERVER_VERSION, messages::storage_report::ShardStorageReport};
 use prost::Message as _;
 use worker::{Request, web_sys::Response};
 

@@ -10,7 +10,7 @@ use conclave_operations::{
     configuration::{Privilege, Settings},
     registry_commands,
 };
-use conclave_topiclog::command::{CommandMessageBody, OperatorCommand, REQUEST_BYTES_MAX};
+use conclave_topiclog::messages::command::{CommandMessageBody, OperatorCommand, REQUEST_BYTES_MAX};
 use wasm_bindgen::{JsError, prelude::wasm_bindgen};
 use worker::{Env, Request, console_log, web_sys::Response, worker_sys};
 

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use bytes::Bytes;
 use conclave_topiclog::{
     Backend, Configuration,
-    call_result::{self, CallResult},
-    platform::{CallError, EncodedBody, ObjectName, Platform},
+    messages::call_result,
+    platform::{CallError, CallResult, EncodedBody, ObjectName, Platform},
 };
 use js_sys::Uint8Array;
 use wasm_bindgen::JsCast as _;

@@ -2,7 +2,7 @@
 //! operator command, a file upload or download, a static file or an RPC.
 
 use conclave_grpc_web::cors;
-use conclave_topiclog::files::Digest;
+use conclave_topiclog::messages::files::Digest;
 use js_sys::Function;
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{

@@ -15,7 +15,7 @@ use conclave_proto::{
     Rpc as _, RpcKind,
     xmtp::backend::v1::{attachment_service::CreateUpload, configuration_service::GetConfiguration},
 };
-use conclave_topiclog::{Backend, CallContext, ShardLinks, files::BaseUrl};
+use conclave_topiclog::{Backend, CallContext, ShardLinks, messages::files::BaseUrl};
 use worker::web_sys::Response;
 
 use crate::{

@@ -1,5 +1,5 @@
 // Creates and verifies backups of the backend and of the agent's orders. The deployment guarantees that the backend's
-// pages form a consistent snapshot (crates/topiclog/src/host).
+// pages form a consistent snapshot (crates/topiclog/src/objects/host).
 
 /** @import { AgentHealth } from "./agent_health.mjs" */
 /** @import { Manifest } from "./backup_archive.mjs" */

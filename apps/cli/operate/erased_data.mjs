@@ -3,7 +3,7 @@
 
 /** @import { DeploymentClient, ErasedData } from "./deployment_client.mjs" */
 
-/** The maximum number of topics in one call: `ERASED_BATCH_MAX` in crates/topiclog/src/command/erased_data.rs. */
+/** The maximum number of topics in one call: `ERASED_BATCH_MAX` in crates/topiclog/src/messages/command. */
 const BATCH_MAX = 100;
 
 /**

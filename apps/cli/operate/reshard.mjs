@@ -1,5 +1,6 @@
 // Increases a deployment's shard count. The deployment tracks the remaining work
-// (crates/topiclog/src/reshard/driver.rs), so this file only repeats one command and reports progress to the operator.
+// (crates/topiclog/src/messages/reshard/driver.rs), so this file only repeats one command and reports progress to the
+// operator.
 
 /** @import { Context } from "./commands.mjs" */
 /** @import { Status } from "./deployment_client.mjs" */

@@ -8,7 +8,7 @@ import { formatDuration } from "../shared/terminal.mjs";
 
 /**
  * How long a deployment keeps a reshard's partial copy after it last heard from the command, in milliseconds
- * (crates/topiclog/src/host/abandoned_job_takeover.rs).
+ * (crates/topiclog/src/objects/host/abandoned_job_takeover.rs).
  */
 const COPY_KEPT_MS = 3_600_000;
 

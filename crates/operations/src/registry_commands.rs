@@ -8,8 +8,9 @@ use conclave_proto::conclave::{
 };
 use conclave_registry::{Erased, ErasedPage, Registry, RegistryConfiguration, SCHEMA};
 use conclave_sql::Sql;
-use conclave_topiclog::command::{
-    CommandMessageBody, CommandStep, ERASED_BATCH_MAX, OperatorCommand, RestorePlan,
+use conclave_topiclog::messages::{
+    command::{CommandMessageBody, CommandStep, ERASED_BATCH_MAX, OperatorCommand, RestorePlan},
+    schema_versions,
 };
 use prost::{Message as _, bytes::Bytes};
 use serde_json::{Value, json};
@@ -140,7 +141,7 @@ pub fn check_restore(configuration: &RegistryConfiguration, plan: &RestorePlan) 
     if plan.keep_registry {
         return Ok(());
     }
-    plan.check_schema("registry", &SCHEMA)?;
+    plan.check_schema("registry", &schema_versions::supported_by(&SCHEMA))?;
     if plan.wire_version != Some(WIRE_VERSION.to_string()) {
         return Err(Status::failed_precondition(format!(
             "the backup's cards do not use wire version {WIRE_VERSION}; restore it with the release that \

@@ -11,11 +11,20 @@ use std::{
 };
 
 use bytes::Bytes;
+use conclave_grpc_web::Status;
 use conclave_limits::LeasePool;
 pub use conclave_push::{PushRequest, PushResponse};
 use conclave_sql::Sql;
 
-use crate::call_result::{self, CallResult};
+/// The result of a call to a Durable Object, in decoded form.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CallResult<R = Bytes> {
+    /// The encoded response, or the application's error.
+    pub result: Result<R, Status>,
+    /// The latest Router instance known to the Durable Object, if any. This id changes whenever the backend
+    /// is restored.
+    pub router_instance: Option<String>,
+}
 
 /// Identifies one of a deployment's Durable Objects by its role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -153,7 +162,8 @@ pub trait Platform: Clone + 'static {
     type EncodedBody: EncodedBody;
 
     /// Like [`Platform::call`], but for a response that is forwarded to the client unchanged, so the platform
-    /// can avoid copying it.
+    /// can avoid copying it. A platform that cannot do so passes the answer to
+    /// `call_result::decode_passthrough`.
     ///
     /// # Errors
     /// [`CallError`]: the call may or may not have run.
@@ -163,13 +173,7 @@ pub trait Platform: Clone + 'static {
         method: &str,
         request: Vec<u8>,
         deadline_ms: u32,
-    ) -> Result<CallResult<Self::EncodedBody>, CallError> {
-        let call_result = call_result::decode(self.call(to, method, request, deadline_ms).await?);
-        Ok(CallResult {
-            result: call_result.result.map(Self::EncodedBody::from),
-            router_instance: call_result.router_instance,
-        })
-    }
+    ) -> Result<CallResult<Self::EncodedBody>, CallError>;
 
     /// Opens a message stream to a shard (a WebSocket on Workers).
     ///
@@ -264,8 +268,8 @@ pub trait ObjectPlatform: Platform {
     /// Fails if the writes were lost, in which case the object is about to be restarted.
     async fn sync(&self) -> Result<(), CallError>;
 
-    /// Schedules [`crate::host::ObjectProgramHost::on_alarm`] for `at_ms` since the Unix epoch, unless an
-    /// earlier alarm is set. The alarm may run late or more than once, but runs at least once.
+    /// Schedules [`crate::objects::host::ObjectProgramHost::on_alarm`] for `at_ms` since the Unix epoch,
+    /// unless an earlier alarm is set. The alarm may run late or more than once, but runs at least once.
     fn set_alarm(&self, at_ms: u64);
 
     /// Sends a POST request to an external server, and returns its response. Returns `None` if no response

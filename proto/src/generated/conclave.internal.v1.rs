@@ -132,7 +132,8 @@ pub mod sql_value {
 }
 // ---- Every method ----
 
-// No request may use the field number 2047. The Worker appends the shard count there (crates/topiclog/src/shard_count_redirect.rs).
+// No request may use the field number 2047. The Worker appends the shard count there
+// (crates/topiclog/src/messages/shard_count_redirect.rs).
 
 /// An application error, returned as data. The call itself fails only if the platform fails.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

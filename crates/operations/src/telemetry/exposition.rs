@@ -8,8 +8,8 @@ use std::fmt::{self, Display, Write as _};
 
 use conclave_limits::LimitCounters;
 use conclave_topiclog::{
-    activity_metrics::{MetricCount, MetricFamily},
-    archive::storage_report::ShardStorageReport,
+    messages::storage_report::ShardStorageReport,
+    worker::isolate::activity_metrics::{MetricCount, MetricFamily},
 };
 
 use crate::telemetry::{

@@ -1,6 +1,6 @@
 //! Fuzzes the parsers for file paths, and for the request URL from which the base URL for files is derived.
 
-use conclave_topiclog::files::{BaseUrl, Digest};
+use conclave_topiclog::messages::files::{BaseUrl, Digest};
 
 /// Checks that each file has exactly one valid path, and that a derived base URL would also be accepted as a
 /// configured one.

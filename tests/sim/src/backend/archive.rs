@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, rc::Rc};
 
 use conclave_sql::Row;
-use conclave_topiclog::{archive::ArchiveSettings, platform::ObjectName};
+use conclave_topiclog::{configuration::ArchiveSettings, platform::ObjectName};
 
 use super::{
     chaos,

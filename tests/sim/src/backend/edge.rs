@@ -10,7 +10,8 @@ use std::{
 
 use conclave_topiclog::{
     Backend, ShardLinks,
-    platform::{CallError, ObjectName, Platform, ShardStream, SocketId},
+    messages::call_result,
+    platform::{CallError, CallResult, ObjectName, Platform, ShardStream, SocketId},
 };
 
 use super::{cancellation::CancellationToken, object::Object, pipe::Pipe, world::World};
@@ -120,6 +121,17 @@ impl Platform for Worker {
         deadline_ms: u32,
     ) -> Result<Vec<u8>, CallError> {
         self.world.call(to, method, request, deadline_ms).await
+    }
+
+    async fn call_passthrough(
+        &self,
+        to: ObjectName,
+        method: &str,
+        request: Vec<u8>,
+        deadline_ms: u32,
+    ) -> Result<CallResult<Self::EncodedBody>, CallError> {
+        let answer = self.call(to, method, request, deadline_ms).await?;
+        Ok(call_result::decode_passthrough(answer))
     }
 
     async fn connect(&self, shard: u32) -> Result<Connection, CallError> {

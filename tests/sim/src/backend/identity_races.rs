@@ -13,11 +13,8 @@ use conclave_proto::{
     xmtp::backend::v1::{ClientEnvelope, Cursor, EnvelopeMeta, MessageHash, Topic, message_hash::Hash},
 };
 use conclave_topiclog::{
-    call_result,
+    messages::{call_result, routing::ShardRouting, shard_count_redirect, shard_placement::ShardPlacement},
     platform::{CallError, ObjectName},
-    routing::ShardRouting,
-    shard_count_redirect,
-    shard_placement::ShardPlacement,
 };
 use futures_util::future::join;
 use prost::Message as _;

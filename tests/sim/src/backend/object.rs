@@ -11,7 +11,7 @@ use std::{
 };
 
 use conclave_topiclog::{
-    host::ObjectProgramHost,
+    objects::host::ObjectProgramHost,
     platform::{ObjectName, ObjectPlatform as _, SocketId},
 };
 use futures_channel::oneshot;

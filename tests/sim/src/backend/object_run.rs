@@ -8,7 +8,7 @@ use std::{
     task::{Poll, Waker},
 };
 
-use conclave_topiclog::{host::ObjectProgramHost, platform::SocketId};
+use conclave_topiclog::{objects::host::ObjectProgramHost, platform::SocketId};
 
 use super::{
     bugs::Bug, cancellation::CancellationToken, object_runtime::ObjectRuntime, storage::StorageView,

@@ -2,8 +2,11 @@
 
 use std::{future::Future, rc::Rc};
 
-use conclave_topiclog::platform::{
-    CallError, ObjectName, ObjectPlatform, Platform, PushRequest, PushResponse, SocketId,
+use conclave_topiclog::{
+    messages::call_result,
+    platform::{
+        CallError, CallResult, ObjectName, ObjectPlatform, Platform, PushRequest, PushResponse, SocketId,
+    },
 };
 
 use super::{
@@ -67,13 +70,24 @@ impl Platform for ObjectRuntime {
         response.or_else(|error| false_success.ok_or(error))
     }
 
+    async fn call_passthrough(
+        &self,
+        to: ObjectName,
+        method: &str,
+        request: Vec<u8>,
+        deadline_ms: u32,
+    ) -> Result<CallResult<Self::EncodedBody>, CallError> {
+        let answer = self.call(to, method, request, deadline_ms).await?;
+        Ok(call_result::decode_passthrough(answer))
+    }
+
     async fn connect(&self, _shard: u32) -> Result<Connection, CallError> {
         panic!("objects open no streams")
     }
 
     async fn delay(&self, milliseconds: u32) {
         assert!(
-            (1..=64).any(|shards| milliseconds == conclave_topiclog::host::pause_ms_max(shards))
+            (1..=64).any(|shards| milliseconds == conclave_topiclog::messages::command::pause_ms_max(shards))
                 || self.object.name == ObjectName::Shard(0) && self.world.reshard_faults.has_started(),
             "an object's only timers end the pause of a backup, and a rest in a reshard that it has taken over"
         );

@@ -16,7 +16,7 @@ use conclave_proto::conclave::{
     },
     operator::v1::GetStatusResponse,
 };
-use conclave_topiclog::{call_result, platform::ObjectName};
+use conclave_topiclog::{messages::call_result, platform::ObjectName};
 use prost::Message;
 
 use super::{bugs::Bug, world::World};

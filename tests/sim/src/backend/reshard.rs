@@ -7,7 +7,7 @@
 
 use std::{cell::Cell, rc::Rc};
 
-use conclave_topiclog::{command::OperatorCommand, platform::ObjectName};
+use conclave_topiclog::{messages::command::OperatorCommand, platform::ObjectName};
 use futures_util::future::join3;
 use serde_json::{Value, json};
 

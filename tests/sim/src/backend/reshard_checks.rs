@@ -2,7 +2,7 @@
 //! clients, so these checks read the disks directly.
 
 use conclave_sql::Row;
-use conclave_topiclog::{platform::ObjectName, routing::ShardRouting};
+use conclave_topiclog::{messages::routing::ShardRouting, platform::ObjectName};
 use serde_json::Value;
 
 use super::world::World;

@@ -8,7 +8,7 @@ use std::{
     collections::BTreeMap,
 };
 
-use conclave_topiclog::command::CommandMessageBody;
+use conclave_topiclog::messages::command::CommandMessageBody;
 
 use super::{
     reshard_checks,

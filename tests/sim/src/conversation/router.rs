@@ -16,7 +16,7 @@ use conclave_conversation::{
     test_support::router_instance,
 };
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId, SignedMessageDigest};
-use conclave_topiclog::{RetentionEpoch, shard::retention::KEPT_HEAD_BYTES};
+use conclave_topiclog::{RetentionEpoch, objects::shard::retention::KEPT_HEAD_BYTES};
 
 /// A topic name. The Router treats it as opaque bytes.
 pub(super) type Topic = Vec<u8>;

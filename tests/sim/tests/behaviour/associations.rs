@@ -4,9 +4,8 @@
 use bytes::Bytes;
 use conclave_proto::conclave::internal::v1::{Association, ResolveRequest, ResolveResponse, StoreRequest};
 use conclave_topiclog::{
-    call_result,
+    messages::{call_result, routing::ShardRouting},
     platform::{ObjectName, Platform as _},
-    routing::ShardRouting,
 };
 use prost::Message as _;
 

@@ -6,8 +6,7 @@ use std::{cell::Cell, rc::Rc};
 use conclave_grpc_web::Code;
 use conclave_topiclog::{
     Configuration,
-    command::CommandMessageBody,
-    host::{SNAPSHOT_LIFETIME_MS, pause_ms_max},
+    messages::command::{CommandMessageBody, SNAPSHOT_LIFETIME_MS, pause_ms_max},
     platform::{ObjectName, Platform as _},
 };
 use serde_json::{Value, json};

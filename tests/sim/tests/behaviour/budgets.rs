@@ -8,9 +8,7 @@ use conclave_limits::{Caller, CallerId, limited_category, retry_delay_ms};
 use conclave_proto::xmtp::backend::v1::{
     ClientEnvelope, PublishRequest, PublishResponse, publish_service::Publish,
 };
-use conclave_topiclog::{
-    CallContext, Configuration, platform::ObjectName, resource_budgets::ResourceBudgets,
-};
+use conclave_topiclog::{CallContext, Configuration, configuration::ResourceBudgets, platform::ObjectName};
 
 use super::{client::*, world::World};
 

@@ -19,7 +19,9 @@ use conclave_proto::{
         welcome_message,
     },
 };
-use conclave_topiclog::{Backend, CallContext, RequestSender, StreamSession, routing::ShardRouting};
+use conclave_topiclog::{
+    Backend, CallContext, RequestSender, StreamSession, messages::routing::ShardRouting,
+};
 use prost::Message;
 
 use super::{

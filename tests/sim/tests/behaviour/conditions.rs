@@ -11,10 +11,8 @@ use conclave_proto::{
     xmtp::backend::v1::PublishError,
 };
 use conclave_topiclog::{
-    call_result,
+    messages::{call_result, routing::ShardRouting, shard_placement::ShardPlacement},
     platform::{ObjectName, Platform as _},
-    routing::ShardRouting,
-    shard_placement::ShardPlacement,
 };
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};

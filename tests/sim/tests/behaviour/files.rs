@@ -10,9 +10,10 @@ use conclave_proto::xmtp::backend::v1::{
 };
 use conclave_topiclog::{
     Backend, CallContext, Configuration, IsolateState,
-    backend::UploadRequestHead,
-    files::{BaseUrl, BaseUrlError, Digest, FILE_BYTES_MAX, FileSettings},
+    configuration::{FILE_BYTES_MAX, FileSettings},
+    messages::files::{BaseUrl, BaseUrlError, Digest},
     platform::ObjectName,
+    worker::rpc::UploadRequestHead,
 };
 use conclave_url::UrlError;
 use serde_json::json;

@@ -6,7 +6,9 @@ use conclave_proto::{
     Rpc as _,
     xmtp::backend::v1::{ClientEnvelope, subscription_service::Subscribe},
 };
-use conclave_topiclog::{Backend, CallContext, activity_metrics::MetricFamily, platform::ObjectName};
+use conclave_topiclog::{
+    Backend, CallContext, platform::ObjectName, worker::isolate::activity_metrics::MetricFamily,
+};
 
 use super::{
     client::*,

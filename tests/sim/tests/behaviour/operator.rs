@@ -3,7 +3,7 @@
 
 use conclave_grpc_web::{Code, Status};
 use conclave_topiclog::{
-    command::{CommandMessageBody, OperatorCommand},
+    messages::command::{CommandMessageBody, OperatorCommand},
     platform::ObjectName,
 };
 use serde_json::{Value, json};

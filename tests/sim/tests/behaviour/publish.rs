@@ -3,8 +3,7 @@
 use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::{PublishError, publish_error::Reason};
 use conclave_topiclog::{
-    platform::ObjectName,
-    sequencer::{MARK_STEP, SEQUENCE_ID_MAX},
+    messages::envelope_meta::SEQUENCE_ID_MAX, objects::sequencer::MARK_STEP, platform::ObjectName,
 };
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};

@@ -3,7 +3,7 @@
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::builder::{ActionSpec, EthereumAccountSigner, Signer as _};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, ServerEnvelope, publish_error::Reason};
-use conclave_topiclog::{platform::ObjectName, routing::ShardRouting};
+use conclave_topiclog::{messages::routing::ShardRouting, platform::ObjectName};
 use serde_json::{Value, json};
 
 use super::{

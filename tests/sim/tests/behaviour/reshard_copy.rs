@@ -3,7 +3,7 @@
 //! those of their parents.
 
 use conclave_grpc_web::Code;
-use conclave_topiclog::{Configuration, host::ABORT_AFTER_MS, platform::ObjectName};
+use conclave_topiclog::{Configuration, objects::host::ABORT_AFTER_MS, platform::ObjectName};
 use serde_json::{Value, json};
 
 use super::{

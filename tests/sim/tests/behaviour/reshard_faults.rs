@@ -2,7 +2,7 @@
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::{
-    host::{ABORT_AFTER_MS, FINISH_AFTER_MS},
+    objects::host::{ABORT_AFTER_MS, FINISH_AFTER_MS},
     platform::ObjectName,
 };
 use serde_json::{Value, json};

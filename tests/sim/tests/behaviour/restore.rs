@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use conclave_grpc_web::Code;
-use conclave_topiclog::{host::FINISH_AFTER_MS, platform::ObjectName};
+use conclave_topiclog::{objects::host::FINISH_AFTER_MS, platform::ObjectName};
 use serde_json::{Value, json};
 
 use super::{

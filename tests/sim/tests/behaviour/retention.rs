@@ -5,8 +5,8 @@ use conclave_proto::xmtp::backend::v1::{
 };
 use conclave_topiclog::{
     Configuration,
+    objects::shard::retention::{EXPIRY_SLACK_MS, PASS_INTERVAL_MS, SKIP_ROWS, SWEEP_PAUSE_MS, SWEEP_ROWS},
     platform::ObjectName,
-    shard::retention::{EXPIRY_SLACK_MS, PASS_INTERVAL_MS, SKIP_ROWS, SWEEP_PAUSE_MS, SWEEP_ROWS},
 };
 use serde_json::{Value, json};
 

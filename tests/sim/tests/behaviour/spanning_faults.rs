@@ -7,7 +7,7 @@ use conclave_proto::{
     xmtp::backend::v1::ClientEnvelope,
 };
 use conclave_topiclog::{
-    call_result,
+    messages::call_result,
     platform::{ObjectName, Platform as _},
 };
 use prost::Message as _;

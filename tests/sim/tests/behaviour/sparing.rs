@@ -2,7 +2,7 @@
 //! been archived, restored or resharded.
 
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
-use conclave_topiclog::shard::retention::KEPT_HEAD_BYTES;
+use conclave_topiclog::objects::shard::retention::KEPT_HEAD_BYTES;
 
 use super::{
     archive::{DAY_MS, SHARD, assert_archived_after, delete_topic, world_with},

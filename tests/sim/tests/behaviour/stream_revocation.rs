@@ -20,7 +20,8 @@ use conclave_proto::{
     },
 };
 use conclave_topiclog::{
-    Backend, CallContext, Configuration, StreamSession, activity_metrics::MetricFamily, platform::ObjectName,
+    Backend, CallContext, Configuration, StreamSession, platform::ObjectName,
+    worker::isolate::activity_metrics::MetricFamily,
 };
 use prost::Message as _;
 

@@ -8,7 +8,7 @@ use conclave_proto::xmtp::backend::v1::{
     subscribe_static_response::{Response, Started},
 };
 use conclave_topiclog::{
-    Configuration, StreamSession, platform::ObjectName, session::output_queue::OUTPUT_BYTES_MAX,
+    Configuration, StreamSession, configuration::OUTPUT_BYTES_MAX, platform::ObjectName,
 };
 
 use super::{

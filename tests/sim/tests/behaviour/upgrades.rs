@@ -6,8 +6,8 @@ use conclave_grpc_web::{Code, Status};
 use conclave_proto::conclave::internal::v1::{NewEnvelope, StoreRequest};
 use conclave_sql::Row;
 use conclave_topiclog::{
-    call_result,
-    host::FINISH_AFTER_MS,
+    messages::call_result,
+    objects::host::FINISH_AFTER_MS,
     platform::{ObjectName, Platform as _},
 };
 use prost::Message as _;

@@ -5,10 +5,10 @@ use conclave_identity::inbox_handle::MAX_NAME_LENGTH;
 use conclave_push::settings::{ATTEMPTS_MAX, RECIPIENT_TTL_SECONDS_MIN, parse_contact};
 use conclave_registry::AdmissionToken;
 use conclave_topiclog::{
-    archive::KEEP_DELETED_DAYS_MIN,
-    configuration::{KEEPALIVE_INTERVAL_MS_MIN, MAX_CALL_DURATION_MS_MIN},
-    files::FILE_BYTES_MAX,
-    routing::SHARD_COUNT_MAX,
+    configuration::{
+        FILE_BYTES_MAX, KEEP_DELETED_DAYS_MIN, KEEPALIVE_INTERVAL_MS_MIN, MAX_CALL_DURATION_MS_MIN,
+    },
+    messages::routing::SHARD_COUNT_MAX,
 };
 
 use super::{IDENTIFIER, MAX_PONG_WAIT_MS, OPERATOR_TOKEN, SettingsBuilder};
