@@ -89,8 +89,13 @@ class ObjectMessageStream {
 
   /** Closes the stream. Queued messages can still be taken. */
   close() {
-    if (!this.#ended) this.#webSocket.close(1000);
+    if (this.#ended) return;
     this.#ended = true;
+    try {
+      this.#webSocket.close(1000);
+    } catch {
+      // Expected: a Rust destructor has called this outside the socket's request, with which the socket has ended.
+    }
   }
 
   /** Closes the stream and clears `wake`, so that the callback is never called again. */

@@ -38,6 +38,19 @@ export function queueMicrotask(/** @type {() => void} */ task) {
   Promise.resolve().then(() => (openCalls > 0 ? markLostAfterTermination() : task()));
 }
 
+/**
+ * Cancels a timer. The glue imports this in place of the global function, which throws outside a request. Rust
+ * destructors run there when the garbage collector frees what an ended request or an evicted object has left behind,
+ * and an exception would lose the instance.
+ */
+export function clearTimeout(/** @type {number} */ handle) {
+  try {
+    globalThis.clearTimeout(handle);
+  } catch {
+    // Expected: the timer ended with its request or object.
+  }
+}
+
 /** Sets the function that replaces a lost WebAssembly instance. Called once, before the first instance exists. */
 export function setInstanceReplacer(/** @type {() => void} */ replace) {
   replaceInstance = replace;

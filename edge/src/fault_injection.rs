@@ -9,11 +9,17 @@
 //! - `rows-written`: the rows written since the shard started, including index rows.
 //! - `hold` and `release`: block and unblock every wait for durability. `held` responds once such a wait is
 //!   blocked.
+//!
+//! `/fail/worker/abandon` leaves a timer and a message stream to the garbage collector. `/fail/worker/collect`
+//! runs it, which needs V8's `--expose-gc`, and responds with the number of such pairs that it has freed.
 
 use std::cell::Cell;
 
 use conclave_sql::{Sql, SqlError, Value};
 use conclave_topiclog::platform::{CallError, ObjectName, ObjectPlatform as _, Platform as _};
+use futures_util::FutureExt as _;
+use js_sys::{Function, Reflect};
+use wasm_bindgen::{JsCast as _, prelude::Closure};
 use worker::web_sys::Response;
 
 use crate::{
@@ -28,6 +34,8 @@ thread_local! {
     static IS_HELD: Cell<bool> = const { Cell::new(false) };
     /// The number of tasks that the hold blocks.
     static WAITING: Cell<u32> = const { Cell::new(0) };
+    /// The number of [`Collected`] values that have been dropped.
+    static COLLECTED: Cell<u32> = const { Cell::new(0) };
 }
 
 /// Waits until a `/fail/shard/hold` is released.
@@ -37,6 +45,33 @@ pub(crate) async fn wait_for_hold_release() {
         time::delay(HOLD_POLL_MS).await;
     }
     WAITING.set(WAITING.get() - 1);
+}
+
+/// Counts itself in [`COLLECTED`] when it is dropped.
+struct Collected;
+
+impl Drop for Collected {
+    fn drop(&mut self) {
+        COLLECTED.set(COLLECTED.get() + 1);
+    }
+}
+
+/// Hands a running timer and an open message stream to a JavaScript value that nothing refers to.
+async fn abandon(platform: &WorkerPlatform) -> Option<()> {
+    let stream = platform.connect(0).await.ok()?;
+    let mut timer = time::delay(u32::MAX);
+    (&mut timer).now_or_never();
+    let owned = (timer, stream, Collected);
+    Closure::<dyn Fn()>::new(move || _ = std::hint::black_box(&owned)).into_js_value();
+    Some(())
+}
+
+/// Runs the garbage collector. Its finalizers run later, outside any request.
+fn collect() -> Option<u32> {
+    let global = js_sys::global();
+    let gc: Function = Reflect::get(&global, &"gc".into()).ok()?.dyn_into().ok()?;
+    gc.call0(&global).ok()?;
+    Some(COLLECTED.get())
 }
 
 const PREFIX: &str = "/fail/";
@@ -54,8 +89,14 @@ pub(crate) async fn inject_in_worker(platform: &WorkerPlatform, path: &str) -> O
         return Some(plain_response(200, &[], bytes.to_string().as_bytes()));
     }
     if place == "worker" {
-        fail(how);
-        return Some(plain_response(400, &[], &[]));
+        return Some(match how {
+            "abandon" => abandon(platform).await.map(|()| plain_response(200, &[], &[]))?,
+            "collect" => plain_response(200, &[], collect()?.to_string().as_bytes()),
+            _ => {
+                fail(how);
+                plain_response(400, &[], &[])
+            }
+        });
     }
     let method = format!("{METHOD_PREFIX}{how}");
     let call = platform.call(ObjectName::Shard(0), &method, Vec::new(), CALL_DEADLINE_MS);

@@ -22,10 +22,11 @@ const EXPORT_PATCHES: [(&str, &str); 2] = [
     ),
 ];
 
-/// Patches the glue to use `guardExports` and `queueMicrotask` from the module `guard`, a path relative to
-/// the glue. Fails on unexpected glue code.
+/// Patches the glue to use `clearTimeout`, `guardExports` and `queueMicrotask` from the module `guard`, a
+/// path relative to the glue. Fails on unexpected glue code.
 pub(super) fn add_instance_guard(glue: &str, guard: &str) -> anyhow::Result<String> {
-    let mut watched = format!("import {{ guardExports, queueMicrotask }} from \"{guard}\";\n{glue}");
+    let mut watched =
+        format!("import {{ clearTimeout, guardExports, queueMicrotask }} from \"{guard}\";\n{glue}");
     for (plain, guarded) in EXPORT_PATCHES {
         if watched.matches(plain).count() != 1 {
             bail!(
@@ -134,7 +135,7 @@ mod tests {
         )?;
         assert_eq!(
             watched,
-            "import { guardExports, queueMicrotask } from \"./wasm_instance.js\";\na\n\
+            "import { clearTimeout, guardExports, queueMicrotask } from \"./wasm_instance.js\";\na\n\
              wasm = guardExports(instance.exports);\n\
              wasm = guardExports(wasmInstance.exports);\n"
         );
