@@ -3,6 +3,7 @@
 
 use conclave_grpc_web::cors;
 use conclave_topiclog::messages::files::Digest;
+use futures_util::FutureExt as _;
 use js_sys::Function;
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::{
@@ -44,37 +45,33 @@ pub async fn handle_fetch(
     if let Some(response) = crate::fault_injection::inject_in_worker(&platform, &path).await {
         return response;
     }
-    match method.as_str() {
-        "OPTIONS" => preflight_response(&request, &path),
+    // Each handler is boxed, so that a cold isolate compiles only those that it needs (decision 0001).
+    let handler = match method.as_str() {
+        "OPTIONS" => return preflight_response(&request, &path),
         _ if let Some(digest) = Digest::from_path(&path) => {
-            FileRequest::handle(
-                &method,
-                CallMetadata::from_request(request, login),
-                digest,
-                platform,
-            )
-            .await
+            let head = CallMetadata::from_request(request, login);
+            FileRequest::handle(&method, head, digest, platform).boxed_local()
         }
-        _ if path == metrics::PATH => metrics::handle(&request, &platform).await,
+        _ if path == metrics::PATH => metrics::handle(&request, &platform).boxed_local(),
         _ if let Some(command) = path.strip_prefix(operator_commands::PATH_PREFIX) => {
-            operator_commands::handle(command, &request, &platform, login.is_some()).await
+            operator_commands::handle(command, &request, &platform, login.is_some()).boxed_local()
         }
-        "GET" | "HEAD" if !is_rpc_path(&path) => serve_static_asset(request, &platform.env).await,
+        "GET" | "HEAD" if !is_rpc_path(&path) => serve_static_asset(request, &platform.env).boxed_local(),
         _ => {
-            handle_call(
-                &method,
-                CallMetadata::from_request(request, login),
-                path,
-                platform,
-            )
-            .await
+            let head = CallMetadata::from_request(request, login);
+            if method == "GET"
+                && let Some(response) = rpc_websocket::accept(&head, &path, &platform)
+            {
+                return response;
+            }
+            handle_call(&method, head, path, platform).boxed_local()
         }
-    }
+    };
+    handler.await
 }
 
 async fn handle_call(method: &str, head: CallMetadata, path: String, platform: WorkerPlatform) -> Response {
     let (head, body) = match method {
-        "GET" if let Some(response) = rpc_websocket::accept(&head, &path, &platform) => return response,
         "POST" => head.extract_head_frame(&path, &platform).await,
         _ => {
             let upload = RequestBodyReader::new(head.request());

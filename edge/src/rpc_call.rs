@@ -16,6 +16,7 @@ use conclave_proto::{
     xmtp::backend::v1::{attachment_service::CreateUpload, configuration_service::GetConfiguration},
 };
 use conclave_topiclog::{Backend, CallContext, ShardLinks, messages::files::BaseUrl};
+use futures_util::FutureExt as _;
 use worker::web_sys::Response;
 
 use crate::{
@@ -66,7 +67,7 @@ impl RpcCall {
     /// Runs or rejects a call that arrived as an HTTP request, and returns the response.
     pub(crate) async fn handle(mut self, body: RequestBody) -> Response {
         if self.is_bidirectional() && self.head.is_websocket_upgrade() {
-            return self.handle_socket().await;
+            return self.handle_socket().boxed_local().await;
         }
         if !matches!(
             self.kind,
@@ -76,9 +77,9 @@ impl RpcCall {
         }
         match self.admit_and_validate(&body).await {
             Ok((accepted, settings)) if self.is_bidirectional() => {
-                self.run_duplex(accepted, &settings.backend).await
+                self.run_duplex(accepted, &settings.backend).boxed_local().await
             }
-            Ok((accepted, settings)) => self.run_stream(accepted, &settings, body).await,
+            Ok((accepted, settings)) => self.run_stream(accepted, &settings, body).boxed_local().await,
             Err(rejection) => rejection.into_http(),
         }
     }

@@ -27,9 +27,19 @@ pub fn handle(
     now_ns: u64,
     randomness: &mut dyn Randomness,
 ) -> Result<Vec<u8>, Status> {
-    let Some(command) = OperatorCommand::from_call(method, request)? else {
-        return registry.handle(method, request, now_ns, randomness);
-    };
+    match OperatorCommand::from_call(method, request)? {
+        Some(command) => run_command(registry, command, now_ns, randomness),
+        None => registry.handle(method, request, now_ns, randomness),
+    }
+}
+
+#[inline(never)] // Keeps it out of the dispatcher (decision 0001).
+fn run_command(
+    registry: &Registry<impl Sql>,
+    command: OperatorCommand,
+    now_ns: u64,
+    randomness: &mut dyn Randomness,
+) -> Result<Vec<u8>, Status> {
     let changed = |is_changed: bool| json!({ "changed": is_changed });
     let response = match command {
         OperatorCommand::SuspendName(name) => {

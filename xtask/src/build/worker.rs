@@ -31,6 +31,10 @@ const ENTRY: &str = "entry.js";
 /// The WebAssembly module that [`ENTRY`] imports.
 const MODULE: &str = "index_bg.wasm";
 
+/// Stops `wasm-opt` from inlining large functions into their only caller. V8 compiles a whole function on its
+/// first call, so a cold isolate would otherwise compile much code that it never runs (decision 0001).
+const INLINING_LIMIT: &str = "--one-caller-inline-max-function-size=150";
+
 /// Builds the worker unless its inputs are unchanged. An error names the step that failed.
 pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
     let root = workspace.root();
@@ -64,7 +68,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     if options.debug || options.test_build {
         fs::copy(&module, next.join(MODULE))?;
     } else {
-        wasm::optimise(tools, &module, &next.join(MODULE), &[])?;
+        wasm::optimise(tools, &module, &next.join(MODULE), &[INLINING_LIMIT])?;
     }
     stamp.in_folder(&next).save()?;
     create_empty(&artifacts)?;

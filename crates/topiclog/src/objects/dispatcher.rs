@@ -96,6 +96,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     }
 
     /// Runs an operator command. Only `EraseUser` is supported.
+    #[inline(never)] // Keeps it out of the dispatcher (decision 0001).
     pub(crate) fn run_command(
         self: &Rc<Self>,
         command: &OperatorCommand,

@@ -38,6 +38,7 @@ const READ: &str = "SELECT substr(data, max(?2, start) - start + 1, ?3 - max(?2,
      WHERE name = ?1 AND start >= ?4 AND start < ?3 ORDER BY start";
 
 /// Handles a call to an archive object. Every method is idempotent.
+#[inline(never)] // Keeps it out of the dispatcher (decision 0001).
 pub(crate) fn handle(sql: &impl Sql, method: &str, request: Bytes) -> Result<EncodedResponse, Status> {
     let response = match method {
         "put" => put(sql, &decode_request(request)?).map(|()| EncodedResponse::from_message(&())),

@@ -119,6 +119,7 @@ impl<P: ObjectPlatform> FilesObject<P> {
     }
 
     /// Runs an operator command.
+    #[inline(never)] // Keeps it out of the dispatcher (decision 0001).
     pub(crate) fn run_command(&self, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
         let response = match command {
             OperatorCommand::LargestCallers { .. } => upload_budget::largest_callers(self.platform.sql()),

@@ -31,7 +31,7 @@ use std::{cell::RefCell, pin::pin, rc::Rc};
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql as _, SqlError};
-use futures_util::future::join;
+use futures_util::{FutureExt as _, future::join};
 use serde_json::json;
 
 use crate::{
@@ -223,7 +223,8 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
     }
 
     /// Handles the host's own methods (layout, inspect, backup, restore and reshard), and forwards all others
-    /// to the program.
+    /// to the program. Each branch is boxed, so that a cold isolate compiles only those that it takes
+    /// (decision 0001).
     async fn dispatch(&self, method: &str, request: Bytes) -> Result<CallResult<EncodedResponse>, Status> {
         // Expected: storing the shortened job lease may fail. This call can still be served, and the next
         // call retries the write.
@@ -232,33 +233,43 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             return Ok(Ok(EncodedResponse::from_message(&self.shard_layout()?)).into());
         }
         if method == crate::messages::reshard::METHOD {
-            return Ok(to_call_result(self.run_reshard_step(request).await));
+            return Ok(to_call_result(self.run_reshard_step(request).boxed_local().await));
         }
-        let command = OperatorCommand::from_call(method, &request)?;
+        match OperatorCommand::from_call(method, &request)? {
+            Some(command) => self.run_command(&command, method, request).boxed_local().await,
+            None => self.call_program(method, request, None).await,
+        }
+    }
+
+    /// Runs `command`, which is the parsed form of `method` and `request`, or forwards it to the program.
+    async fn run_command(
+        &self,
+        command: &OperatorCommand,
+        method: &str,
+        request: Bytes,
+    ) -> Result<CallResult<EncodedResponse>, Status> {
         let done = |result: Result<(), Status>| result.map(|()| CommandMessageBody::default());
-        let response = match &command {
-            Some(OperatorCommand::Step(CommandStep::Inspect)) => self.inspect(),
-            Some(OperatorCommand::Step(CommandStep::BackupPause { backup, shards })) => {
+        let response = match command {
+            OperatorCommand::Step(CommandStep::Inspect) => self.inspect(),
+            OperatorCommand::Step(CommandStep::BackupPause { backup, shards }) => {
                 done(self.snapshot_and_pause(backup, *shards))
             }
-            Some(OperatorCommand::Step(CommandStep::BackupResume { backup })) => done(self.resume(backup)),
-            Some(OperatorCommand::BackupPage { backup, cursor, .. }) => {
-                self.read_backup_page(backup, cursor).await
-            }
-            Some(OperatorCommand::EndBackup { backup }) => done(self.end_backup(backup.as_deref())),
-            Some(OperatorCommand::Step(CommandStep::RestoreStop {
+            OperatorCommand::Step(CommandStep::BackupResume { backup }) => done(self.resume(backup)),
+            OperatorCommand::BackupPage { backup, cursor, .. } => self.read_backup_page(backup, cursor).await,
+            OperatorCommand::EndBackup { backup } => done(self.end_backup(backup.as_deref())),
+            OperatorCommand::Step(CommandStep::RestoreStop {
                 restore,
                 backup,
                 shards,
                 high_water,
-            })) => self.stop_for_restore(restore, backup, *shards, *high_water),
-            Some(OperatorCommand::RestorePiece {
+            }) => self.stop_for_restore(restore, backup, *shards, *high_water),
+            OperatorCommand::RestorePiece {
                 restore,
                 offset,
                 piece,
                 ..
-            }) => done(self.buffer_piece(restore.as_deref(), *offset, piece)),
-            Some(OperatorCommand::CompareRegistry { sha256, page }) => {
+            } => done(self.buffer_piece(restore.as_deref(), *offset, piece)),
+            OperatorCommand::CompareRegistry { sha256, page } => {
                 let whole = OperatorCommand::CompareRegistry {
                     sha256: sha256.clone(),
                     page: self.whole_page(sha256, page)?,
@@ -266,24 +277,24 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                 let (method, request) = whole.to_call();
                 return self.call_program(&method, request.into(), Some(&whole)).await;
             }
-            Some(command @ (OperatorCommand::DeleteErased(_) | OperatorCommand::ListErased { .. }))
+            OperatorCommand::DeleteErased(_) | OperatorCommand::ListErased { .. }
                 if self.maintenance_job()?.phase == MaintenancePhase::Restored =>
             {
                 self.run_on_restored_data(command)
             }
-            Some(OperatorCommand::RestorePage {
+            OperatorCommand::RestorePage {
                 restore,
                 sha256,
                 page,
                 ..
-            }) => done(self.write_restore_page(restore, sha256, page).await),
-            Some(OperatorCommand::Step(CommandStep::RestoreCheck { restore })) => {
+            } => done(self.write_restore_page(restore, sha256, page).await),
+            OperatorCommand::Step(CommandStep::RestoreCheck { restore }) => {
                 done(self.check_restored(restore))
             }
-            Some(OperatorCommand::Step(CommandStep::RestoreStart { restore, others })) => {
+            OperatorCommand::Step(CommandStep::RestoreStart { restore, others }) => {
                 done(self.start_all_restored_objects(restore, others).await)
             }
-            other => return self.call_program(method, request, other.as_ref()).await,
+            _ => return self.call_program(method, request, Some(command)).await,
         };
         Ok(to_call_result(response))
     }
@@ -303,20 +314,24 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
                 (ObjectProgram::Archive, _) => {
                     volume_object::handle(self.platform.sql(), method, request).into()
                 }
-                (ObjectProgram::Dispatcher(dispatcher), None) => {
-                    Rc::clone(dispatcher).handle(method, request).await.into()
-                }
+                (ObjectProgram::Dispatcher(dispatcher), None) => Rc::clone(dispatcher)
+                    .handle(method, request)
+                    .boxed_local()
+                    .await
+                    .into(),
                 (ObjectProgram::Dispatcher(dispatcher), Some(command)) => {
                     to_call_result(dispatcher.run_command(command))
                 }
-                (ObjectProgram::Files(files), None) => files.handle(method, request).await.into(),
+                (ObjectProgram::Files(files), None) => {
+                    files.handle(method, request).boxed_local().await.into()
+                }
                 (ObjectProgram::Files(files), Some(command)) => to_call_result(files.run_command(command)),
                 (ObjectProgram::Registry(registry), _) => registry(method, request)
                     .map(|response| EncodedResponse::from_bytes(&response))
                     .into(),
                 (ObjectProgram::Shard(shard), None) => Rc::clone(shard).handle(method, request).await,
                 (ObjectProgram::Sequencer(sequencer), _) => {
-                    Rc::clone(sequencer).handle(method, &request).await
+                    Rc::clone(sequencer).handle(method, &request).boxed_local().await
                 }
                 (ObjectProgram::Shard(shard), Some(command)) => to_call_result(shard.run_command(command)),
             }

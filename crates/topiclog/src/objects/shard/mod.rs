@@ -40,6 +40,8 @@ use conclave_proto::{
     },
     xmtp::backend::v1::Continuation,
 };
+use futures_util::{FutureExt as _, future::LocalBoxFuture};
+use prost::Message;
 
 use crate::{
     Configuration,
@@ -165,27 +167,26 @@ impl<P: ObjectPlatform> Shard<P> {
         self.access.get().check(method)?;
         self.recover_on_first_call();
         self.ensure_recovery_alarm();
-        Ok(match method {
-            "store" => EncodedResponse::from_message(&self.store(decode_request(request)?).await?),
-            "page" => EncodedResponse::from_message(&self.read_page(decode_request(request)?).await?),
-            "newest" => EncodedResponse::from_message(&self.read_newest(decode_request(request)?).await?),
-            "find" => EncodedResponse::from_message(&self.handle_find(decode_request(request)?).await?),
-            "resolve" => EncodedResponse::from_message(&self.handle_resolve(decode_request(request)?).await?),
-            "prepare" => EncodedResponse::from_message(&self.prepare(decode_request(request)?).await?),
-            "apply" => EncodedResponse::from_message(&self.handle_apply(decode_request(request)?).await?),
-            "abort" => EncodedResponse::from_message(&self.abort(decode_request(request)?)?),
-            "outcome" => EncodedResponse::from_message(&self.handle_outcome(decode_request(request)?)?),
-            "report" => EncodedResponse::from_message(&self.report_open_ids(decode_request(request)?)?),
-            "watch" => EncodedResponse::from_message(&self.watch_push_topics(&decode_request(request)?)?),
-            "unwatch" => EncodedResponse::from_message(&self.unwatch_push_topics(&decode_request(request)?)?),
-            "borrows" => EncodedResponse::from_message(&self.is_borrowing_from(decode_request(request)?)?),
-            "deployment_record" => {
-                EncodedResponse::from_message(&self.deployment_record.serve_record().await?)
-            }
-            "instance" => EncodedResponse::from_message(&self.deployment_record.get_instance().await?),
-            "status" => EncodedResponse::from_message(&self.status().await?),
+        let response = match method {
+            "store" => serve(request, async |request| self.store(request).await),
+            "page" => serve(request, async |request| self.read_page(request).await),
+            "newest" => serve(request, async |request| self.read_newest(request).await),
+            "find" => serve(request, async |request| self.handle_find(request).await),
+            "resolve" => serve(request, async |request| self.handle_resolve(request).await),
+            "prepare" => serve(request, async |request| self.prepare(request).await),
+            "apply" => serve(request, async |request| self.handle_apply(request).await),
+            "abort" => serve(request, async |request| self.abort(request)),
+            "outcome" => serve(request, async |request| self.handle_outcome(request)),
+            "report" => serve(request, async |request| self.report_open_ids(request)),
+            "watch" => serve(request, async |request| self.watch_push_topics(&request)),
+            "unwatch" => serve(request, async |request| self.unwatch_push_topics(&request)),
+            "borrows" => serve(request, async |request| self.is_borrowing_from(request)),
+            "deployment_record" => respond(self.deployment_record.serve_record()),
+            "instance" => respond(self.deployment_record.get_instance()),
+            "status" => respond(self.status()),
             _ => return Err(Status::unimplemented(format!("a shard has no method {method:?}"))),
-        })
+        };
+        response.await
     }
 
     async fn read_page(&self, request: PageRequest) -> Result<PageResponse, Status> {
@@ -248,4 +249,23 @@ impl<P: ObjectPlatform> Shard<P> {
         self.ids
             .with_local_allocator(|allocator| build_status(&record, allocator))
     }
+}
+
+/// A running method. It is boxed, so that a cold isolate compiles only the methods that it serves (decision
+/// 0001).
+type PendingResponse<'a> = LocalBoxFuture<'a, Result<EncodedResponse, Status>>;
+
+/// Decodes `request`, passes it to `method`, and encodes the response.
+fn serve<'a, Request: Message + Default, Response: Message>(
+    request: Bytes,
+    method: impl AsyncFnOnce(Request) -> Result<Response, Status> + 'a,
+) -> PendingResponse<'a> {
+    respond(async move { method(decode_request(request)?).await })
+}
+
+/// Encodes the response of `method`.
+fn respond<'a, Response: Message>(
+    method: impl Future<Output = Result<Response, Status>> + 'a,
+) -> PendingResponse<'a> {
+    async move { Ok(EncodedResponse::from_message(&method.await?)) }.boxed_local()
 }

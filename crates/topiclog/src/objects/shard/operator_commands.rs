@@ -43,6 +43,7 @@ const SCAN: &str = "SELECT topic_id, max(seq), count(*), sum(size), (SELECT topi
 
 impl<P: ObjectPlatform> Shard<P> {
     /// Runs an operator command on this shard.
+    #[inline(never)] // Keeps it out of the dispatcher (decision 0001).
     pub(crate) fn run_command(&self, command: &OperatorCommand) -> Result<CommandMessageBody, Status> {
         let deleted_topics = match command {
             OperatorCommand::DeleteTopic { topic, .. } => std::slice::from_ref(topic),

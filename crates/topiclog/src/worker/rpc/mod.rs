@@ -57,6 +57,7 @@ use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_limits::{Caller, RateLimitCategory};
 use conclave_proto::RpcKind;
+use futures_util::{FutureExt as _, TryFutureExt as _};
 use prost::Message;
 
 use crate::{
@@ -273,6 +274,7 @@ impl<P: Platform> Backend<P> {
             }
             Some(Route::Query) => {
                 self.run_with_rerouting(async |backend| backend.query(message.clone(), context).await)
+                    .boxed_local()
                     .await?
             }
             _ => Bytes::from(self.dispatch_buffered(path, message, context).await?).into(),
@@ -281,47 +283,53 @@ impl<P: Platform> Backend<P> {
         Ok(response)
     }
 
-    /// Runs the RPCs whose responses are built or copied in this process.
+    /// Runs the RPCs whose responses are built or copied in this process. Each is boxed, so that a cold
+    /// isolate compiles only the RPCs that it serves (decision 0001).
     async fn dispatch_buffered(
         &self,
         path: &str,
         message: Bytes,
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
-        match routes::find(path) {
-            Some(Route::Publish) => self.publish(message, context).await,
-            Some(Route::QueryNewest) => {
-                self.run_with_rerouting(async |backend| backend.query_newest(message.clone(), context).await)
-                    .await
+        let rpc = match routes::find(path) {
+            Some(Route::Publish) => self.publish(message, context).boxed_local(),
+            Some(Route::QueryNewest) => self
+                .run_with_rerouting(async |backend| backend.query_newest(message.clone(), context).await)
+                .boxed_local(),
+            Some(Route::GetInboxIds) => self
+                .run_with_rerouting(async |backend| backend.get_inbox_ids(message.clone(), context).await)
+                .boxed_local(),
+            Some(Route::GetInstance) => self.call_sequencer("instance", context).boxed_local(),
+            Some(Route::GetStatus) if !context.caller.is_operator() => {
+                return Err(Status::permission_denied(
+                    "GetStatus requires the operator's token",
+                ));
             }
-            Some(Route::GetInboxIds) => {
-                self.run_with_rerouting(async |backend| backend.get_inbox_ids(message.clone(), context).await)
-                    .await
-            }
-            Some(Route::GetInstance) => self.call_sequencer("instance", context).await,
-            Some(Route::GetStatus) if !context.caller.is_operator() => Err(Status::permission_denied(
-                "GetStatus requires the operator's token",
-            )),
-            Some(Route::GetStatus) => self.call_sequencer("status", context).await,
-            Some(Route::GetSigner) => self.get_signer(message, context).await,
-            Some(Route::GetCaller) => registry::get_caller(message, &context.caller),
-            Some(Route::Registry) => self.call_registry(path, message, context).await.map(Vec::from),
-            Some(Route::RetireDevice) => self.retire_device(message, context).await,
+            Some(Route::GetStatus) => self.call_sequencer("status", context).boxed_local(),
+            Some(Route::GetSigner) => self.get_signer(message, context).boxed_local(),
+            Some(Route::GetCaller) => return registry::get_caller(message, &context.caller),
+            Some(Route::Registry) => self
+                .call_registry(path, message, context)
+                .map_ok(Vec::from)
+                .boxed_local(),
+            Some(Route::RetireDevice) => self.retire_device(message, context).boxed_local(),
             Some(Route::Timestamp) => {
                 self.caller_meter(&context.caller)
                     .spend(RateLimitCategory::Timestamp, 1)?;
-                Ok(self
-                    .call(ObjectName::Registry, path, message.into(), context)
-                    .await?
-                    .into())
+                self.call(ObjectName::Registry, path, message.into(), context)
+                    .map_ok(Vec::from)
+                    .boxed_local()
             }
-            Some(Route::VerifyWalletSignatures) => self.verify_wallet_signatures(message, context).await,
-            Some(Route::Push(rpc)) => self.handle_push_rpc(rpc, message, context).await,
-            Some(Route::CreateUpload) => self.create_upload(message, context).await,
-            Some(Route::HealthCheck) => self.check_health(message, context).await,
-            Some(Route::HealthList) => self.list_health(context).await,
-            _ => Err(routes::unimplemented_error(path)),
-        }
+            Some(Route::VerifyWalletSignatures) => {
+                self.verify_wallet_signatures(message, context).boxed_local()
+            }
+            Some(Route::Push(rpc)) => self.handle_push_rpc(rpc, message, context).boxed_local(),
+            Some(Route::CreateUpload) => self.create_upload(message, context).boxed_local(),
+            Some(Route::HealthCheck) => self.check_health(message, context).boxed_local(),
+            Some(Route::HealthList) => self.list_health(context).boxed_local(),
+            _ => return Err(routes::unimplemented_error(path)),
+        };
+        rpc.await
     }
 
     /// Returns the timeout for one call to an object or a chain node, in milliseconds.

@@ -26,6 +26,7 @@ use conclave_proto::{
     conclave::internal::v1::{Association, Claim, Precondition},
     xmtp::{backend::v1::publish_error::Reason, identity::associations::IdentityUpdate},
 };
+use futures_util::FutureExt as _;
 
 use super::{Backend, CallContext, identity_storage_keys};
 use crate::platform::Platform;
@@ -79,6 +80,15 @@ impl<P: Platform> Backend<P> {
         {
             return Ok(StoreConditions::default());
         }
+        // Boxed, so that a cold isolate compiles these checks only if it needs them (decision 0001).
+        self.validate_pending(publish, context).boxed_local().await
+    }
+
+    async fn validate_pending(
+        &self,
+        publish: &AdmittedPublish,
+        context: &CallContext,
+    ) -> Result<StoreConditions, ValidationError> {
         let entries: Vec<DistinctEnvelope<'_>> = (0..)
             .zip(publish.distinct_envelopes())
             .map(|(position, (index, admitted))| DistinctEnvelope {
