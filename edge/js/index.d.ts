@@ -18,9 +18,13 @@ export function handleSuspension(
 
 /**
  * The app's callback that identifies the caller of one call. `authorization` is the call's credential, which may have
- * arrived in a head frame or a WebSocket subprotocol.
+ * arrived in a head frame or a WebSocket subprotocol. `socketCallPath` is the RPC's path if the call arrived on a
+ * WebSocket.
  */
-export type AppLogin = (authorization: string | undefined) => Promise<{ user: string } | { agent: string } | null>;
+export type AppLogin = (
+  authorization: string | undefined,
+  socketCallPath: string | undefined,
+) => Promise<{ user: string } | { agent: string } | null>;
 
 export class ObjectHost {
   constructor(name: string, state: DurableObjectState, env: unknown);

@@ -14,7 +14,8 @@ use crate::{bindings::error_message, time};
 /// The timeout for the app's `authenticate` callback.
 const DEADLINE_MS: u32 = 5_000;
 /// How often one request can call `authenticate` without risking its quota. D1, where logins are often
-/// stored, fails after 1,000 queries in one invocation. Only the calls on a WebSocket can exceed this number.
+/// stored, fails after 1,000 queries in one invocation, so this allows four for each call. Only the calls
+/// on a WebSocket can exceed this number.
 const CALLS_WITHIN_QUOTA: u32 = 250;
 
 /// The host app's `authenticate` callback, bound to one HTTP request. Its type is declared in
@@ -37,21 +38,30 @@ impl AppLogin {
     /// logout once the request may have used up its quota, because a client could otherwise keep its stream
     /// after a logout by making many calls first.
     pub(crate) async fn recheck(&self, authorization: Option<String>) -> Result<LoginStatus, Status> {
-        match self.authenticate(authorization).await {
+        match self.authenticate(authorization, None).await {
             Err(_) if self.calls.get() > CALLS_WITHIN_QUOTA => Ok(LoginStatus::Absent),
             result => result,
         }
     }
 
-    /// Asks the app to identify the caller of one call, whose credential is `authorization`.
+    /// Asks the app to identify the caller of one call, whose credential is `authorization`. A call on a
+    /// WebSocket passes its `socket_call_path`, because the request's own path is the stream's.
     ///
     /// # Errors
     /// UNAVAILABLE if the app throws or times out, and INTERNAL if its result is malformed. The reason is
     /// logged but not returned.
-    pub(crate) async fn authenticate(&self, authorization: Option<String>) -> Result<LoginStatus, Status> {
+    pub(crate) async fn authenticate(
+        &self,
+        authorization: Option<String>,
+        socket_call_path: Option<&str>,
+    ) -> Result<LoginStatus, Status> {
         self.calls.set(self.calls.get().saturating_add(1));
         let pending = async {
-            let returned = self.callback.call1(&JsValue::UNDEFINED, &authorization.into())?;
+            let returned = self.callback.call2(
+                &JsValue::UNDEFINED,
+                &authorization.into(),
+                &socket_call_path.into(),
+            )?;
             JsFuture::from(Promise::resolve(&returned)).await
         };
         let (problem, status): (_, fn(&'static str) -> Status) =

@@ -47,7 +47,8 @@ impl RpcCall {
             .filter(|_| self.is_known_rpc() && !public_path::is_open_to_inactive_agents(&self.path));
         if let Some(app) = self.head.app_login() {
             let authorization = authentication::authorization_header(&self.head);
-            self.app_login = app.authenticate(authorization).await?;
+            let socket_call_path = self.links.is_some().then_some(self.path.as_str());
+            self.app_login = app.authenticate(authorization, socket_call_path).await?;
         }
         self.caller = self.identify_caller(settings, proof.is_some()).await?;
         if !self.is_known_rpc() {

@@ -59,7 +59,7 @@ async function openBrowser(t, user) {
   }
   await until("a post on the socket alone", async () => String(await post("hello")) === "certified,socket Publish");
   await relay.idle();
-  return Object.assign(device, { post });
+  return Object.assign(device, { post, relay });
 }
 
 test("publishes use the socket with a login, and use HTTP within a minute of another user signing in", async (t) => {
@@ -73,8 +73,11 @@ test("publishes use the socket with a login, and use HTTP within a minute of ano
     skippedMs += 60_000;
     return run("advance", 60_000);
   };
+  const start = browser.relay.calls.length;
   await skipMinute();
-  assert.deepEqual((await browser.post("a minute later")).slice(0, 2), ["certified", "POST Publish"]);
+  assert.equal((await browser.post("a minute later"))[0], "certified");
+  const firstCall = browser.relay.calls.slice(start).find((call) => /^POST |^socket Publish/.test(call));
+  assert.match(firstCall, /^POST /);
 
   browser.cookie = await logIn("ben");
   await skipMinute();
@@ -122,6 +125,14 @@ test("a client that does not promise to confirm the login cannot make calls with
   const socket = await openSocket(t, await logIn("dan"), {});
   assert.match(socket.greeting, /calls:stop\r/);
   assert.equal(await socket.publish(), 4_000 + Code.Internal);
+});
+
+test("`authenticate` sees the URL and method of a call on the socket, and so can reject publishes", async (t) => {
+  const session = await logIn("fay");
+  const socket = await openSocket(t, session, { calls: "confirm-login" });
+  assert.match(await socket.publish(), /grpc-status:0\r/);
+  await run("mute", session);
+  assert.match(await socket.publish(), /grpc-status:16\r/);
 });
 
 test("a failing `authenticate` ends a stream whose calls may have used up the request's quota", async (t) => {

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { launch } from "../support/browser.mjs";
 import { press, send, waitForCertified, waitForPaint } from "../support/chat_page.mjs";
 import { listen } from "../support/listen.mjs";
@@ -19,6 +20,7 @@ import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 const EXAMPLES = path.join(root, "examples/logins");
 const LIFETIME_SECONDS = 7;
 const TRIP_MS = 50;
+const INPUT_PAUSE_MS = 2_000;
 const DANA = "dana@example.org";
 const ERIN = "erin@example.org";
 
@@ -159,13 +161,17 @@ describe("the starter app with a cookie that contains the user and, optionally, 
       await starter.app.isReady(page);
       await waitForCertified(page, "Dana is still here");
       await page.getByRole("textbox", { name: "Message" }).fill("Erin writes as Dana");
+      // One user leaves and the next arrives, so the click follows a pause, after which a tab checks its login.
+      await sleep(INPUT_PAUSE_MS);
       // Wait for in-flight requests to finish, so that none of them detects the user switch before the click.
       await starter.relay.idle();
     });
+    const start = starter.relay.calls.length;
     await signedInAs(ERIN, async () => {
       await Promise.race([press(page, "Send"), signInForm(page).waitFor()]);
       await signInForm(page).waitFor();
     });
+    assert.equal(starter.relay.calls.slice(start).includes("socket Publish"), false);
   });
 
   describe("two users who share a browser", () => {

@@ -201,7 +201,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await closed, 4_000 + Code.PermissionDenied);
   });
 
-  test("a cookie-authenticated WebSocket refuses RPCs so that they cannot reuse the handshake's cookie", async (t) => {
+  test("a cookie-authenticated WebSocket refuses RPCs unless its client promises to confirm the login", async (t) => {
     const socket = await openSocket(t, { cookie: "session=fred", origin: app.origin });
     assert.match(await socket.greeting(), /calls:stop\r/);
     socket.publish();

@@ -50,12 +50,19 @@ export class BackendMount {
   authenticatorFor(request) {
     const authenticate = this.#authenticate;
     if (authenticate === undefined) return undefined;
-    return async (/** @type {string | undefined} */ authorization) => {
+    return async (
+      /** @type {string | undefined} */ authorization,
+      /** @type {string | undefined} */ socketCallPath,
+    ) => {
       // Browsers cannot set headers on a WebSocket, so the backend passes in a credential that arrived separately. The
       // body is left for the backend to read.
       const headers = new Headers(request.headers);
       if (authorization) headers.set("authorization", authorization);
-      return validateLogin((await authenticate(new Request(request.url, { method: request.method, headers }))) ?? null);
+      // An app may decide by the RPC, so a call on a WebSocket gets the URL and method that it would have over HTTP.
+      const call = socketCallPath
+        ? new Request(new URL(this.#prefix + socketCallPath, request.url), { method: "POST", headers })
+        : new Request(request.url, { method: request.method, headers });
+      return validateLogin((await authenticate(call)) ?? null);
     };
   }
 }

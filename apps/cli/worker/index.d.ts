@@ -18,13 +18,14 @@ export interface RouteOptions {
   readonly prefix?: string | undefined;
   /**
    * Identifies the caller using your own session handling. The request includes the URL and headers, but no body. A
-   * client's `credential` arrives in the `authorization` header.
+   * client's `credential` arrives in the `authorization` header. A publish or lookup on a WebSocket has the headers of
+   * the handshake.
    *
    * It runs for every call, so keep it fast. If it throws, the call fails with `UNAVAILABLE`. When this option is set,
    * cross-origin requests are rejected unless `CONCLAVE_ALLOWED_ORIGINS` lists their origin.
    *
    * It also runs once a minute for each open stream, with the stream's original headers. The stream ends if the result
-   * changes, but not if it throws, so look the session up each time and return `null` once it has ended.
+   * changes, but usually not if it throws, so look the session up each time and return `null` once it has ended.
    *
    * It does not run for file transfers, because an upload carries a ticket from an earlier call and downloads are
    * encrypted. It never grants access to the operator's commands.

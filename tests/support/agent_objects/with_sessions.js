@@ -33,12 +33,15 @@ const sessions = new Map();
 const checks = new Map();
 /** The session ids for which `authenticate` throws. */
 const broken = new Set();
+/** The session ids that `authenticate` rejects for a publish. */
+const muted = new Set();
 let hidesAccessList = false;
 
-function authenticate({ headers }) {
+function authenticate({ method, url, headers }) {
   const id = headers.get("authorization")?.replace("Bearer ", "") ?? headers.get("cookie");
   checks.set(id, (checks.get(id) ?? 0) + 1);
   if (broken.has(id)) throw new Error("the session store is down");
+  if (muted.has(id) && method === "POST" && url.endsWith("/xmtp.backend.v1.PublishService/Publish")) return null;
   return sessions.has(id) ? { user: sessions.get(id) } : null;
 }
 
@@ -54,6 +57,7 @@ const COMMANDS = {
   logIn: ([id, user]) => void sessions.set(id, user),
   logOut: ([id]) => sessions.delete(id),
   breakSession: ([id]) => void broken.add(id),
+  mute: ([id]) => void muted.add(id),
   checks: ([id]) => checks.get(id),
   /** Suspends a user without updating this isolate's access list, as if another isolate had handled the request. */
   async suspendElsewhere([user], env, ctx) {

@@ -32,7 +32,7 @@ const REPLACE_AFTER_MS = 10_000;
 const UNAVAILABLE = "14";
 /** The numeric codes of UNAUTHENTICATED and PERMISSION_DENIED, with which the server rejects a login. */
 const LOGIN_REJECTIONS = ["16", "7"];
-/** The header in which the greeting and each HTTP response identify the user whom the app has recognised. */
+/** The header in which the greeting and each authenticated HTTP call's response name the app's user. */
 const LOGIN = "conclave-login";
 
 const now = (): Instant => ({ wallMs: Date.now(), monotonicMs: performance.now() });
