@@ -205,12 +205,6 @@ fn decode_call_result(encoded: &Uint8Array) -> CallResult<ResponseBytes> {
             let response = ResponseBytes::InJs(encoded.subarray(start, end));
             call_result::decode_with_response(response, &encoded.subarray(end, length).to_vec())
         }
-        None => {
-            let decoded = call_result::decode(encoded.to_vec());
-            CallResult {
-                result: decoded.result.map(ResponseBytes::from),
-                router_instance: decoded.router_instance,
-            }
-        }
+        None => call_result::decode_passthrough(encoded.to_vec()),
     }
 }

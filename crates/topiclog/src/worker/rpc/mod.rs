@@ -13,7 +13,7 @@
 //! - [`registry`]: attaches the caller to requests for the Registry, and caches GetSigner;
 //! - `push`: the RPCs for push notifications;
 //! - `operator_commands`: the operator's commands; `restore` and `reshard` are the two that change the
-//!   shards;
+//!   shards, and `erasure` erases a user's data;
 //! - [`health`]: the health checking protocol;
 //! - `quotas`: limits each caller's use of memory and chain nodes; `request_body` accounts for a request body
 //!   as it arrives;
