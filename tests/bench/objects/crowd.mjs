@@ -20,10 +20,10 @@ const SLOWDOWN_MAX = 1.25;
 const GROWTH_MAX = 1.5;
 
 /**
- * The budget for publishes per user after a restore. The agent retries more often the longer it stays awake, so this
- * allows for a catch-up request and all eight of its retries.
+ * The budget for publishes per absent user after a restore. The agent proposes its first post again, signs it, and may
+ * need a third publish for the notices of its later posts. The fourth allows for one resend on a busy machine.
  */
-const RESTORE_PUBLISHES_MAX = 10;
+const RESTORE_PUBLISHES_MAX = 4;
 
 /** The costs other than CPU time. */
 const CHECKS = [
@@ -103,7 +103,7 @@ export async function measure(stage, scaled) {
     `publishes after the backend is restored from a backup, with ${away} users away`,
     (await maintain()).publishes,
     "calls",
-    { goal: away, budget: RESTORE_PUBLISHES_MAX * users },
+    { goal: away, budget: RESTORE_PUBLISHES_MAX * away },
   );
   checkCount("publishes in the second wake after a restore", (await maintain()).publishes, "calls", { goal: 0 });
 }

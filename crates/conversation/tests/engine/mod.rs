@@ -44,6 +44,7 @@ mod recorded_store;
 mod recovering;
 mod repeating;
 mod restarts;
+mod restores;
 mod resuming;
 mod returning;
 mod scenario;

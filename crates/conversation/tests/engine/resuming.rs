@@ -145,12 +145,7 @@ fn a_periodic_reminder_resends_proposals_to_an_offline_bot_but_not_to_a_persons_
 fn a_sleeping_agent_with_a_pending_post_sends_one_catch_up_request_after_a_router_restart() {
     let (mut world, pair) = world_with_peers_offline(2, true);
     world.crash(0);
-    // A backend that was restored from a backup still has the old envelopes.
-    let restored = world.router.log.clone();
-    world.restart_router(1);
-    for old in restored {
-        world.router.append(old.envelope, old.messages);
-    }
+    world.router.restore(1);
     assert_eq!(
         kinds_sent_after(&mut world, &pair, |world| world.restart(0)),
         ["request"]

@@ -106,6 +106,9 @@ impl Engine {
         delivered: &DeliveredEnvelope,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), IgnoreReason> {
+        if self.is_replayed_by_restore(&id, delivered) {
+            return Err(IgnoreReason::AlreadyRead);
+        }
         let content = self.open_envelope(&id, delivered)?;
         if let Some(entry) = self.cache_entry(&id) {
             entry.on_envelope(delivered.router_instance_id, delivered.position, builder.now_ms);
@@ -152,6 +155,20 @@ impl Engine {
             self.feeds.cursors().store(delivered.feed, builder);
         }
         taken
+    }
+
+    /// Returns whether an envelope was already read before the backend was restored from a backup, in a
+    /// conversation that is postponing its recovery until a member is active.
+    ///
+    /// A restored topic is read from its start. Its old envelopes say nothing about who is online now, so
+    /// they must not start a recovery, whose catch-up request would be retried in vain.
+    fn is_replayed_by_restore(&mut self, id: &ConversationId, delivered: &DeliveredEnvelope) -> bool {
+        self.conversations
+            .get(id)
+            .is_some_and(Conversation::is_recovery_postponed)
+            && self
+                .cache_entry(id)
+                .is_some_and(|entry| entry.has_read(delivered.position, delivered.stored_ms))
     }
 
     fn open_envelope(

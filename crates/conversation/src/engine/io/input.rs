@@ -33,7 +33,7 @@ pub struct DeliveredEnvelope {
     /// The Router instance that assigned the position.
     pub router_instance_id: RouterInstanceId,
     /// When the Router stored the envelope, converted to the context's clock. Only used to decide whether
-    /// sleeping agents need a nudge to wake them.
+    /// sleeping agents need a nudge to wake them, and whether a restored envelope was already read.
     pub stored_ms: u64,
     /// When the Router stored the envelope, on the Router's own clock. The engine only passes it through, in
     /// a [`PostArrival`](super::PostArrival) or a `ProgressTimestamp`.

@@ -59,6 +59,17 @@ impl Router {
         self.known.clear();
     }
 
+    /// Restarts as a new instance that is restored from a backup of the current one. The envelopes keep their
+    /// positions and timestamps.
+    pub(crate) fn restore(&mut self, number: u8) {
+        let mut backup = self.log.clone();
+        backup.retain(|ordered| ordered.instance == self.instance);
+        self.restart(number);
+        let instance = self.instance;
+        self.log
+            .extend(backup.into_iter().map(|ordered| LogEntry { instance, ..ordered }));
+    }
+
     /// Forgets every retry identity (the message ids by which retries are recognised), simulating eviction.
     pub(crate) fn forget_retry_identities(&mut self) {
         self.known.clear();

@@ -169,6 +169,15 @@ impl CacheEntry {
         }
     }
 
+    /// Returns whether the envelope at `position`, which the Router stored at `stored_ms`, was read before
+    /// the last eviction, possibly from another Router instance.
+    ///
+    /// A restored envelope keeps both values, but neither is enough on its own: a backend that has lost its
+    /// data may reuse positions, and the clock may have been wrong.
+    pub(crate) fn has_read(&self, position: u64, stored_ms: u64) -> bool {
+        position <= self.read_to.position && stored_ms < self.read_to.at_ms
+    }
+
     /// Records a received envelope. An envelope that was already read before the last eviction may be
     /// redelivered, and does not count as activity.
     pub(crate) fn on_envelope(&mut self, instance: RouterInstanceId, position: u64, now_ms: u64) {

@@ -55,6 +55,12 @@ impl Conversation {
         asks
     }
 
+    /// Returns whether the conversation needs to recover, but is waiting for a member or the host to become
+    /// active, because it is dormant or has paused after its single catch-up request.
+    pub(crate) fn is_recovery_postponed(&self) -> bool {
+        self.dormancy.deferred_work() == Some(DeferredWork::Recover) || self.recovery.are_retries_suspended()
+    }
+
     /// Resumes the work that a restart interrupted.
     pub(super) fn resume(
         &mut self,
