@@ -26,7 +26,7 @@ fn paced_world(members: usize, victim: usize) -> World {
     world
 }
 
-fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, bytes: usize) {
+pub(crate) fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, bytes: usize) {
     let topic = world.keys(membership).topic().as_bytes().to_vec();
     for _ in 0..bytes / each_bytes {
         let topic = topic.clone();

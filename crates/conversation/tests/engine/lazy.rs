@@ -67,7 +67,7 @@ pub(crate) fn wake(world: &mut World) {
     run(world, TICK_MS);
 }
 
-fn summary(world: &World, membership: &Membership) -> ConversationSummaryRow {
+pub(crate) fn summary(world: &World, membership: &Membership) -> ConversationSummaryRow {
     let key = ConversationSummaryRow::key_for(*membership.conversation_id());
     world.members[0].store.snapshot().row(&key).unwrap().unwrap()
 }

@@ -1,10 +1,12 @@
 //! Tests what a lazy, sleeping member 0 publishes after the backend is restored from a backup, which makes it
 //! read its topics from the start again (decision 0063).
 
+use conclave_conversation::engine::IgnoreReason;
 use conclave_conversation::engine::timing::{DAY_MS, TICK_MS};
 use conclave_conversation::membership::Membership;
 
-use super::lazy::{run, send_webhook, sleep, wake, with_lazy_engine};
+use super::downloads::store_junk;
+use super::lazy::{run, send_webhook, sleep, summary, wake, with_lazy_engine};
 use super::world::World;
 
 /// Long enough for several retries of a catch-up request.
@@ -93,4 +95,27 @@ fn a_new_envelope_starts_a_recovery_even_if_the_backend_has_reused_its_position(
     world.settle();
     world.crash(1);
     assert!(kinds_sent_in_a_wake(&mut world, &pair).contains(&"request"));
+}
+
+#[test]
+fn restored_junk_is_still_treated_as_junk_while_a_recovery_is_postponed() {
+    let (mut world, pair) = world_with_idle_conversation();
+    world.crash(1);
+    store_junk(&mut world, &pair, 100, 100);
+    kinds_sent_in_a_wake(&mut world, &pair);
+    world.router.restore(1);
+    world.members[0].ignored.clear();
+    assert_eq!(kinds_sent_in_a_wake(&mut world, &pair), [""; 0]);
+    let is_junk = |reason: &IgnoreReason| matches!(reason, IgnoreReason::Envelope(_));
+    assert!(world.members[0].ignored.iter().any(is_junk));
+}
+
+#[test]
+fn a_topic_does_not_count_as_read_up_to_the_present_while_a_recovery_is_postponed() {
+    let (mut world, pair) = world_with_idle_conversation();
+    let read_ms = summary(&world, &pair).read_to.at_ms;
+    world.crash(1);
+    world.router.restore(1);
+    kinds_sent_in_a_wake(&mut world, &pair);
+    assert_eq!(summary(&world, &pair).read_to.at_ms, read_ms);
 }

@@ -106,9 +106,6 @@ impl Engine {
         delivered: &DeliveredEnvelope,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), IgnoreReason> {
-        if self.is_replayed_by_restore(&id, delivered) {
-            return Err(IgnoreReason::AlreadyRead);
-        }
         let content = self.open_envelope(&id, delivered)?;
         if let Some(entry) = self.cache_entry(&id) {
             entry.on_envelope(delivered.router_instance_id, delivered.position, builder.now_ms);
@@ -182,9 +179,13 @@ impl Engine {
         if self.feeds.is_duplicate(delivered.reader_id, nonce) {
             return Err(IgnoreReason::KnownNonce);
         }
-        let content = keys.open(&delivered.data)?;
+        let content = TopicContent::parse(&keys.open(&delivered.data)?);
+        // Replayed junk is not skipped, because it must still count against the download budget.
+        if content.is_ok() && self.is_replayed_by_restore(id, delivered) {
+            return Err(IgnoreReason::AlreadyRead);
+        }
         self.feeds.mark_seen(delivered.reader_id, nonce);
-        Ok(TopicContent::parse(&content)?)
+        Ok(content?)
     }
 
     fn on_direct_invitation(

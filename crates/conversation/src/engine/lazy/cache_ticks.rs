@@ -140,6 +140,7 @@ impl Engine {
                 )
             }),
             is_recovering: conversation.is_some_and(|stored| !stored.is_operating_normally()),
+            is_recovery_postponed: conversation.is_some_and(|stored| stored.is_recovery_postponed()),
             has_deliveries: self.shared.deliveries().has_pending(&id),
             is_waiting,
             needs_nudge: is_waiting && self.may_send_wake_up_nudge(watched),

@@ -48,6 +48,8 @@ pub(crate) struct EvictionInputs {
     /// end.
     pub(crate) head: Option<(RouterInstanceId, u64)>,
     pub(crate) is_recovering: bool,
+    /// Whether the conversation will recover once a member or the host is active.
+    pub(crate) is_recovery_postponed: bool,
     /// Whether the conversation has deliveries that the host has not acknowledged.
     pub(crate) has_deliveries: bool,
     /// Whether the conversation is waiting for another member.
@@ -170,7 +172,7 @@ impl CacheEntry {
     }
 
     /// Returns whether the envelope at `position`, which the Router stored at `stored_ms`, was read before
-    /// the last eviction, possibly from another Router instance.
+    /// the last eviction, possibly from another Router instance or during an unfinished recovery.
     ///
     /// A restored envelope keeps both values, but neither is enough on its own: a backend that has lost its
     /// data may reuse positions, and the clock may have been wrong.
@@ -275,7 +277,8 @@ impl CacheEntry {
         };
         if let Some((instance, position)) = inputs.head {
             (read_to.instance, read_to.position) = (Some(instance), position);
-            if !inputs.is_recovering {
+            // Until it has recovered, a later restore may bring back older envelopes that it never read.
+            if !inputs.is_recovering && !inputs.is_recovery_postponed {
                 read_to.at_ms = now_ms;
             }
         }
