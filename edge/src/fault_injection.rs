@@ -10,8 +10,9 @@
 //! - `hold` and `release`: block and unblock every wait for durability. `held` responds once such a wait is
 //!   blocked.
 //!
-//! `/fail/worker/abandon` leaves a timer and a message stream to the garbage collector. `/fail/worker/collect`
-//! runs it, which needs V8's `--expose-gc`, and responds with the number of such pairs that it has freed.
+//! `/fail/worker/abandon` leaves a timer and a message stream to the garbage collector.
+//! `/fail/worker/collect` runs it, which needs V8's `--expose-gc`, and responds with the number of such pairs
+//! that it has freed.
 
 use std::cell::Cell;
 

@@ -9,9 +9,9 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { root } from "../support/project.mjs";
 
-const BUDGET_BYTES = 1370 * 1024;
+const BUDGET_BYTES = 1320 * 1024;
 
-test("the Worker's module and script fit in 1,370 KiB after gzip", () => {
+test("the Worker's module and script fit in 1,320 KiB after gzip", () => {
   const size = (name) => gzipSync(fs.readFileSync(path.join(root, "target/worker", name))).length;
   const bytes = size("index_bg.wasm") + size("entry.js");
   assert.ok(bytes <= BUDGET_BYTES, `${bytes} bytes`);
