@@ -60,6 +60,6 @@ test("every client module that calls endpoint.send() tracks the send in `Pending
   ];
   assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/).sort(), senders);
   // Saving a draft sends nothing, but it is tracked too, because `close` must wait for the last save.
-  const draft = "web-client/ts/react/chat/composer/draft_sync.ts";
-  assert.deepEqual(filesAboveWith(/pendingSends\.runWithPreparation\(/).sort(), [...senders, draft]);
+  const drafts = ["draft_store", "draft_sync"].map((name) => `web-client/ts/react/chat/composer/${name}.ts`);
+  assert.deepEqual(filesAboveWith(/pendingSends\.runWithPreparation\(/).sort(), [...senders, ...drafts]);
 });

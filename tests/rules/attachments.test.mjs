@@ -268,9 +268,13 @@ test("a post that was waiting when its endpoint closed is reported by the next c
   // A draft that survives its endpoint does not list its own post again.
   await reopened.close();
   await settle();
-  second.syncWith(new Process(engine).endpoint);
+  const last = new Process(engine);
+  second.syncWith(last.endpoint);
   await settle();
   assert.deepEqual(unsent(second), [["the receipt", "interrupted"]]);
+  // Release the record's lock, whose seeded name the next test uses too.
+  await last.close();
+  await settle();
 
   /** Waits for the updates that are queued behind the backup's Web Lock. */
   async function settle() {
@@ -278,6 +282,59 @@ test("a post that was waiting when its endpoint closed is reported by the next c
     void navigator.locks.request(`conclave ${endpoint.address} ${UNSENT_PREFIX}${view.address}`, () => (isDone = true));
     await passUntil(() => isDone);
   }
+});
+
+/** Submits "Yes" in a chat whose send fails with `code`, and returns helpers to continue from there. */
+async function failedPost(code) {
+  const { engine, endpoint, view, passUntil } = await annsView();
+  globalThis.addEventListener = globalThis.removeEventListener = () => undefined;
+  const store = new DraftStore(view.address, () => true);
+  store.syncWith(endpoint);
+  store.edit({ text: "Yes" }, []);
+  const failure = Promise.withResolvers();
+  store.submit(() => failure.promise, []);
+
+  async function settle(work) {
+    let isDone = false;
+    void work.then(() => (isDone = true));
+    await passUntil(() => isDone);
+  }
+  const waitForBackup = () =>
+    settle(navigator.locks.request(`conclave ${endpoint.address} ${UNSENT_PREFIX}${view.address}`, () => undefined));
+
+  /** Closes the endpoint as an unmounting provider does, and returns the unsent posts of the next chat. */
+  async function unsentInNextChat(whileClosing = () => undefined) {
+    const closing = endpoint.close();
+    whileClosing();
+    await settle(closing);
+    await waitForBackup();
+    const next = new Process(engine);
+    const nextStore = new DraftStore(view.address, () => true);
+    nextStore.syncWith(next.endpoint);
+    await waitForBackup();
+    await settle(next.close());
+    return nextStore.get().unsent.map(({ text, state }) => [text, state.kind]);
+  }
+  return { store, view, passUntil, unsentInNextChat, fail: () => failure.reject(new ConclaveError(code, "no")) };
+}
+
+test("a post that fails while its provider is closing is listed by the next chat", async () => {
+  const { fail, unsentInNextChat } = await failedPost("unauthenticated");
+  assert.deepEqual(await unsentInNextChat(fail), [["Yes", "interrupted"]]);
+});
+
+test("a failed post that may have been sent is not listed by the next chat", async () => {
+  const { fail, unsentInNextChat } = await failedPost("delivery-pending");
+  assert.deepEqual(await unsentInNextChat(fail), []);
+});
+
+test("a failed post is not listed by the next chat once a retry has stored it", async () => {
+  const { store, view, fail, passUntil, unsentInNextChat } = await failedPost("unauthenticated");
+  fail();
+  await passUntil(() => store.get().hasFailed);
+  store.retry(store.get().unsent[0].id, view.send);
+  await passUntil(() => store.get().isEmpty);
+  assert.deepEqual(await unsentInNextChat(), []);
 });
 
 test("a voice note is sent without a question, although its container could hold a video", async () => {

@@ -6,12 +6,19 @@
 import type { Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
+import { hasCode } from "../../../rules/errors.js";
 import type { Address } from "../../../rules/types.js";
 import { type CardReply, Draft, toSavedPost, type UnsentPost } from "../rules/draft.js";
 import { DraftSync } from "./draft_sync.js";
 import { UnsentPostBackup } from "./unsent_post_backup.js";
 
 type SendPostFn = ConversationActions["send"];
+
+/** A post to send, and the draft that lists it as being sent. */
+interface Submission {
+  readonly draft: Draft;
+  readonly post: UnsentPost;
+}
 
 /**
  * The events after which the user may switch tabs, sign out or lose the page, so the text is saved at once. They are
@@ -26,7 +33,7 @@ export class DraftStore {
   readonly #sending = new Map<number, AbortController>();
   readonly #sync: DraftSync;
   readonly #backup: UnsentPostBackup;
-  #log: Endpoint["log"] | undefined;
+  #endpoint: Endpoint | undefined;
   readonly #isInUse: () => boolean;
   readonly #onLeaving = (event: Event): void => {
     this.#sync.saveNow();
@@ -49,7 +56,7 @@ export class DraftStore {
   }
 
   /**
-   * Whether a reload would lose attached files, a failed post or unsaved text. A send in flight is covered by the
+   * Whether a reload could lose attached files, a failed post or unsaved text. A send in flight is covered by the
    * endpoint's own `beforeunload` prompt.
    */
   get #hasUnsavedWork(): boolean {
@@ -62,7 +69,7 @@ export class DraftStore {
    * posts that a closed page has left unsent.
    */
   syncWith(endpoint: Endpoint): () => void {
-    this.#log = endpoint.log;
+    this.#endpoint = endpoint;
     const recovering = this.#backup.recover(endpoint, (saved) => {
       const { draft, post } = this.#draft.addInterrupted(saved);
       this.#set(draft);
@@ -86,18 +93,18 @@ export class DraftStore {
   /** Sends the contents of the message field. Returns whether there was anything to send. */
   submit(send: SendPostFn, seen: readonly Row[]): boolean {
     const next = this.#draft.submit(seen);
-    if (next !== undefined) void this.#send(next, send);
+    if (next !== undefined) this.#startSending(next, send);
     return next !== undefined;
   }
 
   reply(reply: CardReply, text: string, send: SendPostFn, seen: readonly Row[]): void {
     const next = this.#draft.reply(reply, text, seen);
-    if (next !== undefined) void this.#send(next, send);
+    if (next !== undefined) this.#startSending(next, send);
   }
 
   retry(id: number, send: SendPostFn, location?: UnsentPost["location"]): void {
     const next = this.#draft.retry(id, location);
-    if (next !== undefined) void this.#send(next, send);
+    if (next !== undefined) this.#startSending(next, send);
   }
 
   /**
@@ -114,11 +121,21 @@ export class DraftStore {
   }
 
   #inBackground(backingUp: Promise<void>): void {
-    backingUp.catch((error: unknown) => this.#log?.failureHandler("backing up an unsent post")(error));
+    backingUp.catch((error: unknown) => this.#endpoint?.log.failureHandler("backing up an unsent post")(error));
   }
 
-  async #send({ draft, post }: { draft: Draft; post: UnsentPost }, send: SendPostFn): Promise<void> {
+  /**
+   * Sends a post, and makes `Endpoint.close` wait until a failure has been backed up. An app may unmount its provider
+   * at that very moment, because the send has revealed that the login has ended.
+   */
+  #startSending(submission: Submission, send: SendPostFn): void {
+    const sending = this.#send(submission, send);
+    this.#inBackground(this.#endpoint?.pendingSends.runWithPreparation(() => sending) ?? sending);
+  }
+
+  async #send({ draft, post }: Submission, send: SendPostFn): Promise<void> {
     const { id, text, files, location, shown, reachedUpTo, reply } = post;
+    const isRetry = this.#draft.unsent.some((unsent) => unsent.id === id);
     const sending = new AbortController();
     this.#sending.set(id, sending);
     this.#set(draft);
@@ -132,7 +149,7 @@ export class DraftStore {
     const flushing = this.#sync.flush();
     // Expected: the same error fails the send, which awaits it in `beforeStoring`.
     flushing.catch(() => undefined);
-    const beforeStoring = hasFiles ? () => flushing.then(() => this.#backup.delete(id)) : () => flushing;
+    const beforeStoring = hasFiles || isRetry ? () => flushing.then(() => this.#backup.delete(id)) : () => flushing;
     const options = { files, location, shown, reachedUpTo, beforeStoring, replyTo: reply?.to, onProgress };
     const failure = await send(reply?.body ?? text, { ...options, signal: sending.signal }).then(
       () => undefined,
@@ -142,7 +159,13 @@ export class DraftStore {
     this.#sending.delete(id);
     sending.abort();
     this.#set(failure === undefined ? this.#draft.markStored(id) : this.#draft.setPostState(id, failure));
-    if (failure && isCancelled) this.restoreUnsentToDraft(id);
+    if (failure === undefined) return;
+    if (isCancelled) return this.restoreUnsentToDraft(id);
+    // A card offers its reply again, and a post that may have been sent must not come back as unsent.
+    if (reply !== undefined || hasCode(failure.error, "delivery-pending")) return;
+    // If this rejects, the saved draft still has the text.
+    await flushing;
+    await this.#backup.save(id, toSavedPost(post));
   }
 
   #set(draft: Draft): void {

@@ -46,13 +46,15 @@ function UnsentPostControls({
     <Button label={reply || (text === "" && files.length === 0) ? labels.remove : labels.edit} onPress={onEdit} />
   );
   const listOf = (names: readonly string[]): string => presenter.formatShortList(names, (name) => safeFileName(name));
-  if (state.kind === "interrupted")
+  if (state.kind === "interrupted") {
+    const advice = state.fileNames.length > 0 ? ` ${labels.uploadInterrupted(listOf(state.fileNames))}` : "";
     return (
       <>
-        <Alert text={`${labels.notSent} ${labels.uploadInterrupted(listOf(state.fileNames))}`} />
+        <Alert text={labels.notSent + advice} />
         {takeBack}
       </>
     );
+  }
   if (hasCode(state.error, "location-not-removed")) {
     const names = (state.error.cause as File[]).map(({ name }) => name);
     return (

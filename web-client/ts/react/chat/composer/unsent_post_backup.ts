@@ -1,7 +1,7 @@
 /**
- * Records the posts that are waiting for their files to be uploaded, so that none is lost unnoticed if the page closes.
- * Offline, the wait can last hours, and a phone discards a page without asking. Only a post's text and the names of its
- * files are stored.
+ * Records the posts that have failed or are waiting for their files to be uploaded, so that none is lost unnoticed if
+ * the page or its provider closes. Offline, the wait can last hours, and a phone discards a page without asking. Only a
+ * post's text and the names of its files are stored.
  *
  * A tab holds a Web Lock for each of its records until its endpoint closes. A record whose lock is free has been
  * abandoned, and the next chat that shows the conversation takes it over.

@@ -47,7 +47,7 @@ export interface UnsentPost {
   readonly state:
     | { readonly kind: "sending" /** The upload's progress, from 0 to 1. */; readonly uploaded?: number }
     | { readonly kind: "failed"; readonly error: unknown }
-    /** The page closed before the files were uploaded, so the user must attach them again. */
+    /** The page closed before the post was stored, so the user must attach any files again. */
     | { readonly kind: "interrupted"; readonly fileNames: readonly string[] };
 }
 
@@ -67,7 +67,7 @@ const isBlank = ({ text, files }: MessageFieldContents): boolean => text.trim() 
 const lastReceivedPostRef = ({ shown = [], reachedUpTo }: MessageFieldContents): PostRef =>
   reachedUpTo ?? lastCertifiedBeforeGap(shown);
 
-/** Returns the part of an unsent post to persist while its files are uploaded. */
+/** Returns the part of an unsent post to persist while its files are uploaded, or after it has failed. */
 export const toSavedPost = (post: UnsentPost): SavedPost => ({
   text: post.text,
   reachedUpTo: lastReceivedPostRef(post),

@@ -11,7 +11,7 @@ export interface SavedDraft {
   readonly reachedUpTo: PostRef;
 }
 
-/** What is stored of a post while it waits for its files to be uploaded. Its text may be empty. */
+/** What is stored of a post that has failed or is waiting for its files to be uploaded. Its text may be empty. */
 export interface SavedPost extends SavedDraft {
   readonly fileNames: readonly string[];
 }
