@@ -59,7 +59,7 @@ async function openBrowser(t, user) {
   }
   await until("a post on the socket alone", async () => String(await post("hello")) === "certified,socket Publish");
   await relay.idle();
-  return Object.assign(device, { post, relay });
+  return Object.assign(device, { post, relay, peer });
 }
 
 test("publishes use the socket with a login, and use HTTP within a minute of another user signing in", async (t) => {
@@ -95,6 +95,16 @@ test("a post is certified over HTTP if the socket's cookie has been replaced by 
   const [outcome, ...publishes] = await browser.post("still here");
   assert.deepEqual([outcome, publishes.at(-1)], ["certified", "POST Publish"]);
   assert.equal(browser.endpoint.state.connection.state, "online");
+});
+
+test("an endpoint does not reconnect for each retry if `authenticate` rejects only its publishes", async (t) => {
+  const { endpoint, cookie, relay, peer } = await openBrowser(t, "gus");
+  await run("mute", cookie);
+  const start = relay.calls.length;
+  const count = (call) => relay.calls.slice(start).filter((other) => other === call).length;
+  await endpoint.send(peer.address, "muted", { until: "stored" });
+  await until("several retries", () => count("POST Publish") >= 5);
+  assert.equal(count("GET Subscribe"), 1, relay.calls.slice(start).join());
 });
 
 /** Opens a WebSocket whose handshake has `cookie` and whose first frame has `fields`, and waits for its greeting. */

@@ -170,10 +170,8 @@ export class Connection {
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
         this.#log.debug("network call failed", { rpc: path.split("/").at(-1), reason: thrown.message });
-        // The user may have signed out, so recheck the open streams, which must not keep receiving on that user's
-        // behalf.
         if (this.#shared.credential.isLogin && credentialErrorCode(thrown.status) !== undefined)
-          this.#shared.streams.checkAllStreams();
+          this.#shared.streams.onLoginRejected(path);
         const delayMs = rateLimitDelayMs(thrown.status);
         if (delayMs === undefined) throw thrown;
         const waitMs = backoff.nextDelayMs(delayMs, this.#callerKind);
@@ -253,6 +251,7 @@ export class Connection {
       try {
         const response = await this.#attempt(path, body, caller, options);
         this.#shared.credential.markAccepted();
+        this.#shared.streams.onCallSucceeded(path);
         return response;
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;

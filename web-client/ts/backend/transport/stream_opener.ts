@@ -24,12 +24,17 @@ export interface StreamDependencies {
   readonly health: SocketHealth;
 }
 
+/** The interval at which the deployment itself rechecks the login of an open stream. */
+const RECHECK_MS = 60_000;
+
 type TransportKind = "socket" | "body";
 
 export class StreamOpener {
   readonly #url: string;
   readonly #parts: StreamDependencies;
   readonly #streams = new Map<Stream, TransportKind>();
+  /** When a rejected login last caused a check of the streams, by the path of the rejected RPC. */
+  readonly #checkedAtMs = new Map<string, number>();
 
   constructor(url: string, parts: StreamDependencies) {
     this.#url = url;
@@ -57,9 +62,23 @@ export class StreamOpener {
     );
   }
 
-  /** Calls `Stream.checkLiveness` on every open stream. */
-  checkAllStreams(): void {
+  /**
+   * Checks every open stream, because the deployment has rejected the login of a call to `path`. The user may have
+   * signed out, and the streams must not keep receiving on that user's behalf.
+   *
+   * A stream that reopens makes the engine retry its calls at once. If the app rejects only that RPC, the two would
+   * loop, so repeated rejections cause at most one check in `RECHECK_MS`.
+   */
+  onLoginRejected(path: string): void {
+    const nowMs = Date.now();
+    if (Math.abs(nowMs - (this.#checkedAtMs.get(path) ?? -Infinity)) < RECHECK_MS) return;
+    this.#checkedAtMs.set(path, nowMs);
     for (const [stream] of [...this.#streams]) stream.checkLiveness();
+  }
+
+  /** Records that a call to `path` has succeeded, so that its next rejection checks the streams at once. */
+  onCallSucceeded(path: string): void {
+    this.#checkedAtMs.delete(path);
   }
 
   avoidSockets(log: Log): void {
