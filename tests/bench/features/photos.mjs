@@ -22,13 +22,13 @@ const FORMATS = {
 };
 
 function cpuMsSince(start) {
-  const { user, system } = process.threadCpuUsage(start);
+  const { user, system } = process.cpuUsage(start);
   return (user + system) / 1_000;
 }
 
 /** Returns the CPU time of reading a file into memory, hashing it and copying it to a new file. */
 async function measureCopy(file) {
-  const start = process.threadCpuUsage();
+  const start = process.cpuUsage();
   const bytes = new Uint8Array(await file.arrayBuffer());
   hash("sha256", bytes);
   assert.equal(new File([bytes], file.name).size, file.size);
@@ -41,7 +41,7 @@ async function measureCleaning(device, file, pixels) {
   await view.load();
   const { attach } = device;
   let cleaningMs;
-  const start = process.threadCpuUsage();
+  const start = process.cpuUsage();
   device.attach = (...args) => {
     cleaningMs = cpuMsSince(start);
     return attach(...args);
