@@ -22,13 +22,13 @@ const FORMATS = {
 };
 
 function cpuMsSince(start) {
-  const { user, system } = process.cpuUsage(start);
+  const { user, system } = process.threadCpuUsage(start);
   return (user + system) / 1_000;
 }
 
 /** Returns the CPU time of reading a file into memory, hashing it and copying it to a new file. */
 async function measureCopy(file) {
-  const start = process.cpuUsage();
+  const start = process.threadCpuUsage();
   const bytes = new Uint8Array(await file.arrayBuffer());
   hash("sha256", bytes);
   assert.equal(new File([bytes], file.name).size, file.size);
@@ -41,14 +41,15 @@ async function measureCleaning(device, file, pixels) {
   await view.load();
   const { attach } = device;
   let cleaningMs;
-  const start = process.cpuUsage();
+  const start = process.threadCpuUsage();
   device.attach = (...args) => {
     cleaningMs = cpuMsSince(start);
     return attach(...args);
   };
   const { hash: sent } = await view.send("", { files: [file] });
   device.attach = attach;
-  const findPost = async () => (await device.history("agent:witness")).entries.find((post) => post.hash === sent);
+  const findPost = async () =>
+    (await device.history("agent:witness", { last: 1 })).entries.find((post) => post.hash === sent);
   const post = await until("the post to be certified", findPost);
   const received = Buffer.from(await (await device.download(readFiles(post.content)[0])).arrayBuffer());
   assert.deepEqual([received.length, hasPosition(received), received.includes(pixels)], [file.size, false, true]);
@@ -59,15 +60,22 @@ export async function measurePhotos() {
   await using app = await App.start("witness");
   const device = await app.device("photographer");
   for (const [format, build] of Object.entries(FORMATS)) {
-    const measure = async (megabytes) => {
+    // A thread's CPU time is rounded to scheduler ticks of a few milliseconds, so small photos are averaged.
+    const measure = async (megabytes, count = 1) => {
       const pixels = noise(megabytes * 1e6);
       const file = new File([build(pixels)], "photo");
-      return [await measureCopy(file), await measureCleaning(device, file, pixels)];
+      let copyMs = 0;
+      let cleaningMs = 0;
+      for (let done = 0; done < count; done += 1) {
+        copyMs += await measureCopy(file);
+        cleaningMs += await measureCleaning(device, file, pixels);
+      }
+      return [copyMs / count, cleaningMs / count];
     };
     // The first photo also loads and compiles the code.
     await measure(USUAL_MB);
     const turns = [];
-    while (turns.length < TURNS) turns.push([await measure(USUAL_MB), await measure(10 * USUAL_MB)]);
+    while (turns.length < TURNS) turns.push([await measure(USUAL_MB, 10), await measure(10 * USUAL_MB)]);
     const what = (megabytes) => `removing the location from a ${format} of ${megabytes} MB`;
     const copy = "(baseline: copying and hashing it)";
     reportPair(`${what(USUAL_MB)} ${copy}`, turns, ([costs]) => costs, { goal: 2 });
