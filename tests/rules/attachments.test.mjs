@@ -303,7 +303,7 @@ async function failedPost(code) {
     settle(navigator.locks.request(`conclave ${endpoint.address} ${UNSENT_PREFIX}${view.address}`, () => undefined));
 
   /** Closes the endpoint as an unmounting provider does, and returns the unsent posts of the next chat. */
-  async function unsentInNextChat(whileClosing = () => undefined) {
+  async function unsentInNextChat(whileClosing = () => undefined, inNextChat = () => undefined) {
     const closing = endpoint.close();
     whileClosing();
     await settle(closing);
@@ -312,10 +312,31 @@ async function failedPost(code) {
     const nextStore = new DraftStore(view.address, () => true);
     nextStore.syncWith(next.endpoint);
     await waitForBackup();
+    const unsent = nextStore.get().unsent.map(({ text, state }) => [text, state.kind]);
+    inNextChat(nextStore);
+    await waitForBackup();
     await settle(next.close());
-    return nextStore.get().unsent.map(({ text, state }) => [text, state.kind]);
+    return unsent;
   }
-  return { store, view, passUntil, unsentInNextChat, fail: () => failure.reject(new ConclaveError(code, "no")) };
+
+  /** Gives the first chat a new endpoint, and returns the texts of its unsent posts. */
+  async function unsentAfterReopening() {
+    await waitForBackup();
+    const reopened = new Process(engine);
+    store.syncWith(reopened.endpoint);
+    await waitForBackup();
+    await settle(reopened.close());
+    return store.get().unsent.map(({ text }) => text);
+  }
+  return {
+    store,
+    view,
+    endpoint,
+    passUntil,
+    unsentInNextChat,
+    unsentAfterReopening,
+    fail: () => failure.reject(new ConclaveError(code, "no")),
+  };
 }
 
 test("a post that fails while its provider is closing is listed by the next chat", async () => {
@@ -335,6 +356,29 @@ test("a failed post is not listed by the next chat once a retry has stored it", 
   store.retry(store.get().unsent[0].id, view.send);
   await passUntil(() => store.get().isEmpty);
   assert.deepEqual(await unsentInNextChat(), []);
+});
+
+test("a chat that reopens no longer lists a failed post that another chat has taken over", async () => {
+  const { fail, unsentInNextChat, unsentAfterReopening } = await failedPost("unauthenticated");
+  await unsentInNextChat(fail, (next) => next.restoreUnsentToDraft(next.get().unsent[0].id));
+  assert.deepEqual(await unsentAfterReopening(), []);
+});
+
+test("a chat that reopens still lists a failed post whose backup could not be written", async (t) => {
+  const { endpoint, fail, unsentInNextChat, unsentAfterReopening } = await failedPost("unauthenticated");
+  t.mock.method(endpoint.values, "put", () => Promise.reject(new Error("no disk")));
+  assert.deepEqual(await unsentInNextChat(fail), []);
+  assert.deepEqual(await unsentAfterReopening(), ["Yes"]);
+});
+
+test("a failed post that is edited before its backup starts is not listed by the next chat", async () => {
+  const { store, fail, unsentInNextChat } = await failedPost("unauthenticated");
+  const stop = store.subscribe(() => {
+    if (!store.get().hasFailed) return;
+    stop();
+    queueMicrotask(() => store.restoreUnsentToDraft(store.get().unsent[0].id));
+  });
+  assert.deepEqual(await unsentInNextChat(fail), []);
 });
 
 test("a voice note is sent without a question, although its container could hold a video", async () => {

@@ -13,7 +13,7 @@ export const SHOWN_LOG_PREFIX = "conversations/shown/";
 export const SORT_POSITION_PREFIX = "conversations/latest/";
 /** The key prefix for the unsent text in the chat's message field, stored as a `SavedDraft`. */
 export const DRAFT_PREFIX = "conversations/draft/";
-/** The key prefix for the chat's posts that are waiting for an upload, stored as an array of `SavedPost`s. */
+/** The key prefix for the chat's posts that have failed or await an upload, stored as an array of `SavedPost`s. */
 export const UNSENT_PREFIX = "conversations/unsent/";
 
 const PREFIXES = [SEEN_PREFIX, SHOWN_LOG_PREFIX, SORT_POSITION_PREFIX, DRAFT_PREFIX, UNSENT_PREFIX] as const;

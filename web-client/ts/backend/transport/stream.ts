@@ -123,8 +123,8 @@ export class Stream {
 
   /**
    * Tests the connection by sending the probe, and fails the stream unless the server responds soon. A stream without a
-   * probe is reopened instead. So is one authenticated by a user's login, because the deployment checks the caller only
-   * when a stream opens.
+   * probe is reopened instead. So is one authenticated by a user's login, because the deployment otherwise rechecks the
+   * caller only once a minute.
    */
   checkLiveness(): void {
     this.calls?.doubtLogin();

@@ -8,7 +8,9 @@ import type { ConversationActions } from "../../../conversations/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
 import { hasCode } from "../../../rules/errors.js";
 import type { Address } from "../../../rules/types.js";
+import { whenSettled } from "../../../rules/util/when_settled.js";
 import { type CardReply, Draft, toSavedPost, type UnsentPost } from "../rules/draft.js";
+import type { SavedPost } from "../rules/saved_draft.js";
 import { DraftSync } from "./draft_sync.js";
 import { UnsentPostBackup } from "./unsent_post_backup.js";
 
@@ -70,12 +72,12 @@ export class DraftStore {
    */
   syncWith(endpoint: Endpoint): () => void {
     this.#endpoint = endpoint;
-    const recovering = this.#backup.recover(endpoint, (saved) => {
+    const restore = (saved: SavedPost): number => {
       const { draft, post } = this.#draft.addInterrupted(saved);
       this.#set(draft);
       return post.id;
-    });
-    this.#inBackground(recovering);
+    };
+    this.#inBackground(this.#backup.recover(endpoint, restore, (id) => this.#set(this.#draft.discard(id))));
     return this.#sync.syncWith(endpoint);
   }
 
@@ -120,7 +122,7 @@ export class DraftStore {
     this.#inBackground(this.#backup.delete(id));
   }
 
-  #inBackground(backingUp: Promise<void>): void {
+  #inBackground(backingUp: Promise<unknown>): void {
     backingUp.catch((error: unknown) => this.#endpoint?.log.failureHandler("backing up an unsent post")(error));
   }
 
@@ -130,12 +132,14 @@ export class DraftStore {
    */
   #startSending(submission: Submission, send: SendPostFn): void {
     const sending = this.#send(submission, send);
-    this.#inBackground(this.#endpoint?.pendingSends.runWithPreparation(() => sending) ?? sending);
+    this.#inBackground(sending);
+    // The send has reported its own outcome, so a failed backup must not count as a failed send.
+    if (this.#endpoint) this.#inBackground(this.#endpoint.pendingSends.runWithPreparation(() => whenSettled(sending)));
   }
 
   async #send({ draft, post }: Submission, send: SendPostFn): Promise<void> {
     const { id, text, files, location, shown, reachedUpTo, reply } = post;
-    const isRetry = this.#draft.unsent.some((unsent) => unsent.id === id);
+    const isRetry = this.#draft.hasUnsent(id);
     const sending = new AbortController();
     this.#sending.set(id, sending);
     this.#set(draft);
@@ -163,9 +167,9 @@ export class DraftStore {
     if (isCancelled) return this.restoreUnsentToDraft(id);
     // A card offers its reply again, and a post that may have been sent must not come back as unsent.
     if (reply !== undefined || hasCode(failure.error, "delivery-pending")) return;
-    // If this rejects, the saved draft still has the text.
+    // If this rejects, the saved draft may still have the text, which a backup would duplicate.
     await flushing;
-    await this.#backup.save(id, toSavedPost(post));
+    if (this.#draft.hasUnsent(id)) await this.#backup.save(id, toSavedPost(post));
   }
 
   #set(draft: Draft): void {

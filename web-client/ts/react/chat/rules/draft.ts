@@ -207,6 +207,15 @@ export class Draft {
     return { draft: new Draft(this.#field, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
   }
 
+  hasUnsent(id: number): boolean {
+    return this.#find(id) !== undefined;
+  }
+
+  /** Removes an unsent post that another chat has taken over. */
+  discard(id: number): Draft {
+    return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
+  }
+
   setPostState(id: number, state: UnsentPost["state"]): Draft {
     const unsent = this.unsent.map((post) => (post.id === id ? { ...post, state } : post));
     return new Draft(this.#field, unsent, this.#nextId, this.#replied);
