@@ -211,7 +211,7 @@ export class Draft {
     return this.#find(id) !== undefined;
   }
 
-  /** Removes an unsent post that another chat has taken over. */
+  /** Removes an unsent post without touching the field. */
   discard(id: number): Draft {
     return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
   }
@@ -234,7 +234,7 @@ export class Draft {
   restoreUnsentToDraft(id: number): Draft {
     const post = this.#find(id);
     if (post === undefined || post.state.kind === "sending") return this;
-    if (post.reply) return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
+    if (post.reply) return this.discard(id);
     const text = [post.text, this.text].filter((part) => part !== "").join("\n");
     // Keep the older of the two records of what the user had seen, so that the merged text does not claim to answer a
     // post that arrived after either half was started.
