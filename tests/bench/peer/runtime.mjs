@@ -5,7 +5,6 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
-import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
 import { build } from "esbuild";
 import { findWorkerd } from "../../../apps/cli/shared/native_binaries.mjs";
@@ -14,6 +13,7 @@ import { readWranglerFile } from "../../../apps/cli/tools/wrangler_file.mjs";
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { root } from "../../support/project.mjs";
 import { preciseCpuMs } from "../support/cpu.mjs";
+import { listeningPort } from "../support/listening_port.mjs";
 
 /** The backend's settings. Every Worker runs with their compatibility date and flags. */
 const WRANGLER = readWranglerFile(path.join(root, "wrangler.toml"));
@@ -55,13 +55,7 @@ export class Runtime {
   async start() {
     const flags = ["serve", this.#config, "--socket-addr=http=127.0.0.1:0", "--control-fd=3"];
     this.#process = spawn(findWorkerd(), flags, { stdio: ["ignore", 2, 2, "pipe"] });
-    for await (const line of createInterface({ input: this.#process.stdio[3] })) {
-      const { event, port } = JSON.parse(line);
-      if (event !== "listen") continue;
-      this.port = port;
-      return;
-    }
-    throw new Error("the runtime ended before it opened its port");
+    this.port = await listeningPort(this.#process, "http");
   }
 
   get pid() {

@@ -2,10 +2,10 @@
 
 import { spawn } from "node:child_process";
 import path from "node:path";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { encodePost } from "./http.mjs";
+import { listeningPort } from "./listening_port.mjs";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const workerd = path.join(root, "node_modules/workerd/bin/workerd");
@@ -27,13 +27,7 @@ export async function startBaseline(socket = "http") {
   ];
   const runtime = spawn(workerd, flags, { stdio: ["ignore", "inherit", "inherit", "pipe"] });
   const ended = new Promise((resolve) => runtime.once("exit", resolve));
-  const port = await new Promise((resolve, reject) => {
-    createInterface({ input: runtime.stdio[3] }).on("line", (line) => {
-      const event = JSON.parse(line);
-      if (event.event === "listen" && event.socket === socket) resolve(event.port);
-    });
-    ended.then(() => reject(new Error("the baseline ended before it was ready")));
-  });
+  const port = await listeningPort(runtime, socket);
   return {
     port,
     pid: runtime.pid,
