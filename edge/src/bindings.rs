@@ -1,4 +1,4 @@
-//! Hand-written JavaScript imports. Everything else goes through the `worker` crate.
+//! Our own JavaScript imports. Everything else goes through the `worker` crate.
 //!
 //! `worker` offers no random numbers or signature verification, does not know our RPC method, and passes a
 //! socket's attachment through serde. The functions in `edge/js` replace its body streams and WebSocket

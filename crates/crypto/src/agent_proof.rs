@@ -64,7 +64,7 @@ pub struct ProvenAgent {
 /// Signs a proof of the agent's identity for the deployment whose identifier is `audience`, dated
 /// `now_seconds` since the Unix epoch.
 pub fn sign(key: &AgentKey, card: &EncodedAgentCard, audience: &str, now_seconds: u64) -> String {
-    // Build the JSON by hand so that the client does not need a serialiser for `Claims`.
+    // Format the JSON directly so that the client does not need a serialiser for `Claims`.
     let mut claims = br#"{"aud":"#.to_vec();
     claims.extend_from_slice(&canonical_json::encode(audience));
     claims.extend_from_slice(br#","card":"#);

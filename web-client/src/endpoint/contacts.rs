@@ -44,13 +44,13 @@ impl Driver {
         to_js(&contacts.collect::<Value>())
     }
 
-    /// Refreshes the shared copy of the contacts' standings (known or blocked), which is used to label each
-    /// delivery with its author's standing.
+    /// Refreshes the shared copy of the contacts' statuses (known or blocked), which is used to label each
+    /// delivery with its author's contact status.
     pub(super) fn update_contact_statuses(&self) {
         let mut statuses = self.engine.contact_statuses();
         if self.engine.is_lazy() {
-            // Keep the standings of authors with queued deliveries, because the engine may have unloaded them
-            // by now.
+            // Keep the contact statuses of authors with queued deliveries, because the engine may have
+            // unloaded them by now.
             let before = self.shared.contact_statuses.take();
             let deliveries = self.shared.deliveries.borrow();
             let is_needed = |(agent, _): &(AgentId, _)| {

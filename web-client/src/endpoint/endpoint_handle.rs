@@ -36,7 +36,7 @@ use crate::transport::ErrorKind;
 #[derive(Default)]
 pub(super) struct SharedState {
     pub(super) deliveries: RefCell<DeliveryQueue>,
-    /// The known and blocked agents, used to label each delivery with its author's standing.
+    /// The known and blocked agents, used to label each delivery with its author's contact status.
     pub(super) contact_statuses: RefCell<Vec<(AgentId, ContactStatus)>>,
     /// The failure that ended the endpoint.
     pub(super) failure: RefCell<Option<Failure>>,

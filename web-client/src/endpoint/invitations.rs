@@ -138,7 +138,7 @@ fn invitation_event(view: &PendingInvitation<'_>, local_id: &AgentId) -> Option<
     })
 }
 
-/// Returns whether a step may have changed an invitation or a contact's standing. Most steps do not, and can
+/// Returns whether a step may have changed an invitation or a contact's status. Most steps do not, and can
 /// skip the costly comparison of all invitations.
 pub(super) fn changes_invitations(step: &EngineStep) -> bool {
     let changes_row = |transition| {

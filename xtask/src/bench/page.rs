@@ -1,4 +1,4 @@
-//! Updates tests/bench/README.md. Each family's results go between two markers; the rest is written by hand.
+//! Updates tests/bench/README.md. Each family's results go between two markers; the rest is left as it is.
 
 use std::fmt::Write as _;
 

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{children, folders::create_empty, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
-/// The hand-written scripts in `edge/js`. The first is the entry point.
+/// The scripts in `edge/js`. The first is the entry point.
 const SCRIPTS: [&str; 11] = [
     "entry.js",
     "wasm_instance.js",
@@ -82,7 +82,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     Ok(())
 }
 
-/// Writes the WebAssembly module, its patched JavaScript bindings and the hand-written scripts to `parts`.
+/// Writes the WebAssembly module, its patched JavaScript bindings and the scripts in `edge/js` to `parts`.
 fn assemble(compiled: &Path, scripts: &Path, parts: &Path) -> anyhow::Result<()> {
     Bindings {
         name: "index",

@@ -1,4 +1,4 @@
-//! Wraps hand-built test messages in their wire forms and envelopes.
+//! Wraps crafted test messages in their wire forms and envelopes.
 
 use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::sealed_body::SealingMaterial;

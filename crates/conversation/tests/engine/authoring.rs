@@ -226,7 +226,7 @@ fn a_proposal_with_a_stale_head_wrong_anchor_or_unknown_conversation_is_ignored(
         deliver_plaintext(&mut world, 1, &foreign_anchor),
         Some(IgnoreReason::NotGapFree)
     );
-    // Move member 1 past the hand-built proposals: its engine would stop if it read one that was made in its
+    // Move member 1 past the crafted proposals: its engine would stop if it read one that was made in its
     // name.
     world.members[1].feeds.insert(
         conclave_conversation::engine::Feed::Conversation(*everyone.conversation_id()),

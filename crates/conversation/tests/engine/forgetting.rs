@@ -216,8 +216,8 @@ fn forgetting_one_devices_unloaded_conversation_keeps_its_user_known_through_ano
     assert_eq!(sleep(&mut world), None);
     wake(&mut world);
     let usage = |world: &World| {
-        let (standing, used_bytes, _) = world.engine(0).stored_usage(Party::from_card(&second)).unwrap();
-        (standing, used_bytes)
+        let (status, used_bytes, _) = world.engine(0).stored_usage(Party::from_card(&second)).unwrap();
+        (status, used_bytes)
     };
     assert_ne!(usage(&world), (ContactStatus::Known, 0));
     forget(&mut world, 1);
@@ -230,8 +230,8 @@ fn forgetting_one_devices_unloaded_conversation_keeps_its_user_known_through_ano
     assert_eq!(tables_mentioning_peer(&world), [Table::Tombstones]);
 }
 
-/// Returns member 1's standing with member 0.
-fn standing(world: &mut World) -> ContactStatus {
+/// Returns member 1's contact status with member 0.
+fn contact_status(world: &mut World) -> ContactStatus {
     let pair = *world.membership(&[0, 1]).conversation_id();
     if world.members[0].is_lazy {
         send_cache_input(world, CacheInput::Load(pair));
@@ -267,7 +267,7 @@ fn a_block_outlives_the_forgotten_conversation() {
             }
             world.restart(0);
 
-            assert_eq!(standing(&mut world), ContactStatus::Blocked);
+            assert_eq!(contact_status(&mut world), ContactStatus::Blocked);
             assert_eq!(world.engine(0).is_forgotten(pair.conversation_id()), Ok(true));
             assert!(!world.post(1, &world.everyone(), "join my group"));
             assert_eq!(world.engine(0).pending_invitations().count(), 0);
@@ -297,7 +297,7 @@ fn unblocking_or_erasing_a_forgotten_agent_leaves_only_the_tombstone() {
                 } else {
                     world.choose(0, ConsentChoice::Unblock(card));
                 }
-                assert_eq!(standing(&mut world), ContactStatus::Stranger);
+                assert_eq!(contact_status(&mut world), ContactStatus::Stranger);
                 assert!(!world.post(1, &pair, "are you there?"));
                 if world.members[0].is_lazy {
                     assert_eq!(sleep(&mut world), None);
@@ -321,7 +321,7 @@ mod thorough {
             forget(&mut world, 1);
             world.restart(0);
             assert!(world.engine(0).is_deleting());
-            assert_eq!(standing(&mut world), ContactStatus::Blocked);
+            assert_eq!(contact_status(&mut world), ContactStatus::Blocked);
             assert_eq!(verify(&world, &world.members[0].store.snapshot()), Ok(()));
         }
     }

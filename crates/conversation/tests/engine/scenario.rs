@@ -1,4 +1,4 @@
-//! Shared test setups, and helpers that send hand-built messages.
+//! Shared test setups, and helpers that send crafted messages.
 
 use conclave_conversation::certificates::VerifiedEvidence;
 use conclave_conversation::engine::{ConversationStatus, RecoveryReason};

@@ -22,7 +22,7 @@ fn group(members: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// Delivers a hand-built invitation with `secret` from `sender` to `receiver`.
+/// Delivers a crafted invitation with `secret` from `sender` to `receiver`.
 pub(crate) fn send_secret(
     world: &mut World,
     sender: usize,

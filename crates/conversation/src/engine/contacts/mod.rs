@@ -75,7 +75,7 @@ enum StaleUsage {
     Everything,
 }
 
-/// Each agent's standing (known, blocked or stranger) and storage usage, as of the last count.
+/// Each agent's contact status (known, blocked or stranger) and storage usage, as of the last count.
 #[derive(Debug)]
 pub(crate) struct ContactTracker {
     local_id: AgentId,
@@ -233,14 +233,14 @@ impl ContactTracker {
             .has_room_for_notice(post, open, topics)
     }
 
-    /// Recounts every agent's standing (known, blocked or stranger) and storage usage, without re-evaluating
-    /// which conversations the engine reads.
+    /// Recounts every agent's contact status (known, blocked or stranger) and storage usage, without
+    /// re-evaluating which conversations the engine reads.
     pub(crate) fn recount_all(&mut self, topics: &WatchedConversationTable, conversations: &Conversations) {
         self.tracker.recount_all(topics, conversations);
     }
 
     /// Returns a conversation's charges (the bytes that it adds to each party's usage), based on the
-    /// standings from the last count.
+    /// contact statuses from the last count.
     pub(crate) fn usage_charges(
         &self,
         watched: &WatchedConversation,
@@ -255,7 +255,7 @@ impl ContactTracker {
         )
     }
 
-    /// Returns the standing, used bytes and quota implied by a stored usage row.
+    /// Returns the contact status, used bytes and quota implied by a stored usage row.
     pub(crate) fn usage_from_row(&self, row: &PartyUsageRow) -> (ContactStatus, u64, u64) {
         let usage = self.tracker.usage_from_row(row);
         (usage.contact_status, usage.used_bytes, usage.quota_bytes)
@@ -291,7 +291,7 @@ impl ContactTracker {
         self.tracker.retain_usage(parties);
     }
 
-    /// Returns the standing of `agent`, which must be a member of a watched conversation.
+    /// Returns the contact status of `agent`, which must be a member of a watched conversation.
     pub(crate) fn contact_status(&self, agent: &AgentId) -> ContactStatus {
         self.tracker.usage(agent).contact_status
     }

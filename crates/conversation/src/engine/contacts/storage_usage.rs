@@ -56,7 +56,7 @@ pub(super) struct StrangersUsage {
     pub(super) since_ms: Option<u64>,
 }
 
-/// The local agent's relationship with another agent. All devices of a user share the same standing.
+/// The local agent's relationship with another agent. All devices of a user share the same contact status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ContactStatus {
     /// Neither known nor blocked.
@@ -69,7 +69,7 @@ pub enum ContactStatus {
     Blocked,
 }
 
-/// One party's standing and storage usage.
+/// One party's contact status and storage usage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct PartyUsage {
     pub(super) contact_status: ContactStatus,
@@ -156,8 +156,8 @@ impl UsageTracker {
         }
     }
 
-    /// Computes a party's standing (known, blocked or stranger) and quota from its usage row. The party is
-    /// blocked if any of its agents is. The quota is `contact_bytes` above the usage that the user last
+    /// Computes a party's contact status (known, blocked or stranger) and quota from its usage row. The party
+    /// is blocked if any of its agents is. The quota is `contact_bytes` above the usage that the user last
     /// approved, and it also grows each day and with the user's own posts to that party.
     pub(super) fn usage_from_row(&self, row: &PartyUsageRow) -> PartyUsage {
         let contact_status = match row.since_ms {
@@ -263,7 +263,7 @@ impl UsageTracker {
         !self.has_own_quota(&watched.row().beginner_agent_id, watched)
     }
 
-    /// Recounts all usage. Standings are computed first, because they determine who is charged.
+    /// Recounts all usage. Contact statuses are computed first, because they determine who is charged.
     pub(super) fn recount_all(&mut self, topics: &WatchedConversationTable, conversations: &Conversations) {
         self.charges.clear();
         // Reset the values in place, because refilling empty maps in this order would take quadratic time.

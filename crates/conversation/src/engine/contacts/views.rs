@@ -68,7 +68,7 @@ pub(crate) fn trusted_conversations<'a>(
 ) -> impl Iterator<Item = &'a WatchedConversation> {
     let mut tracker = UsageTracker::new(&local.card, &local.policy);
     let local_id = local.card.agent_id();
-    // Standings depend only on the user's decisions, so no conversations need to be counted.
+    // Contact statuses depend only on the user's decisions, so no conversations need to be counted.
     tracker.recount_all(topics, &Conversations::new());
     topics.iter().filter(move |watched| {
         let is_blocked =

@@ -26,16 +26,16 @@ impl Engine {
         };
         let sender = watched.membership().card_with_key(&invitation.sender_key);
         let sender = sender.ok_or(InvitationError::NotAMember)?.agent_id();
-        let standing = self.contacts.contact_status(&sender);
+        let status = self.contacts.contact_status(&sender);
         // An established group continues even with a blocked member, so that member must still be sent the
         // secret.
-        if standing == ContactStatus::Blocked && !watched.row().has_signed {
+        if status == ContactStatus::Blocked && !watched.row().has_signed {
             return Err(IgnoreReason::Blocked);
         }
         let update = InvitationUpdate::verify(
             invitation,
             sender,
-            standing == ContactStatus::Known,
+            status == ContactStatus::Known,
             self.conversation_setup(watched),
         )?;
         if self.apply_invitation_update(id, update, builder) {

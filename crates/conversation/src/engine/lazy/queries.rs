@@ -51,7 +51,7 @@ impl Engine {
         cache.map_or(Ok(Default::default()), |cache| cache.index_page(after, rows_max))
     }
 
-    /// Reads a party's standing (stranger, known or blocked), used bytes and quota from the store.
+    /// Reads a party's contact status (stranger, known or blocked), used bytes and quota from the store.
     ///
     /// # Errors
     /// [`OpenError`] if the usage row is corrupt or cannot be read.

@@ -132,8 +132,8 @@ impl Engine {
         self.contacts.contact_status(agent)
     }
 
-    /// Returns the standing of every known or blocked agent that shares a conversation or invitation with the
-    /// local agent, or is one of its contacts. An agent may appear twice.
+    /// Returns the contact status of every known or blocked agent that shares a conversation or invitation
+    /// with the local agent, or is one of its contacts. An agent may appear twice.
     pub fn contact_statuses(&self) -> Vec<(AgentId, ContactStatus)> {
         let mut contact_statuses = Vec::new();
         for view in self.contacts() {

@@ -114,8 +114,8 @@ pub struct LoadSchedule {
     pub tries: u32,
 }
 
-/// One party's standing (known or blocked) and storage usage, totalled over all summaries. Byte counts are
-/// estimates.
+/// One party's contact status (known or blocked) and storage usage, totalled over all summaries. Byte counts
+/// are estimates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct PartyUsageRow {

@@ -1,4 +1,4 @@
-//! Lets tests inspect sent messages and stored history, and inject hand-built messages.
+//! Lets tests inspect sent messages and stored history, and inject crafted messages.
 
 use conclave_conversation::binding::{HintedMessage, RetentionEpoch, TopicKeys, TopicSignature};
 use conclave_conversation::engine::history;

@@ -6,7 +6,7 @@
 //! | `router` | orders messages and responds to transmissions |
 //! | `member` | holds one agent and the log of its effects |
 //! | `transport` | delivers messages and advances time |
-//! | `inspection` | inspects sent messages and stores, and injects hand-built messages |
+//! | `inspection` | inspects sent messages and stores, and injects crafted messages |
 //! | `invariants` | checks the safety invariants |
 
 mod inspection;

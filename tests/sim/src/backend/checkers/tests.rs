@@ -1,4 +1,4 @@
-//! Tests each checker with a hand-written history that has one defect.
+//! Tests each checker with a crafted history that has one defect.
 
 use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::{Cursor, EnvelopeMeta, MessageHash, Topic, message_hash::Hash};

@@ -1,4 +1,4 @@
-//! Tests the checkers with hand-written invalid histories, and one valid history.
+//! Tests the checkers with crafted invalid histories, and one valid history.
 
 mod absence;
 mod crowd;
