@@ -114,7 +114,7 @@ describe("the site's content", () => {
       blocks.forEach(([, code], at) => write(folder, `${guide}.${at}.mts`, code));
     }
     write(folder, "endpoint.d.ts", 'declare const endpoint: import("@conclave/client").Endpoint;');
-    // Declare the service worker events by hand, because TypeScript's service worker library cannot be combined with
+    // Declare the service worker events here, because TypeScript's service worker library cannot be combined with
     // its DOM library.
     const events = {
       push: "PushMessageEvent",

@@ -117,7 +117,7 @@ describe("store migration in a browser", () => {
     assert.equal(await rollBack(opened), "not-found");
     const backup = await dump(opened, `${STORE} backup`);
     assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], `superseded by layout ${LAYOUT + 1}`]]);
-    // Restore the old rows manually.
+    // Restore the old rows directly.
     await opened.evaluate(
       async ([name, rows]) => {
         await window.stores.change(name, Object.keys(rows.stores), (store, { stored }) => {

@@ -268,8 +268,8 @@ test("a post and its file survive 400 days and server and browser loss, and the 
   // while the server's clock was set back, and Dana's lost browser cannot confirm the new one.
   async function verifyOffer(file) {
     const report = JSON.parse(await machine.run(6, "verify", file, QUOTE.name, "--key", key, "--json"));
-    const doubts = report.findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-    assert.deepEqual(doubts, ["completeness"], JSON.stringify(report.findings));
+    const uncertain = report.findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
+    assert.deepEqual(uncertain, ["completeness"], JSON.stringify(report.findings));
     assert.equal(report.messages[0].parts[0].text, OFFER);
     return report;
   }

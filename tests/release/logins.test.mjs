@@ -192,7 +192,7 @@ describe("the starter app with a cookie that contains the user and, optionally, 
       ]);
     const hasNoTraces = (tab) =>
       until("the first user's traces to disappear", async () => !TRACES.test(await contentOf(tab)));
-    // A headless tab is always visible, so dispatch the events manually.
+    // A headless tab is always visible, so dispatch the events explicitly.
     const switchTo = (tab) =>
       tab.evaluate(() => {
         dispatchEvent(new Event("focus"));
@@ -424,7 +424,7 @@ describe("the starter with oidc-provider", () => {
     await signInForm(page).waitFor();
     await press(second, "Sign in");
     await signIn(second, "erin");
-    // A headless tab is always visible, so dispatch the event manually.
+    // A headless tab is always visible, so dispatch the event explicitly.
     await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
     await talk(second, "Erin is new");
     await signInForm(page).waitFor();

@@ -49,7 +49,7 @@ const WORDS = { he: "להחזיר", ar: "المبلغ", "ar-EG": "المبلغ",
 
 /**
  * Legitimate texts. Each locale-formatted value appears alone, in a sentence, and inside the isolate that Fluent and
- * MessageFormat wrap it in. Handwritten samples follow.
+ * MessageFormat wrap it in. Fixed samples follow.
  */
 export const HONEST = [
   ...Object.entries(WORDS).flatMap(([locale, word]) =>

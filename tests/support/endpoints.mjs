@@ -94,7 +94,7 @@ export class EndpointPage {
               ...more,
             });
             /** @type {RecordedAgent} */
-            const agent = { endpoint, taken: [], standings: [], events: [], sent: [], ended: undefined };
+            const agent = { endpoint, taken: [], contactStatuses: [], events: [], sent: [], ended: undefined };
             window.agents[name] = agent;
             void endpoint.closed.then((failure) => (agent.ended = failure?.code ?? "closed"));
             void (async () => {
@@ -103,7 +103,7 @@ export class EndpointPage {
                 if (window.isLeft) return;
                 const taken = { postId: message.postId, isAcknowledged: false };
                 agent.taken.push(taken);
-                agent.standings.push(contactStatus);
+                agent.contactStatuses.push(contactStatus);
                 await acknowledge();
                 taken.isAcknowledged = true;
               }

@@ -9,7 +9,7 @@ import type { storesInPage } from "./stores.mjs";
 export type RecordedAgent = {
   endpoint: Endpoint;
   taken: { postId: string; isAcknowledged: boolean }[];
-  standings: ContactStatus[];
+  contactStatuses: ContactStatus[];
   events: EndpointEvent[];
   /** The status of each send: "under way", "sent" or an error code. */
   sent: string[];

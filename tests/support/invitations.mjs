@@ -45,7 +45,7 @@ export async function inviteAndWait(page, signer, victim, members = [signer, vic
 export const waitForContactStatuses = (page, name, count) =>
   until(`${name} to receive ${count} posts`, () =>
     page.evaluate(
-      ([of, least]) => window.agents[of].standings.length >= least && window.agents[of].standings,
+      ([of, least]) => window.agents[of].contactStatuses.length >= least && window.agents[of].contactStatuses,
       /** @type {const} */ ([name, count]),
     ),
   );

@@ -1,4 +1,4 @@
-// Types for the protobuf messages that the helpers build and read. They are written by hand, because wire.mjs loads the
+// Types for the protobuf messages that the helpers build and read. They are not generated, because wire.mjs loads the
 // descriptors at run time. Add a field here when a helper needs it.
 
 import type { CallOptions } from "@connectrpc/connect";

@@ -2,7 +2,7 @@
 // that includes the victim's confirmation.
 //
 // A real endpoint signs every valid post, so this module reads the attacker's key from its store and writes the
-// export's last lines by hand, as described in docs/evidence.md. The victim is a real endpoint.
+// export's last lines itself, as described in docs/evidence.md. The victim is a real endpoint.
 
 /** @import { Agent } from "../agents.mjs" */
 /** @import { GroupMessage } from "../messages.js" */

@@ -29,10 +29,10 @@ export class Contacts {
 
   contactStatusOf(agent) {
     const party = this.#partyOf(agent);
-    let standing = party === this.#partyOf(this.#engine.address) ? "known" : "stranger";
+    let status = party === this.#partyOf(this.#engine.address) ? "known" : "stranger";
     for (const [other, choice] of this.choices)
-      if (standing !== "blocked" && this.#partyOf(other) === party) standing = choice;
-    return standing;
+      if (status !== "blocked" && this.#partyOf(other) === party) status = choice;
+    return status;
   }
 
   /**

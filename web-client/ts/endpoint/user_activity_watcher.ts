@@ -58,7 +58,7 @@ export class UserActivityWatcher {
   }
 
   #listen(target: EventTarget | null, type: string, listener: () => void, options?: AddEventListenerOptions): void {
-    // Remove the listener manually instead of using the `signal` option, because jsdom rejects Node's `AbortSignal`.
+    // Remove the listener explicitly instead of using the `signal` option, because jsdom rejects Node's `AbortSignal`.
     target?.addEventListener(type, listener, options);
     void this.#client.closed.then(() => target?.removeEventListener(type, listener, options));
   }

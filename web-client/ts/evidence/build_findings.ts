@@ -175,7 +175,7 @@ function orderFindings(messages: readonly ReportedMessage[]): Finding[] {
   const asked = { topic: "order", question: "Does each reply follow the message it answers?" } as const;
   const { which, details, concerns } = summarizeMarkedMessages(messages, ({ topic }) => topic === "order");
   if (details.length > 0) {
-    const why = concerns.every((doubt) => doubt === "left-out")
+    const why = concerns.every((concern) => concern === "left-out")
       ? "This is normal in an excerpt. To see the earlier messages, ask for the full export."
       : "Messages often cross by chance. But a member can also slip one in ahead of a reply, or replace one that the others have read but not yet signed.";
     const warned = summarizeMarkedMessages(messages, ({ topic, isWarning }) => topic === "order" && isWarning);

@@ -225,7 +225,7 @@ function conflictComparison(reports: readonly Report[], overlap: Overlap): Compa
 const SEVERITIES: readonly Severity[] = ["note", "open-end", "warning"];
 
 /**
- * Returns how serious a file's own doubts are. An unchecked server is ignored, because it applies to both files and
+ * Returns how serious a file's own concerns are. An unchecked server is ignored, because it applies to both files and
  * would hide their difference, and entering the fingerprint would then switch the report to the other file.
  */
 function ownSeverity({ findings }: Report): Severity {

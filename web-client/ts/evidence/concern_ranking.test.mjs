@@ -1,5 +1,5 @@
-// Tests which doubts change a file's verdict, and that a dishonest member cannot hide a serious doubt behind harmless
-// ones.
+// Tests which concerns change a file's verdict, and that a dishonest member cannot hide a serious concern behind
+// harmless ones.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

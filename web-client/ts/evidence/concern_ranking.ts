@@ -1,7 +1,7 @@
 /**
- * Ranks the doubts about a valid export by severity. A dishonest member could add a harmless doubt, such as a single
- * foreign letter, to distract the reader from a serious one. The headline, the findings and every truncated list of
- * messages therefore follow a single order, `RANKING`.
+ * Ranks the concerns about a valid export by severity. A dishonest member could add a harmless concern, such as a
+ * single foreign letter, to distract the reader from a serious one. The headline, the findings and every truncated list
+ * of messages therefore follow a single order, `RANKING`.
  */
 import { isNoteMarkKind, type InformationalMarkKind, NOTES } from "../rules/display/informational_post_marks.js";
 import type { Concern, Finding } from "./finding_types.js";
@@ -10,7 +10,7 @@ import type { ReportedMessage } from "./report_messages.js";
 import type { VerifiedExport } from "./verify.js";
 
 /**
- * The headline text for each doubt that affects the verdict (that is, all except notes), **most serious first.** Each
+ * The headline text for each concern that affects the verdict (that is, all except notes), **most serious first.** Each
  * text continues the headline after "but".
  */
 const CONCERN_TEXTS: Readonly<
@@ -19,7 +19,7 @@ const CONCERN_TEXTS: Readonly<
   // Most serious: the reader may be looking at the wrong attachment, or at an export from the wrong server.
   "wrong-file": "a supplied file is the wrong one",
   "unchecked-server": "the server has not been checked yet",
-  // The next group of doubts: the conversation may have included messages that are not in the file.
+  // The next group of concerns: the conversation may have included messages that are not in the file.
   unsigned: "not every member has signed the whole conversation",
   "open-end": unprovenCompletenessText,
   "other-posts": "an author claims to have been shown different messages",
@@ -27,12 +27,12 @@ const CONCERN_TEXTS: Readonly<
   "stray-reply": "a reply may refer to a message that does not appear above it",
   unchecked: "it is not clear which messages a reply follows",
   "unsent-file": "a message refers to a file that was not sent with it",
-  // The next group of doubts: someone else may have written the messages. A missing timestamp belongs here, because a
+  // The next group of concerns: someone else may have written the messages. A missing timestamp belongs here, because a
   // thief can remove the timestamp that would reveal a device's retirement.
   "inactive-signer": "a member may have signed with a retired device or a suspended name",
   undated: "the file has no timestamp",
   "unclear-member": "it is not clear who took part",
-  // A careful reader can judge the remaining doubts unaided.
+  // A careful reader can judge the remaining concerns unaided.
   spoofing: "the text may be misleading",
   date: "some dates contradict each other",
 };
@@ -45,9 +45,9 @@ const RANKING = /* @__PURE__ */ (Object.keys(CONCERN_TEXTS) as Concern[]).concat
  */
 const LISTED_MESSAGES = 10;
 
-/** Sorts items by their most serious doubt. The sort is stable, and items without doubts come last. */
+/** Sorts items by their most serious concern. The sort is stable, and items without concerns come last. */
 function sortBySeverity<T>(items: readonly T[], getConcerns: (item: T) => readonly Concern[]): T[] {
-  const rankOf = (item: T) => Math.min(RANKING.length, ...getConcerns(item).map((doubt) => RANKING.indexOf(doubt)));
+  const rankOf = (item: T) => Math.min(RANKING.length, ...getConcerns(item).map((concern) => RANKING.indexOf(concern)));
   return items.toSorted((one, other) => rankOf(one) - rankOf(other));
 }
 
@@ -57,13 +57,13 @@ export const findingConcerns = (finding: Finding): readonly Concern[] =>
 export const rankFindings = (findings: readonly Finding[]): Finding[] => sortBySeverity(findings, findingConcerns);
 
 /**
- * Returns the ", but …" clause that ends the report's headline, or an empty string if no doubt affects the verdict. It
- * lists every doubt that does, not just the worst, because a dishonest member could mask one doubt with a more serious
- * but innocent-looking one just by going offline.
+ * Returns the ", but …" clause that ends the report's headline, or an empty string if no concern affects the verdict.
+ * It lists every concern that does, not just the worst, because a dishonest member could mask one concern with a more
+ * serious but innocent-looking one just by going offline.
  */
 export function concernsText(findings: readonly Finding[], result: VerifiedExport): string {
-  const texts = sortBySeverity(findings.flatMap(findingConcerns), (doubt) => [doubt])
-    .flatMap((doubt) => (isNoteMarkKind(doubt) ? [] : CONCERN_TEXTS[doubt]))
+  const texts = sortBySeverity(findings.flatMap(findingConcerns), (concern) => [concern])
+    .flatMap((concern) => (isNoteMarkKind(concern) ? [] : CONCERN_TEXTS[concern]))
     .map((text) => (typeof text === "string" ? text : text(result)));
   return texts.length === 0 ? "" : `, but ${[...new Set(texts)].join(", and ")}`;
 }

@@ -141,7 +141,7 @@ function buildAdvice(
     return ["Compare the server's fingerprint. Until you do, assume that anyone could have made this file."];
   const caution = cautionText(
     messages,
-    concerns.filter((doubt) => severityOf([doubt]) === "warning"),
+    concerns.filter((concern) => severityOf([concern]) === "warning"),
   );
   return [completenessText(result), ...(caution === undefined ? [] : [caution])];
 }

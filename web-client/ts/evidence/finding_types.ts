@@ -5,8 +5,8 @@
 import type { PostMark } from "../rules/display/types.js";
 
 /**
- * Something that a valid export leaves in doubt: either a kind of warning or note on one message, or a doubt about the
- * whole file. {@link severityOf} returns its effect on the verdict. Any release may add new kinds.
+ * Something that a valid export leaves uncertain: either a kind of warning or note on one message, or a concern about
+ * the whole file. {@link severityOf} returns its effect on the verdict. Any release may add new kinds.
  */
 export type Concern =
   | PostMark["kind"]

@@ -141,7 +141,7 @@ export function cautionText(messages: readonly ReportedMessage[], warnings: read
   if (warnings.length > 0) {
     const [warned, ...others] = messages.filter(({ marks }) => marks.some(({ isWarning }) => isWarning));
     const kinds: Concern[] = warned?.marks.map(({ kind }) => kind) ?? [];
-    const hasAll = others.length === 0 && warnings.every((doubt) => kinds.includes(doubt));
+    const hasAll = others.length === 0 && warnings.every((concern) => kinds.includes(concern));
     const which = warned && hasAll ? `the warning on message ${warned.number}` : "the warnings in this report";
     return `Do not rely on this file until you have read ${which}.`;
   }

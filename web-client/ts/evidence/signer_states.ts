@@ -36,8 +36,8 @@ export function signerStatesFinding({ states, existedBefore, members }: Verified
   if (existedBefore === undefined) return [];
   const nameOf = (agent: AgentAddress): string => formatNames([{ agent }], members);
   const asked = { topic: "states", question: "Were all the signers still active?" } as const;
-  const doubted = states.filter(({ state }) => state !== "active");
-  if (doubted.length === 0) {
+  const inactive = states.filter(({ state }) => state !== "active");
+  if (inactive.length === 0) {
     const details = [
       "None had been retired or suspended when the server timestamped this file. The file does not show a later retirement, or a theft that had not yet been reported.",
     ];
@@ -46,7 +46,7 @@ export function signerStatesFinding({ states, existedBefore, members }: Verified
     ];
   }
   // The verdict box shows a finding's answer without its details, so a retirement is mentioned in both.
-  const names = doubted.map(({ agent, state, since = "" }) =>
+  const names = inactive.map(({ agent, state, since = "" }) =>
     state === "retired" ? `${nameOf(agent)} (device retired on ${formatTime(since)})` : nameOf(agent),
   );
   const answer = `Not proven for ${formatList(names)}`;

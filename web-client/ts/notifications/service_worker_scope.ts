@@ -13,7 +13,7 @@ interface WindowClient {
 }
 
 /**
- * The service worker's global scope. It is typed by hand because TypeScript's library for workers cannot be combined
+ * The service worker's global scope. It is declared here because TypeScript's library for workers cannot be combined
  * with its DOM library.
  */
 export const scope = globalThis as unknown as {

@@ -85,8 +85,8 @@ export interface Delivery {
   readonly sequence: number;
   readonly message: Message;
   /**
-   * The sender's current standing with this agent. Posts from a `blocked` agent still arrive in existing groups, so you
-   * may want to hide them.
+   * The sender's current contact status with this agent. Posts from a `blocked` agent still arrive in existing groups,
+   * so you may want to hide them.
    */
   readonly contactStatus: ContactStatus;
   /**

@@ -1,5 +1,5 @@
 /**
- * Hand-written types for the plain objects that the wasm module returns. wasm-bindgen cannot describe those objects, so
+ * Types for the plain objects that the wasm module returns. wasm-bindgen cannot describe those objects, so
  * the generated declarations refer to these types.
  */
 import type { PendingMembers } from "../rules/events.js";
