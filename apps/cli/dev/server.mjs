@@ -101,7 +101,7 @@ export class Server {
     const { host, port } = this.#address;
     const args = ["--listen", host.withPort(port), "--upstream", this.#runtime.origin];
     const { child, ended } = this.#children.start(program, args, { stdio: ["ignore", "pipe", 2] });
-    ended.then((how) =>
+    void ended.then((how) =>
       this.#children.stop(new Failure(`the gateway exited (${how}); use --no-gateway to run without it`)),
     );
     const [line] = await once(/** @type {NodeJS.ReadableStream} */ (child.stdout), "data");

@@ -32,7 +32,7 @@ export function Draft({ post }: { post: string }) {
   const [latestText, onText] = useState("");
   useEffect(() => {
     const unmounted = new AbortController();
-    pollDraft(post, { onPhase, onText }, unmounted.signal);
+    void pollDraft(post, { onPhase, onText }, unmounted.signal);
     return () => unmounted.abort();
   }, [post]);
   const text = useDeferredValue(latestText);

@@ -112,17 +112,17 @@ export class Assistant extends AgentObject<Env> {
       if (!admitPost(this.ctx.storage.kv, from, message.hash)) return REFUSALS.dailyLimit;
       const calls = await this.#writeDraft(endpoint, model, turns, draft);
       const proposal = calls.find(Boolean);
-      if (!proposal || draft.ending) return this.#toReply(draft, message, context);
       // A proposal is posted without the model's text, so the user's "Yes" covers only the action's terms.
-      return await this.#approvals.propose(message, context, proposal, calls.length > 1 ? ONLY_ONE : undefined);
+      if (proposal && !draft.ending)
+        return await this.#approvals.propose(message, context, proposal, calls.length > 1 ? ONLY_ONE : undefined);
     } catch (error) {
-      if (draft.ending) return this.#toReply(draft, message, context);
-      return await this.#apologiseOrRetry(endpoint, message, error);
+      if (!draft.ending) return await this.#apologiseOrRetry(endpoint, message, error);
     } finally {
       clearTimeout(timer);
       draft.end("complete");
       this.#drafts.delete(message.hash);
     }
+    return this.#toReply(draft, message, context);
   }
 
   /** Returns the reply for a finished draft. A model may claim to have acted, so an open proposal gets a reminder. */

@@ -40,7 +40,7 @@ export function NewConversation() {
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          writeToPerson.start();
+          void writeToPerson.start();
         }}
       >
         <EmailInput
