@@ -244,14 +244,12 @@ describe("operator commands on an app with an AgentObject", { timeout: 16 * DEFA
     assert.deepEqual(await areStored(["an old secret", "a new question"]), [false, true]);
   });
 
-  test("an erasure fails with `pre-reset` and deletes nothing if the object has an outdated table", async () => {
-    await desk("runSql", "CREATE TABLE conclave_older (words)");
+  test("the agent opens and erases a user without touching an app's table named `conclave_…`", async () => {
+    await desk("runSql", "CREATE TABLE conclave_notes AS SELECT 'a note of the app' AS words");
     await objects.restart();
-    const { code, message, retryable } = await erase({ user: "user:hana" });
-    assert.deepEqual([code, retryable], ["pre-reset", false]);
-    assert.match(message, /conclave_older is from version 0\.5\.0 or earlier/);
-    assert.deepEqual(await areStored(["a new question"]), [true]);
-    await desk("runSql", "DROP TABLE conclave_older");
+    await operate(objects.url, "erase-user", "hana");
+    assert.deepEqual(await areStored(["a new question"]), [false]);
+    assert.deepEqual(await desk("runSql", "SELECT words FROM conclave_notes"), [{ words: "a note of the app" }]);
   });
 
   test("status, backup and restore succeed without a warning", async (t) => {

@@ -76,13 +76,13 @@ describe("the binding between a store and its deployment", () => {
   });
 
   // CONV-G01
-  test("an old-schema store named after the URL fails with `pre-reset` until it is deleted", async () => {
+  test("a default store that is too old fails with `pre-reset` until it is deleted", async () => {
     const page = await tab(await suite.browser.newContext());
     const older = recordedStore();
-    // The old schema did not record deployment URLs.
+    // A store without a readable list of addresses can be deleted without `confirmAddress`.
     older.stores.local = older.stores.local.filter(([[key]]) => key !== "addresses");
     older.stores.schema_meta = [
-      [[1], JSON.stringify({ singleton: 1, version: 2, baseline: 1, store_id: "an id", migrated_from: null })],
+      [[1], JSON.stringify({ singleton: 1, version: 8, baseline: 8, store_id: "an id", migrated_from: null })],
     ];
     await page.evaluate(storesInPage);
     await page.evaluate((content) => window.stores.load(`conclave ${location.origin} veteran`, content), older);

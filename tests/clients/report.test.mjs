@@ -308,6 +308,7 @@ test("a malicious file fails the check without throwing, and its report has no t
   for (const parts of [
     "",
     "%PDF",
+    '{"kind":"other_header","version":1}\n',
     sample.replace(key.x, "_".repeat(43)),
     lines.with(2, `{"kind":"\\u001b[2J\\n${"x".repeat(9_000)}"}\n`),
   ]) {
@@ -323,7 +324,6 @@ test("an export in an older format is reported as too old, with no other finding
   for (const parts of [
     lines.with(0, lines[0].replace('"version":4', '"version":3')),
     lines.with(-1, `${JSON.stringify(stateless)}\n`),
-    '{"kind":"thread_header","version":1}\n',
   ]) {
     const { verdict, needsKey, headline, findings } = await check(parts, { key });
     assert.deepEqual(

@@ -134,9 +134,9 @@ describe("operator commands that call the agent", () => {
     assert.equal((await operate(url, "erase-user", "dana", "--backend-only")).hasAgent, false);
   });
 
-  test("a backup with an unsupported part fails with a single error before anything changes", async () => {
-    const place = path.join(folder.path, "older");
-    const manifest = { agentStore: { pages: ["0".repeat(64)] } };
+  test("a backup with an unknown part fails with a single error before anything changes", async () => {
+    const place = path.join(folder.path, "unknown");
+    const manifest = { extras: { pages: ["0".repeat(64)] } };
     const sha256 = createHash("sha256").update(JSON.stringify(manifest)).digest("hex");
     fs.mkdirSync(place);
     const file = { format: "conclave-backup-1", sha256, manifest };
@@ -144,10 +144,7 @@ describe("operator commands that call the agent", () => {
     for (const command of ["verify-backup", "restore"]) {
       const { code, stderr } = await run(command, place);
       assert.equal(code, 1);
-      assert.match(
-        stderr,
-        /^error: .* can no longer be read: it contains the part "agentStore"\. Use the build that created it\n$/,
-      );
+      assert.match(stderr, /^error: .* contains the unknown part "extras"; use the release that created it\n$/);
     }
     assert.deepEqual(new Set(calls), new Set(["status"]));
   });

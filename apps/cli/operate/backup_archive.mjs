@@ -2,7 +2,7 @@
 // manifest with their checksums. Each file is encrypted separately in the age format.
 //
 // The manifest is written last, so a backup without one is known to be incomplete. It also decides whether the pages
-// are encrypted, so unencrypted pages are only ever read as part of a backup from version 0.8.0 or earlier.
+// are encrypted, so unencrypted pages are only ever read as part of a backup from version 0.7.0 or 0.8.0.
 
 /** @import { Decryption, Encryption } from "./backup_keys.mjs" */
 /** @import { Snapshot } from "./deployment_client.mjs" */
@@ -145,12 +145,11 @@ export class BackupArchive {
       throw new Failure(`${this.place} is not in the ${FORMAT} format; reading it may require a newer release`);
     if (file.sha256 !== sha256(JSON.stringify(file.manifest ?? null)))
       throw this.#damagedError(MANIFEST, "does not match its checksum");
-    // Reject backups from old versions that contain parts this version cannot restore, because a restore must not
-    // report success while skipping some of the data.
+    // A restore must not report success while it skips pages that are listed outside `pages`.
     const extra = Object.keys(file.manifest).find((part) => file.manifest[part]?.pages?.length > 0);
     if (extra !== undefined)
       throw new Failure(
-        `the backup in ${this.place} is from version 0.5.0 or earlier and can no longer be read: it contains the part ${quoteUntrusted(extra)}. Use the build that created it`,
+        `the backup in ${this.place} contains the unknown part ${quoteUntrusted(extra)}; use the release that created it`,
       );
     return file.manifest;
   }

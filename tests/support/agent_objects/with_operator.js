@@ -34,7 +34,7 @@ export class Agent extends AgentObject {
   }
 
   runSql(statement) {
-    this.ctx.storage.sql.exec(statement);
+    return this.ctx.storage.sql.exec(statement).toArray();
   }
 
   send(address, text) {

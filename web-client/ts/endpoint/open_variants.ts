@@ -3,7 +3,6 @@
  * as a service worker must when it handles a push. Apps need neither, so they are not options of `Endpoint.open`.
  */
 import { checkOpenOptions } from "./opening/open_options.js";
-import { rejectOlderTables } from "../hosts/durable_object/database.js";
 import { createDurableObjectHost } from "../hosts/durable_object/host.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { Endpoint, type OpenOptions } from "./endpoint.js";
@@ -20,7 +19,6 @@ export async function openInDurableObject(
   onError: (error: Error) => void,
   prefix: string,
 ): Promise<Endpoint> {
-  rejectOlderTables(storage);
   const own = { sleeps: true, [HOST]: createDurableObjectHost(storage, onError, prefix) };
   return Endpoint.open({ ...options, ...own });
 }

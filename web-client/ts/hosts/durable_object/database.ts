@@ -32,22 +32,6 @@ const DELETE_BATCH_ROWS = 2_000;
 
 const schemaKey = (name: string): string => `conclave.database.${name}`;
 
-/**
- * Throws if the storage contains a table from an earlier build, recognised by the prefix `conclave_`. The current build
- * can neither read such a table nor erase a user from it.
- *
- * @throws `pre-reset`
- */
-export function rejectOlderTables({ sql }: ObjectStorage): void {
-  const statement = "SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB 'conclave_*' LIMIT 1";
-  const [table] = withStorageErrors(() => sql.exec(statement).toArray());
-  if (table === undefined) return;
-  throw new ConclaveError(
-    "pre-reset",
-    `the table ${String(table["name"])} is from version 0.5.0 or earlier, and can no longer be read: use the build that wrote it, or delete the object's storage. If the table is your app's own, rename it`,
-  );
-}
-
 export class ObjectDatabase implements Database {
   readonly version: number;
   readonly tables: readonly string[];

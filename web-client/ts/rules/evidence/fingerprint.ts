@@ -33,14 +33,13 @@ export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
 }
 
 /**
- * Returns the unverified Registry key from the start of an export, or the reason why the file cannot be read. Returns
+ * Returns the unverified Registry key from the start of an export, or `malformed` if it is not an export. Returns
  * `undefined` for a file that starts directly with the history, such as a post's proof from version 0.7.0, because it
  * has no header to hold a key.
  */
-export function readHeaderKey(start: string): Ed25519Jwk | undefined | "older-format" | "malformed" {
+export function readHeaderKey(start: string): Ed25519Jwk | undefined | "malformed" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];
   if (x !== undefined) return { crv: "Ed25519", kty: "OKP", x };
-  if (start.startsWith('{"kind":"thread_header"')) return "older-format";
   return start.startsWith('{"conversationId":"cnv_') ? undefined : "malformed";
 }
 
