@@ -26,7 +26,8 @@ const RULES_LIBRARIES = {
   "node_modules/bidi-js/": "rules/content/bidi.ts",
   "node_modules/image-dimensions/": "rules/content/picture.ts",
   "node_modules/linkify-it/": "rules/content/linkify.ts",
-  "node_modules/@noble/hashes/": "conversations/rules/conversation_key.ts",
+  "node_modules/@noble/hashes/(?!utils)": "conversations/rules/conversation_key.ts",
+  "node_modules/@noble/hashes/utils": "rules/util/hex.ts",
 };
 
 /** The folders that every app downloads with `Endpoint`. */

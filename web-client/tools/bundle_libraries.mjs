@@ -50,6 +50,7 @@ await build({
     "rules/content/bidi.js",
     "rules/content/linkify.js",
     "rules/content/picture.js",
+    "rules/util/hex.js",
     "conversations/rules/conversation_key.js",
   ].map((script) => path.join(dist, script)),
   outdir: dist,

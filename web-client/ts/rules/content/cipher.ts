@@ -7,6 +7,7 @@
  */
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import type { Bytes } from "../util/bytes.js";
+import { toHex } from "../util/hex.js";
 
 /** The size of the AES-GCM authentication tag, by which a ciphertext is longer than its plaintext. */
 export const TAG_BYTES = 16;
@@ -30,6 +31,5 @@ export const decrypt = (key: string, sealed: Bytes): Promise<Bytes | undefined> 
 
 /** Returns the SHA-256 hash in lower-case hexadecimal, as `sha256sum` prints it. */
 export async function sha256(bytes: Bytes): Promise<string> {
-  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
-  return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)));
 }

@@ -6,6 +6,7 @@ import { keyJson, parseFingerprint, parseJwk } from "./registry_key.js";
 import { ConclaveError, invalidOptionsError } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
+import { toHex } from "../util/hex.js";
 
 /** The length of a key fingerprint, in bytes. A forger needs about 2^128 attempts to match a given fingerprint. */
 const FINGERPRINT_BYTES = 16;
@@ -13,9 +14,7 @@ const FINGERPRINT_BYTES = 16;
 const groupHexDigits = (hex: string): string => hex.toUpperCase().replace(/.{4}(?!$)/g, "$& ");
 
 function thumbprintToFingerprint(thumbprint: Uint8Array): string {
-  return groupHexDigits(
-    Array.from(thumbprint.subarray(0, FINGERPRINT_BYTES), (byte) => byte.toString(16).padStart(2, "0")).join(""),
-  );
+  return groupHexDigits(toHex(thumbprint.subarray(0, FINGERPRINT_BYTES)));
 }
 
 /**

@@ -1,4 +1,7 @@
-/** Returns a blob's bytes as a stream. jsdom's blobs have no `stream` method, so they are read as a single chunk. */
+/**
+ * Returns a blob's bytes as a stream. In Vitest's `jsdom` environment, blobs have no `stream` method, so they are read
+ * as a single chunk.
+ */
 export function blobToStream(blob: Blob): ReadableStream<Uint8Array> {
   if (typeof blob.stream === "function") return blob.stream();
   return new ReadableStream({

@@ -1,15 +1,11 @@
 /** Hexadecimal encoding. A `Map` compares byte arrays by identity, so topics and hashes are kept as hex strings. */
+import { bytesToHex, hexToBytes } from "@noble/hashes/utils.js";
 
-const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+/** Decodes an even number of hexadecimal digits. Throws a `RangeError` for any other text. */
+export const fromHex = (hex: string): Uint8Array => hexToBytes(hex);
 
-/** Decodes an even number of hexadecimal digits. */
-export function fromHex(hex: string): Uint8Array {
-  return Uint8Array.from(hex.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
-}
-
-/** Encodes bytes as lowercase hexadecimal digits. */
-export function toHex(bytes: Uint8Array): string {
-  let hex = "";
-  for (let at = 0; at < bytes.length; at += 1) hex += HEX[bytes[at] ?? 0];
-  return hex;
-}
+/**
+ * Encodes bytes as lowercase hexadecimal digits. They are copied first, because the library rejects a `Buffer` from
+ * another realm, such as Node's own under Jest.
+ */
+export const toHex = (bytes: Uint8Array): string => bytesToHex(new Uint8Array(bytes));
