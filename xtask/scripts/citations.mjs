@@ -1,5 +1,5 @@
-// Finds references to documents that a reader of the repository cannot open. `citations.test.mjs` runs this check on
-// every text file.
+// Finds references to documents and source files that a reader of the repository cannot open. `citations.test.mjs` runs
+// this check on every text file.
 
 import { posix as path } from "node:path";
 import Slugger from "github-slugger";
@@ -13,6 +13,17 @@ const PAGE = /(?<![\w:/.*$}-])(?:\.\.?\/)*(?:[\w-]+\/)*[a-z\d][\w-]*\.md\b/g;
 
 /** Matches references such as `decision 0023`, `decisions 0005 and 0039` or `docs/decisions/0012`. */
 const DECISIONS = /\bdecisions?[ /](\d{4}(?:(?:, | and )\d{4})*)\b/gi;
+
+/** Matches the name of a source file in backticks, with any leading folders. The placeholder `NAME` does not match. */
+const SOURCE_FILE = /(?<=`)(?:\.\.?\/)*(?:[\w-]+\/)*(?!NAME)\w[\w.-]*\.(?:rs|m?[jt]s|[jt]sx|sh|proto)(?=`)/g;
+
+/**
+ * Matches a script's name without a folder or an underscore, such as `bob.ts`. The reader often creates such a file.
+ */
+const PLAIN_SCRIPT = /^[^/_]+\.[jt]s$/;
+
+/** The other cited files that are not in the repository, because they are placeholders or part of the reader's app. */
+const EXTERNAL_FILES = new Set(["x.rs", "x_tests.rs", "lib/database.ts", "lib/session.ts", "src/Messages.tsx"]);
 
 const LINK = /\]\(([^)\s]+)\)/g;
 const CODE = /^ *```[\s\S]*?^ *```|`[^`\n]*`/gm;
@@ -33,7 +44,7 @@ export class CitationChecker {
   }
 
   /**
-   * Returns an error message for each broken citation in `file`. In source code, only comments are searched for page
+   * Returns an error message for each broken citation in `file`. In source code, only comments are searched for file
    * names.
    * @param {string} file
    */
@@ -44,20 +55,25 @@ export class CitationChecker {
     const prose = isPage ? text : lines.filter((line) => COMMENT.test(line)).join("\n");
     const numbers = [...text.matchAll(DECISIONS)].flatMap(([, list]) => list.split(/\D+/));
     const links = isPage ? [...text.replace(CODE, "").matchAll(LINK)].map(([, link]) => link) : [];
+    // A changelog names the files of earlier releases.
+    const sources = path.basename(file) === "CHANGELOG.md" ? [] : (prose.match(SOURCE_FILE) ?? []);
     return [
       ...(prose.match(VAGUE_CITATION) ?? []).map((phrase) => `"${phrase}" names nothing that a reader can open`),
-      ...(prose.match(PAGE) ?? []).filter((page) => !this.#hasPage(page)).map((page) => `there is no page ${page}`),
+      ...(prose.match(PAGE) ?? []).filter((page) => !this.#hasFile(page)).map((page) => `there is no page ${page}`),
+      ...sources
+        .filter((source) => !PLAIN_SCRIPT.test(source) && !EXTERNAL_FILES.has(source) && !this.#hasFile(source))
+        .map((source) => `there is no file ${source}`),
       ...numbers.filter((number) => !this.#hasDecision(number)).map((number) => `there is no decision ${number}`),
       ...links.filter((link) => !this.#isValidLink(file, link)).map((link) => `the link ${link} is dead`),
     ].map((fault) => `${file}: ${fault}`);
   }
 
   /**
-   * Whether the cited page exists. Its path may be relative to the root or to any folder.
-   * @param {string} page
+   * Whether the cited file exists. Its path may be relative to the root or to any folder.
+   * @param {string} cited
    */
-  #hasPage(page) {
-    const end = `/${page.replace(/^(\.\.?\/)+/, "")}`;
+  #hasFile(cited) {
+    const end = `/${cited.replace(/^(\.\.?\/)+/, "")}`;
     return this.#files.some((file) => `/${file}`.endsWith(end));
   }
 

@@ -26,6 +26,19 @@ test("vague citations and citations of a missing page, decision, file or anchor 
     assert.deepEqual(faultsOf("docs/b.md", `[a](${link})`), [`docs/b.md: the link ${link} is dead`]);
 });
 
+test("a source file that a page or comment cites in backticks must exist", () => {
+  assert.deepEqual(faultsOf("docs/b.md", "`crates/a/lib.rs`, `a/lib.rs`, `../crates/a/lib.rs` and `lib.rs`"), []);
+  for (const source of ["b/lib.rs", "ib.rs", "ts/options.ts", "option_checks.ts", "main.mjs"]) {
+    assert.deepEqual(faultsOf("docs/b.md", `See \`${source}\`.`), [`docs/b.md: there is no file ${source}`]);
+    assert.deepEqual(faultsOf("b.rs", `// See \`${source}\`.`), [`b.rs: there is no file ${source}`]);
+  }
+});
+
+test("placeholders, the reader's own scripts and a changelog's files need not exist", () => {
+  assert.deepEqual(faultsOf("docs/b.md", "`NAME_worker.js`, `bob.ts` and `lib/session.ts`"), []);
+  assert.deepEqual(faultsOf("a/CHANGELOG.md", "Delete `worker/orders.ts`."), []);
+});
+
 test("no comment or page in the repository contains a broken citation", () => {
   const files = allFiles();
   const citable = new CitationChecker(files, readFile);
