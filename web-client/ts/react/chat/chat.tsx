@@ -104,7 +104,11 @@ export interface ChatProps extends ChatAppearance {
  * own styles.
  *
  * It fills its parent's height, or is about 32rem tall if the parent sets none. A post is marked as read once it has
- * been on screen. Drafts are kept and uploads continue while the user views another conversation.
+ * been on screen. Drafts are kept and uploads continue while the user views another conversation. The chat opens at the
+ * first unread post, loading up to 500 posts to reach it. Older ones stay unread, and a banner offers to load them.
+ *
+ * It also works under jsdom and happy-dom, but they have no screen, so no post counts as seen and replies in your tests
+ * get a mark.
  *
  * @example
  * ```tsx

@@ -19,7 +19,11 @@ export interface ChatAppearance {
    * locale is used.
    */
   readonly locale?: string | undefined;
-  /** A class name to add to the outer element. */
+  /**
+   * A class name to add to the outer element, whose default styles are in the `components` cascade layer. If you define
+   * your own layers, list that one before any that should override it: `@layer reset, components, app;`. Sizes are in
+   * `rem`, so a small root font size shrinks the component.
+   */
   readonly className?: string | undefined;
 }
 

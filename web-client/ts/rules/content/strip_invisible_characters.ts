@@ -5,7 +5,7 @@
  * anything into them either.
  *
  * Never use it on data, keys or names, where a program distinguishes "alice" from the same letters with a soft hyphen.
- * `docs/evidence.md` describes the rule under "Pasted text", so keep the two in sync.
+ * `docs/evidence.md` refers other verifiers to this file for the exact rule.
  */
 import { CAN_REORDER, CASED } from "./direction_controls.js";
 import type { HiddenTextMarker } from "./hidden_text.js";
