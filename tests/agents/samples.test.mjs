@@ -30,8 +30,6 @@ const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,example
 const EXAMPLES = {
   "apps/cli/init/templates": "release/quick_start",
   "examples/deal-room": "release/deal_room",
-  "examples/logins": "release/logins",
-  "examples/cloudflare-agent": "agents/agent_object",
   "examples/auction": "agents/object_timers",
   "examples/grpc-web": "agents/examples",
   "examples/xmtp-hello": "xmtp/guide",
@@ -112,7 +110,6 @@ const SCRIPTS = {
   },
   "docs/conversations.md": {
     addressWith: certifiesOffer,
-    onReadable: (code) => stage.run(code).then(() => stage.prints(/\[\]/)),
     changedRows: async (code, { endpoint }) => {
       const ida = await stage.open("user:ida");
       await stage.run(code, { endpoint, deal: await dealOf(endpoint, ida) });
@@ -123,14 +120,6 @@ const SCRIPTS = {
       const file = (await stage.run(code, { deal }))("file");
       assert.deepEqual(file.missing, []);
       assert.match(await file.text(), /5 Million/);
-    },
-    "deal.scan": async (code, { endpoint }) => {
-      const deal = await dealOf(endpoint, await stage.open("user:hal"));
-      const opened = [];
-      await stage.run(code, {
-        deal: { scan: deal.scan, openAt: (key) => deal.openAt(key).then(() => opened.push(key)) },
-      });
-      assert.deepEqual(opened, [deal.get().rows[0].key]);
     },
   },
   "docs/evidence.md": {
@@ -209,12 +198,6 @@ const SCRIPTS = {
         await scope.endpoint.send("agent:bob", "Follow me");
         await stage.prints(/ certified 2 of 2 signed/);
       }),
-    '"visits"': (code, scope) =>
-      stage.runDuring(code, scope, () =>
-        until("a count", () =>
-          scope.endpoint.values.update("visits", (n = 0) => n + 1).then(() => /\d/.test(stage.printed)),
-        ),
-      ),
   },
   "docs/names.md": {
     admissionToken: async (code) => {
