@@ -43,9 +43,12 @@ async function run(/** @type {string[]} */ [name, ...args]) {
     process.exit(failureStatus);
   });
   if (subcommand) {
-    // Only the assembled package has `dist`, and only a repository checkout has `tools`.
+    // Only the assembled package has `dist`, and only the repository has `tools`.
     if (process.getBuiltinModule("node:fs").existsSync(new URL("dist", import.meta.url)))
       return (await import(subcommand.module)).main(`conclave ${name}`, args, failureStatus);
+    // npm installs a git URL by copying the repository into a `node_modules` folder.
+    if (new URL("../../..", import.meta.url).pathname.endsWith("/node_modules/"))
+      return (await import("./tools/run_from_git.mjs")).runFromGit(name, args, failureStatus);
     return (await import("./tools/run_in_checkout.mjs")).runInCheckout(name, subcommand.module, args, failureStatus);
   }
   if (["--version", "-v", "-V"].includes(name)) {

@@ -1,14 +1,14 @@
 // `conclave init`: copies an app from `templates/` to a new folder, and installs its packages.
 
+/** @import { Template } from "./command.mjs" */
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { defineCommand } from "../shared/command_line.mjs";
-import { Failure, UsageFailure } from "../shared/failure.mjs";
-import { copy, readJson, writeJson } from "../shared/files.mjs";
+import { copy, writeJson } from "../shared/files.mjs";
 import { manifest } from "../shared/package_contents.mjs";
 import { newSecret } from "../shared/secrets.mjs";
 import { readText } from "../shared/text_file.mjs";
+import { defineInit, layersOf, manifestOf, warnOfOldNode } from "./command.mjs";
 import { install, MANAGER } from "./install.mjs";
 import { CHECKSUMS, archiveName, checkArchive, listGatewayPackages, ownReleaseFolder } from "./release_folder.mjs";
 
@@ -26,22 +26,12 @@ const MODEL = [
   "MODEL_API_KEY=",
 ];
 
-/**
- * @typedef {object} Template
- * @property {string[]} layers The folders in `templates/` that make up the app. Files in a later folder overwrite those
- *   in an earlier one, except that the `dependencies` in `package.json` are merged.
- * @property {string[]} variables The lines of `.dev.vars`.
- */
-
-/** @type {Map<string, Template>} */
-const TEMPLATES = new Map([
-  ["chat", { layers: ["common", "chat"], variables: [...STAND_IN_LOGIN, ...OPERATOR_TOKEN] }],
-  [
-    "assistant",
-    { layers: ["common", "chat", "assistant"], variables: [...MODEL, ...STAND_IN_LOGIN, ...OPERATOR_TOKEN] },
-  ],
-  ["plain", { layers: ["common", "plain"], variables: [] }],
-]);
+/** @type {Record<Template, string[]>} The lines of each template's `.dev.vars`. */
+const VARIABLES = {
+  chat: [...STAND_IN_LOGIN, ...OPERATOR_TOKEN],
+  assistant: [...MODEL, ...STAND_IN_LOGIN, ...OPERATOR_TOKEN],
+  plain: [],
+};
 
 const PACKAGES = ["@conclave/client", "conclave"];
 
@@ -75,63 +65,19 @@ const IGNORED = [
   "/history.jsonl",
 ];
 
-export const main = defineCommand(
-  {
-    about: "Creates a chat app with its backend, and installs its packages.",
-    argument: "FOLDER",
-    options: {
-      template: {
-        type: "string",
-        usage: "--template NAME",
-        help: "chat, assistant or plain [default: chat]",
-      },
-      from: {
-        type: "string",
-        usage: "--from DIR",
-        help: "Install the packages from this release folder [default: the source of this command]",
-      },
-      "no-install": { type: "boolean", usage: "--no-install", help: "Do not install the packages" },
-    },
-    details: `FOLDER must be new or empty.
-
-Templates:
-  chat       A React app in which people sign in and talk to each other and to the app's agent.
-  assistant  The chat app, with a language model behind its agent.
-  plain      The backend and a small page, without a framework or a login.`,
-  },
-  async (options, folder) => {
-    const { template: name = "chat" } = options;
-    const template = TEMPLATES.get(name);
-    if (template === undefined) {
-      throw new UsageFailure(`unknown template "${name}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
-    }
-    if (fs.existsSync(path.resolve(folder)) && fs.readdirSync(path.resolve(folder)).some((name) => name !== ".git")) {
-      throw new Failure(`${folder} is not empty; choose another name`);
-    }
-    const release = options.from ?? (manifest.private ? ownReleaseFolder() : undefined);
-    writeApp(folder, template, preparePackages(folder, release));
-    warnOfOldNode(folder);
-    if (!options["no-install"]) await install(folder);
-    const steps = [
-      `cd ${/\s/.test(folder) ? `"${folder}"` : folder}`,
-      ...(options["no-install"] ? [`${MANAGER} install`] : []),
-      `${MANAGER} run dev`,
-    ];
-    console.log(`\nYour app is ready. Start it with:\n\n  ${steps.join("\n  ")}\n`);
-    console.log("Then open the address that it prints. See the app's README.md for a guide to its files.\n");
-  },
-);
-
-/**
- * Warns if this Node version is too old for the new app. This command supports older versions than the app's tools do,
- * and those would only fail after the lengthy installation.
- */
-function warnOfOldNode(/** @type {string} */ folder) {
-  const needed = JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).engines.node.replace(">=", "");
-  const { node } = process.versions;
-  if (node.localeCompare(needed, "en", { numeric: true }) < 0)
-    console.error(`warning: the app needs Node ${needed} or later, but you are running ${node}`);
-}
+export const main = defineInit(async ({ folder, template, from, shouldInstall }) => {
+  const release = from ?? (manifest.private ? ownReleaseFolder() : undefined);
+  writeApp(folder, template, preparePackages(folder, release));
+  warnOfOldNode(template);
+  if (shouldInstall) await install(folder);
+  const steps = [
+    `cd ${/\s/.test(folder) ? `"${folder}"` : folder}`,
+    ...(shouldInstall ? [] : [`${MANAGER} install`]),
+    `${MANAGER} run dev`,
+  ];
+  console.log(`\nYour app is ready. Start it with:\n\n  ${steps.join("\n  ")}\n`);
+  console.log("Then open the address that it prints. See the app's README.md for a guide to its files.\n");
+});
 
 /**
  * Returns the `package.json` specifiers for Conclave's packages. If a `release` folder is given, its archives are
@@ -158,15 +104,14 @@ function preparePackages(folder, release) {
 }
 
 /** @param {string} folder @param {Template} template @param {ReturnType<typeof preparePackages>} sources */
-function writeApp(folder, { layers, variables }, { required, optional }) {
+function writeApp(folder, template, { required, optional }) {
   const file = (/** @type {string} */ name) => path.join(folder, name);
-  const sources = layers.map((layer) => new URL(`templates/${layer}/`, import.meta.url));
-  for (const source of sources) copy(source, folder);
+  for (const layer of layersOf(template)) copy(layer, folder);
   // These two files are generated, because git and npm would not preserve them in a template.
   fs.writeFileSync(file(".gitignore"), `${IGNORED.join("\n")}\n`);
-  fs.writeFileSync(file(".dev.vars"), `${[...variables, ...QUIET_LOG].join("\n")}\n`);
+  fs.writeFileSync(file(".dev.vars"), `${[...VARIABLES[template], ...QUIET_LOG].join("\n")}\n`);
 
-  const { dependencies, devDependencies, ...rest } = mergedManifest(sources);
+  const { dependencies, devDependencies, ...rest } = manifestOf(template);
   // `heldBack` explains why some dependencies are not upgraded, which only matters to the template's maintainers.
   delete rest.heldBack;
   writeJson(file("package.json"), {
@@ -182,13 +127,6 @@ function writeApp(folder, { layers, variables }, { required, optional }) {
     .replace("{{name}}", name)
     .replace("{{identifier}}", `${name}-${randomBytes(4).toString("hex")}`);
   fs.writeFileSync(file("wrangler.jsonc"), settings);
-}
-
-/** Returns the first layer's `package.json`, with the `dependencies` of all layers. */
-function mergedManifest(/** @type {URL[]} */ sources) {
-  const files = sources.map((source) => new URL("package.json", source)).filter((file) => fs.existsSync(file));
-  const manifests = files.map((file) => readJson(file));
-  return { ...manifests[0], dependencies: Object.assign({}, ...manifests.map(({ dependencies }) => dependencies)) };
 }
 
 /** Derives a Worker name from the folder's name, within Cloudflare's limits on length and characters. */

@@ -61,12 +61,18 @@ export function listGatewayPackages(/** @type {string} */ folder) {
 }
 
 /**
- * Returns the release folder that this package was installed from, according to the `.package-lock.json` that npm and
- * npx keep next to it. Throws if the folder cannot be found.
+ * Returns the URL that the `conclave` package in `folder` was installed from, according to the `.package-lock.json`
+ * that npm and npx keep next to it.
+ * @param {string} folder @returns {string | undefined}
  */
+export function installedFrom(folder) {
+  const record = path.join(folder, "../.package-lock.json");
+  return fs.existsSync(record) ? readJson(record).packages?.["node_modules/conclave"]?.resolved : undefined;
+}
+
+/** Returns the release folder that this package was installed from. Throws if the folder cannot be found. */
 export function ownReleaseFolder() {
-  const record = path.join(PACKAGE, "../.package-lock.json");
-  const source = fs.existsSync(record) ? readJson(record).packages?.["node_modules/conclave"]?.resolved : undefined;
+  const source = installedFrom(PACKAGE);
   if (source?.startsWith("file:")) {
     const folder = path.dirname(path.resolve(PACKAGE, "../..", source.slice("file:".length)));
     if (fs.existsSync(path.join(folder, CHECKSUMS))) return folder;

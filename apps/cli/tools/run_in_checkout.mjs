@@ -79,7 +79,7 @@ export async function runInCheckout(name, module, args, failureStatus) {
   const { needs, remedy, install } = source === FROM_RELEASE && asksForHelp(args) ? FROM_SOURCES : source;
   const missing = needs.find((file) => !fs.existsSync(checkoutPath(file)));
   if (missing !== undefined) {
-    console.error(`error: this clone has no ${missing} yet; run \`${remedy}\` in it first`);
+    console.error(`error: the clone in ${checkoutPath()} has no ${missing} yet; run \`${remedy}\` in it first`);
     return EXIT.usage;
   }
   const { main } = await import(pathToFileURL(path.join(await install(), module)).href);
