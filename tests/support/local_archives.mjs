@@ -1,10 +1,11 @@
-// The guides install from a `packages` folder until the first release, and from npm afterwards (docs/releases.md).
-// Tests must install this build in both cases, because npm has either an earlier release or no release at all.
+// The guides install from a git URL or a `packages` folder until the first release, and from npm afterwards
+// (docs/releases.md). Tests must install this build in every case, because a git URL would start another release build,
+// and npm has either an earlier release or no release at all.
 
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 
-/** Matches `npx conclave init`, which is the only `npx conclave` command that runs outside an app. */
-const INIT = /\bnpx (?:--yes |-y )?conclave(?:@\S+)? init\b/g;
+/** Matches `init` from npm or a git URL. It is the only subcommand that runs outside an app. */
+const INIT = /\bnpx (?:--yes |-y )?(?:conclave(?:@\S+)?|git\+file:\S+) init\b/g;
 
 const INSTALL = /\bnpm (?:install|i) [^&;|#`\n]+/g;
 
@@ -14,7 +15,7 @@ const PACKAGE = /(?<= )(conclave|@conclave\/[\w-]+)(?:@\S+)?(?= |$)/g;
 const archivePath = (/** @type {string} */ name) => `./packages/${archiveName(name)}`;
 
 /**
- * Rewrites the commands that would download our packages from npm so that they use the archives in `./packages`.
+ * Rewrites the commands that would download or build our packages so that they use the archives in `./packages`.
  * @param {string} script
  */
 export function withLocalArchives(script) {
