@@ -65,24 +65,6 @@ fn a_missing_identifier_is_rejected() {
 }
 
 #[test]
-fn the_error_for_a_renamed_variable_names_its_replacement() {
-    for (old, current, value) in [
-        ("CONCLAVE_OPEN", "CONCLAVE_ALLOW_ANONYMOUS", "true"),
-        ("CONCLAVE_SOCKET_CALLS", "CONCLAVE_MAX_SOCKET_CALLS", "5"),
-        ("CONCLAVE_ARCHIVE_READS", "CONCLAVE_ARCHIVE_READ_RATE", "5/10"),
-        (
-            "CONCLAVE_BUDGET_WIDE_PUBLISH",
-            "CONCLAVE_WIDE_PUBLISH_RATE",
-            "5/10",
-        ),
-    ] {
-        let error = read(&[(old, value)]).expect_err(old);
-        assert_eq!(error.to_string(), format!("{old}: has been renamed to {current}"));
-        assert_eq!(rejected_name(current, value), None);
-    }
-}
-
-#[test]
 fn variables_set_the_corresponding_settings() {
     let settings = read(&[
         ("CONCLAVE_SHARDS", "3"),

@@ -26,7 +26,7 @@ use crate::configuration::{
     AccessPolicy, ConfigurationError, DurableObjectPlacement, OPERATOR, OperationsSettings, PREFIX, Settings,
     VariableValue, parse,
 };
-use setters::{RENAMED, SETTERS};
+use setters::SETTERS;
 
 /// The variable that identifies the deployment, and the only required one. Clients bind their databases to
 /// its value (CONF-002).
@@ -107,9 +107,6 @@ impl Default for SettingsBuilder {
 impl SettingsBuilder {
     /// Applies one variable. `own_name` is its name without [`PREFIX`].
     pub(crate) fn set(&mut self, own_name: &str, value: &VariableValue) -> Result<(), String> {
-        if let Some((_, current)) = RENAMED.iter().find(|(old, _)| *old == own_name) {
-            return Err(format!("has been renamed to {PREFIX}{current}"));
-        }
         let VariableValue::Text(value) = value else {
             let name = format!("{PREFIX}{own_name}");
             if !name.starts_with(credentials::PREFIX) || name == credentials::ENABLED {

@@ -336,15 +336,6 @@ pub(super) const SETTERS: &[(&str, Setter)] = &[
     }),
 ];
 
-/// The old and the current name of each renamed variable, without [`super::PREFIX`]. An old name is rejected
-/// with an error that gives the current one.
-pub(super) const RENAMED: &[(&str, &str)] = &[
-    ("OPEN", "ALLOW_ANONYMOUS"),
-    ("SOCKET_CALLS", "MAX_SOCKET_CALLS"),
-    ("ARCHIVE_READS", "ARCHIVE_READ_RATE"),
-    ("BUDGET_WIDE_PUBLISH", "WIDE_PUBLISH_RATE"),
-];
-
 fn set<T>(field: &mut T, value: Result<T, String>) -> Result<(), String> {
     *field = value?;
     Ok(())
