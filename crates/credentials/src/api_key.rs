@@ -1,8 +1,9 @@
 //! Stores API keys and compares bearer tokens with them in constant time (AUTH-006, AUTH-030).
 
-use std::{fmt, hint};
+use std::fmt;
 
 use sha2::{Digest as _, Sha256};
+use subtle::ConstantTimeEq as _;
 
 use crate::bearer::TOKEN_BYTES_MAX;
 
@@ -105,7 +106,7 @@ impl ApiKeys {
         let hash = hash(token);
         let mut found = None;
         for key in &self.0 {
-            if constant_time_eq(&key.hash, &hash) {
+            if key.hash.ct_eq(&hash).into() {
                 found = Some(key.name.as_str());
             }
         }
@@ -142,16 +143,6 @@ fn hash(value: &str) -> [u8; 32] {
     Sha256::digest(value).into()
 }
 
-/// Compares two hashes in constant time. `black_box` stops the compiler from exiting early at the first
-/// difference.
-fn constant_time_eq(one: &[u8; 32], other: &[u8; 32]) -> bool {
-    let differences = one
-        .iter()
-        .zip(other)
-        .fold(0, |differences, (a, b)| hint::black_box(differences | (a ^ b)));
-    differences == 0
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -181,17 +172,6 @@ mod tests {
             &VALUE.to_uppercase(),
         ] {
             assert_eq!(keys.find_name(token), None, "{token}");
-        }
-    }
-
-    #[test]
-    fn constant_time_eq_detects_a_difference_in_any_byte() {
-        let one = hash(VALUE);
-        assert!(constant_time_eq(&one, &one));
-        for index in 0..32 {
-            let mut other = one;
-            other[index] ^= 1;
-            assert!(!constant_time_eq(&one, &other), "byte {index}");
         }
     }
 

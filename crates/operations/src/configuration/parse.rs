@@ -123,42 +123,8 @@ pub(crate) fn one_of(value: &str, choices: &[&'static str]) -> Result<Option<&'s
 
 /// Parses a SemVer version or an empty string (CONF-067).
 pub(crate) fn version(value: &str) -> Result<String, String> {
-    if value.is_empty() || is_semver(value) {
+    if value.is_empty() || semver::Version::parse(value).is_ok() {
         return Ok(value.to_owned());
     }
     Err(format!("{value:?} is not a SemVer 2.0.0 version"))
-}
-
-/// Returns whether `value` is a valid SemVer 2.0.0 version.
-fn is_semver(value: &str) -> bool {
-    let (rest, build) = split_optional(value, '+');
-    let (core, pre_release) = split_optional(rest, '-');
-    let numbers: Vec<&str> = core.split('.').collect();
-    numbers.len() == 3
-        && numbers.iter().all(|number| is_numeric(number))
-        && pre_release.is_none_or(|dotted| {
-            dotted.split('.').all(|part| {
-                is_alphanumeric(part) && (!part.bytes().all(|b| b.is_ascii_digit()) || is_numeric(part))
-            })
-        })
-        && build.is_none_or(|dotted| dotted.split('.').all(is_alphanumeric))
-}
-
-fn split_optional(value: &str, separator: char) -> (&str, Option<&str>) {
-    value
-        .split_once(separator)
-        .map_or((value, None), |(head, tail)| (head, Some(tail)))
-}
-
-fn is_numeric(value: &str) -> bool {
-    !value.is_empty()
-        && value.bytes().all(|byte| byte.is_ascii_digit())
-        && (value == "0" || !value.starts_with('0'))
-}
-
-fn is_alphanumeric(value: &str) -> bool {
-    !value.is_empty()
-        && value
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
 }

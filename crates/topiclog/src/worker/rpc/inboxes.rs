@@ -50,15 +50,11 @@ impl<P: Platform> Backend<P> {
             .map(|(entry, key)| Response {
                 identifier: entry.identifier,
                 identifier_kind: entry.identifier_kind,
-                inbox_id: key.and_then(|key| found.get(&key)).map(|inbox| to_hex(inbox)),
+                inbox_id: key.and_then(|key| found.get(&key)).map(hex::encode),
             });
         Ok(GetInboxIdsResponse {
             responses: responses.collect(),
         }
         .encode_to_vec())
     }
-}
-
-fn to_hex(inbox: &[u8]) -> String {
-    inbox.iter().map(|byte| format!("{byte:02x}")).collect()
 }
