@@ -7,11 +7,11 @@
 use crate::{
     agent_name::AgentName,
     base64url,
-    canonical_json::{self, CanonicalJsonError, LayoutError, LayoutParser, Limits},
+    canonical_json::{self, CanonicalJsonError, Limits},
     identifiers::{AgentCardDigest, AgentId, PrincipalId},
     issued_at::IssuedAt,
     jws::{EncodedJws, RawJws},
-    key::{AgentKey, PublicKey},
+    key::{AgentKey, PublicJwk, PublicKey},
     registry_keys::TrustedKeys,
     schema_error::{SchemaError, member_error},
     wire_constants::{AGENT_CARD_KIND, AGENT_CARD_TYP},
@@ -27,7 +27,8 @@ pub const AGENT_CARD_BYTES_MAX: usize = 2_048;
 const ARTIFACT_NAME: &str = "agent card";
 
 /// The fields of an agent card, which the Registry signs.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct AgentCardClaims {
     /// The id of the agent that the card describes.
     pub agent_id: AgentId,
@@ -36,10 +37,12 @@ pub struct AgentCardClaims {
     /// The agent's name, as used in addresses.
     pub agent_name: AgentName,
     /// The key for verifying the agent's signatures and encrypting message bodies to it.
+    #[serde(deserialize_with = "deserialize_key")]
     pub public_key: PublicKey,
     /// When the Registry issued the card.
     pub issued_at: IssuedAt,
     /// The wire version the card is written in.
+    #[serde(rename = "sharnessVersion")]
     pub version: WireVersion,
 }
 
@@ -60,28 +63,13 @@ impl AgentCardClaims {
     }
 
     /// Parses the claims, accepting only the exact encoding that [`encode`](Self::encode) writes.
-    fn parse(bytes: &[u8]) -> Result<Self, LayoutError> {
-        let mut parser = LayoutParser::new(bytes);
-        let agent_id = parser.read_value(r#"{"agentId":""#, str::parse)?;
-        let agent_name = parser.read_value(r#","agentName":""#, str::parse)?;
-        let issued_at = parser.read_value(r#","issuedAt":""#, str::parse)?;
-        parser.expect_literal(r#","kind":""#)?;
-        parser.expect_literal(AGENT_CARD_KIND)?;
-        let principal_id = parser.read_value(r#"","principalId":""#, str::parse)?;
-        let public_key = parser.read_value(r#","publicKey":{"crv":"Ed25519","kty":"OKP","x":""#, |x| {
-            PublicKey::from_bytes(base64url::decode_array(x).map_err(drop)?).map_err(drop)
-        })?;
-        let version = parser.read_value(r#"},"sharnessVersion":""#, str::parse)?;
-        parser.finish("}")?;
-        Ok(Self {
-            agent_id,
-            principal_id,
-            agent_name,
-            public_key,
-            issued_at,
-            version,
-        })
+    fn parse(bytes: &[u8]) -> Result<Self, CanonicalJsonError> {
+        canonical_json::decode_with_encoder(bytes, Self::encode)
     }
+}
+
+fn deserialize_key<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PublicKey, D::Error> {
+    PublicJwk::deserialize(deserializer).map(PublicJwk::public_key)
 }
 
 /// A well-formed agent card whose signature has not been verified yet.
@@ -108,17 +96,14 @@ impl EncodedAgentCard {
     ///
     /// Fails unless the bytes are the canonical JSON of a non-empty array of cards.
     pub fn list_from_canonical_bytes(bytes: &[u8]) -> Result<Vec<Self>, CanonicalJsonError> {
-        let malformed = |error: LayoutError| CanonicalJsonError::NotCanonical { offset: error.offset };
-        let mut parser = LayoutParser::new(bytes);
-        parser.expect_literal("[").map_err(malformed)?;
-        let mut cards = Vec::new();
-        while cards.is_empty() || parser.expect_literal(",").is_ok() {
-            let card = Self::from_raw_jws(&RawJws::read_from(&mut parser).map_err(malformed)?);
-            cards.push(card.map_err(|error| CanonicalJsonError::Schema {
-                message: error.to_string(),
-            })?);
+        let cards: Vec<Self> = canonical_json::decode_with_encoder(bytes, |cards: &Vec<Self>| {
+            let encoded: Vec<Vec<u8>> = cards.iter().map(Self::to_canonical_bytes).collect();
+            [b"[", &*encoded.join(&b','), b"]"].concat()
+        })?;
+        if cards.is_empty() {
+            let message = "the list has no cards".to_owned();
+            return Err(CanonicalJsonError::Schema { message });
         }
-        parser.finish("]").map_err(malformed)?;
         Ok(cards)
     }
 

@@ -1,6 +1,7 @@
 //! Strict base64url (RFC 4648 section 5, no padding): each byte string has exactly one encoding.
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
+use serde::{Deserialize, Deserializer, de::Error as _};
 
 /// Encodes `bytes` as unpadded base64url, in which `n` bytes take `ceil(4 n / 3)` characters.
 pub fn encode(bytes: &[u8]) -> String {
@@ -39,6 +40,18 @@ pub fn decode_array<const N: usize>(text: &str) -> Result<[u8; N], Base64UrlErro
     bytes.try_into().map_err(|_| Base64UrlError::Length {
         characters: text.len(),
     })
+}
+
+/// [`decode`] for `#[serde(deserialize_with)]`. Rejects a string with escapes.
+pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+    decode(<&str>::deserialize(deserializer)?).map_err(D::Error::custom)
+}
+
+/// [`decode_array`] for `#[serde(deserialize_with)]`. Rejects a string with escapes.
+pub(crate) fn deserialize_array<'de, D: Deserializer<'de>, const N: usize>(
+    deserializer: D,
+) -> Result<[u8; N], D::Error> {
+    decode_array(<&str>::deserialize(deserializer)?).map_err(D::Error::custom)
 }
 
 /// The reason why a string is not valid base64url of the expected length.

@@ -3,7 +3,7 @@
 
 use crate::{
     base64url,
-    canonical_json::{LayoutError, LayoutParser},
+    canonical_json::{self, CanonicalJsonError},
     key::{AgentKey, PublicKey, Signature, is_thumbprint_uri},
     schema_error::{SchemaError, member_error},
 };
@@ -38,25 +38,7 @@ struct RawSignature<'a> {
     signature: Cow<'a, str>,
 }
 
-impl<'a> RawJws<'a> {
-    /// Splits a canonical JWS into its three strings.
-    pub(crate) fn from_canonical_bytes(bytes: &'a [u8]) -> Result<Self, LayoutError> {
-        let mut parser = LayoutParser::new(bytes);
-        let raw = Self::read_from(&mut parser)?;
-        parser.finish("")?;
-        Ok(raw)
-    }
-
-    /// Consumes one canonical JWS from `parser`.
-    pub(crate) fn read_from(parser: &mut LayoutParser<'a>) -> Result<Self, LayoutError> {
-        let payload = parser.read_text(r#"{"payload":""#)?.into();
-        let protected = parser.read_text(r#","signatures":[{"protected":""#)?.into();
-        let signature = parser.read_text(r#","signature":""#)?.into();
-        parser.expect_literal("}]}")?;
-        let signatures = [RawSignature { protected, signature }];
-        Ok(Self { payload, signatures })
-    }
-
+impl RawJws<'_> {
     /// Returns the encoded payload, protected header and signature, in that order.
     pub(crate) fn parts(&self) -> [&[u8]; 3] {
         [
@@ -116,8 +98,7 @@ impl EncodedJws {
         sign: impl FnOnce(&str, &str) -> Signature,
     ) -> Self {
         let key_id = key.thumbprint_uri();
-        let header = format!(r#"{{"alg":"{ALGORITHM}","kid":"{key_id}","typ":"{typ}"}}"#);
-        let protected = base64url::encode(header.as_bytes());
+        let protected = base64url::encode(&encode_header(typ, &key_id));
         let payload = base64url::encode(payload);
         Self {
             signature: sign(&protected, &payload),
@@ -171,16 +152,19 @@ fn decode_part(artifact: &'static str, member: &str, text: &str) -> Result<Vec<u
     base64url::decode(text).map_err(|error| member_error(artifact, member, &error))
 }
 
+/// Encodes a protected header as canonical JSON. Neither `typ` nor `key_id` may need escaping.
+fn encode_header(typ: &str, key_id: &str) -> Vec<u8> {
+    format!(r#"{{"alg":"{ALGORITHM}","kid":"{key_id}","typ":"{typ}"}}"#).into_bytes()
+}
+
 /// Parses a protected header and returns its only variable field, `kid`.
-fn parse_key_id<'a>(typ: &str, header: &'a [u8]) -> Result<&'a str, LayoutError> {
-    let mut parser = LayoutParser::new(header);
-    parser.expect_literal(r#"{"alg":""#)?;
-    parser.expect_literal(ALGORITHM)?;
-    let key_id = parser.read_text(r#"","kid":""#)?;
-    parser.expect_literal(r#","typ":""#)?;
-    parser.expect_literal(typ)?;
-    parser.finish(r#""}"#)?;
-    Ok(key_id)
+fn parse_key_id<'a>(typ: &str, header: &'a [u8]) -> Result<&'a str, CanonicalJsonError> {
+    #[derive(Deserialize)]
+    struct Header<'a> {
+        kid: &'a str,
+    }
+    canonical_json::decode_with_encoder(header, |Header { kid }| encode_header(typ, kid))
+        .map(|header| header.kid)
 }
 
 impl Serialize for EncodedJws {
@@ -197,7 +181,7 @@ impl Serialize for EncodedJws {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::canonical_json::{self, Limits};
+    use crate::canonical_json::Limits;
     use serde_json::{Value, json};
 
     const TYP: &str = "application/example+jws";
@@ -233,23 +217,9 @@ mod tests {
     }
 
     #[test]
-    fn the_fixed_layout_jws_parser_agrees_with_the_generic_json_decoder() {
-        let bytes = EncodedJws::sign(&AgentKey::from_seed([1; 32]), TYP, b"{}").to_canonical_bytes();
-        let raw = RawJws::from_canonical_bytes(&bytes).expect("the fixed layout");
-        let (jws, payload) = EncodedJws::parse("it", TYP, &raw).expect("a JWS");
-        assert_eq!(
-            (jws.to_canonical_bytes(), &payload[..]),
-            (bytes.clone(), &b"{}"[..])
-        );
-        let mut same = 0;
-        for_each_change(&bytes, |changed| {
-            if let Ok(raw) = RawJws::from_canonical_bytes(changed) {
-                let taken = RawJws::deserialize(decoded(changed).expect("canonical")).expect("three texts");
-                assert_eq!(raw.parts(), taken.parts());
-                same += 1;
-            }
-        });
-        assert!(same > 0, "in the texts most changes leave a JWS's form");
+    fn a_jws_is_encoded_as_canonical_json() {
+        let jws = EncodedJws::sign(&AgentKey::from_seed([1; 32]), TYP, b"{}");
+        assert_eq!(jws.to_canonical_bytes(), canonical_json::encode(&jws));
     }
 
     /// Visits the variants of `bytes` with one byte replaced, inserted or removed.

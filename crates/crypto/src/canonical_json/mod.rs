@@ -5,10 +5,8 @@
 //! bytes. That one check rejects duplicate names, whitespace, `1.0` and integers that a double cannot
 //! represent.
 
-mod layout_parser;
 mod tree_deserializer;
 
-pub(crate) use self::layout_parser::{LayoutError, LayoutParser};
 pub use self::tree_deserializer::from_tree;
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -126,6 +124,26 @@ pub fn decode<T: DeserializeOwned + Serialize>(
             Ok(value)
         }
         Err(error) => Err(classify_parse_error(bytes, &error)),
+    }
+}
+
+/// Decodes a format that has its own encoder, and rejects any input other than what `encode` writes. `T` can
+/// therefore omit the members that are constant.
+///
+/// The caller must limit the length of `bytes`, and `T` must not be recursive.
+pub(crate) fn decode_with_encoder<'de, T: Deserialize<'de>>(
+    bytes: &'de [u8],
+    encode: impl FnOnce(&T) -> Vec<u8>,
+) -> Result<T, CanonicalJsonError> {
+    let value = parse_lenient(bytes).map_err(to_schema_error)?;
+    check_canonical(bytes, &encode(&value))?;
+    Ok(value)
+}
+
+/// Reports only the position, because serde's own message quotes untrusted input of any length.
+fn to_schema_error(error: serde_json::Error) -> CanonicalJsonError {
+    CanonicalJsonError::Schema {
+        message: format!("a member is invalid or missing at column {}", error.column()),
     }
 }
 

@@ -2,14 +2,14 @@
 
 use super::key_wrap::{ALGORITHM, WRAPPED_KEY_LENGTH};
 use crate::{
-    base64url,
-    canonical_json::{LayoutError, LayoutParser},
+    base64url, canonical_json,
     identifiers::{AgentId, MessageId},
     signed_message::{BODY_BYTES_MAX, RECIPIENTS_MAX},
     wire_constants::{
         SEALED_BODY_COMMITMENT_MEMBER, SEALED_BODY_MESSAGE_ID_MEMBER, SEALED_BODY_SENDER_MEMBER,
     },
 };
+use serde::Deserialize;
 
 const CONTENT_ENCRYPTION: &str = "A256GCM";
 
@@ -56,28 +56,6 @@ impl ProtectedHeader {
     /// Returns the header in base64url, which is also GCM's additional authenticated data.
     pub(super) fn text(&self) -> &str {
         &self.text
-    }
-
-    /// Parses a header and returns it with its ephemeral key, if any. Accepts only the exact encoding that
-    /// [`header_json`] produces.
-    fn parse(text: &str) -> Result<(Self, Option<[u8; 32]>), LayoutError> {
-        let json = base64url::decode(text).map_err(|_| LayoutError { offset: 0 })?;
-        let member = |name: &str| format!(r#","{name}":""#);
-        let mut parser = LayoutParser::new(&json);
-        parser.expect_literal(&format!(r#"{{"alg":"{ALGORITHM}","enc":"{CONTENT_ENCRYPTION}""#))?;
-        let bindings = HeaderBindings {
-            commitment: parser.read_value(&member(SEALED_BODY_COMMITMENT_MEMBER), base64url::decode_array)?,
-            message_id: parser.read_value(&member(SEALED_BODY_MESSAGE_ID_MEMBER), str::parse)?,
-            sender: parser.read_value(&member(SEALED_BODY_SENDER_MEMBER), str::parse)?,
-        };
-        let mut ephemeral_key = None;
-        if parser.expect_literal(r#","epk":"#).is_ok() {
-            ephemeral_key = Some(parser.read_value(r#"{"x":""#, base64url::decode_array)?);
-            parser.expect_literal(r#","crv":"X25519","kty":"OKP"}"#)?;
-        }
-        parser.finish("}")?;
-        let text = text.to_owned();
-        Ok((Self { bindings, text }, ephemeral_key))
     }
 }
 
@@ -128,38 +106,86 @@ impl EncodedSealedBody {
         .into_bytes()
     }
 
-    /// Parses the canonical JSON of a sealed body.
-    pub(super) fn parse(bytes: &[u8]) -> Result<Self, LayoutError> {
+    /// Parses a sealed body. Returns `None` unless [`Self::to_canonical_bytes`] would produce exactly `bytes`.
+    pub(super) fn parse(bytes: &[u8]) -> Option<Self> {
         if bytes.len() > BODY_BYTES_MAX {
-            return Err(LayoutError {
-                offset: BODY_BYTES_MAX,
-            });
+            return None;
         }
-        let mut parser = LayoutParser::new(bytes);
-        let ciphertext = parser.read_value(r#"{"ciphertext":""#, base64url::decode)?;
-        let iv = parser.read_value(r#","iv":""#, base64url::decode_array)?;
-        let (protected, header_key) = parser.read_value(r#","protected":""#, ProtectedHeader::parse)?;
-        parser.expect_literal(r#","recipients":["#)?;
-        let mut entries = vec![parse_entry(&mut parser, header_key)?];
-        // An ephemeral key in the header means that there is exactly one recipient. Otherwise there are at
-        // least two.
-        if header_key.is_none() {
-            parser.expect_literal(",")?;
-            entries.push(parse_entry(&mut parser, None)?);
-            while entries.len() < RECIPIENTS_MAX && parser.expect_literal(",").is_ok() {
-                entries.push(parse_entry(&mut parser, None)?);
-            }
+        let body: RawBody<'_> = canonical_json::parse_lenient(bytes).ok()?;
+        if !(1..=RECIPIENTS_MAX).contains(&body.recipients.len()) {
+            return None;
         }
-        let tag = parser.read_value(r#"],"tag":""#, base64url::decode_array)?;
-        parser.finish("}")?;
-        Ok(Self {
-            ciphertext,
-            iv,
-            tag,
-            protected,
+        let header: RawHeader =
+            canonical_json::parse_lenient(&base64url::decode(body.protected).ok()?).ok()?;
+        let entry = |entry: &RawEntry| {
+            Some(RecipientEntry {
+                encrypted_key: entry.encrypted_key,
+                ephemeral_key: entry.header.map(|own| own.epk).or(header.epk)?.x,
+            })
+        };
+        let entries: Vec<RecipientEntry> = body.recipients.iter().map(entry).collect::<Option<_>>()?;
+        let bindings = HeaderBindings {
+            commitment: header.commitment,
+            message_id: header.message_id,
+            sender: header.sender,
+        };
+        // The header is rebuilt rather than copied, so the comparison below also checks its constants, and that
+        // each ephemeral key was in the right place.
+        let parsed = Self {
+            ciphertext: body.ciphertext,
+            iv: body.iv,
+            tag: body.tag,
+            protected: ProtectedHeader::new(bindings, &entries),
             entries,
-        })
+        };
+        (parsed.to_canonical_bytes() == bytes).then_some(parsed)
     }
+}
+
+/// The variable members of a sealed body.
+#[derive(Deserialize)]
+struct RawBody<'a> {
+    #[serde(deserialize_with = "base64url::deserialize")]
+    ciphertext: Vec<u8>,
+    #[serde(deserialize_with = "base64url::deserialize_array")]
+    iv: [u8; 12],
+    protected: &'a str,
+    recipients: Vec<RawEntry>,
+    #[serde(deserialize_with = "base64url::deserialize_array")]
+    tag: [u8; 16],
+}
+
+/// The variable members of a protected header.
+#[derive(Deserialize)]
+struct RawHeader {
+    #[serde(
+        rename = "org.social-harness/commitment",
+        deserialize_with = "base64url::deserialize_array"
+    )]
+    commitment: [u8; 32],
+    #[serde(rename = "org.social-harness/message-id")]
+    message_id: MessageId,
+    #[serde(rename = "org.social-harness/sender")]
+    sender: AgentId,
+    epk: Option<RawKey>,
+}
+
+#[derive(Deserialize)]
+struct RawEntry {
+    #[serde(deserialize_with = "base64url::deserialize_array")]
+    encrypted_key: [u8; WRAPPED_KEY_LENGTH],
+    header: Option<RawEntryHeader>,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+struct RawEntryHeader {
+    epk: RawKey,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+struct RawKey {
+    #[serde(deserialize_with = "base64url::deserialize_array")]
+    x: [u8; 32],
 }
 
 fn entry_json(entry: &RecipientEntry, sole: bool) -> String {
@@ -171,23 +197,6 @@ fn entry_json(entry: &RecipientEntry, sole: bool) -> String {
     format!(
         r#"{{"encrypted_key":"{encrypted_key}","header":{{"epk":{{"crv":"X25519","kty":"OKP","x":"{ephemeral_key}"}}}}}}"#
     )
-}
-
-fn parse_entry(
-    parser: &mut LayoutParser<'_>,
-    header_key: Option<[u8; 32]>,
-) -> Result<RecipientEntry, LayoutError> {
-    const BEFORE_KEY: &str = r#","header":{"epk":{"crv":"X25519","kty":"OKP","x":""#;
-    let encrypted_key = parser.read_value(r#"{"encrypted_key":""#, base64url::decode_array)?;
-    let (ephemeral_key, end) = match header_key {
-        Some(key) => (key, "}"),
-        None => (parser.read_value(BEFORE_KEY, base64url::decode_array)?, "}}}"),
-    };
-    parser.expect_literal(end)?;
-    Ok(RecipientEntry {
-        encrypted_key,
-        ephemeral_key,
-    })
 }
 
 /// Returns a sealed body's length without the ciphertext. All other parts have fixed lengths, so this

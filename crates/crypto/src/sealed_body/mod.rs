@@ -221,7 +221,7 @@ impl SealingMaterial {
         }
         let parse = || EncodedSealedBody::parse(message.body()).map(Rc::new);
         let body = test_hook::run(CryptoOperation::Decode("sealed body", &[message.body()]), parse);
-        let body = body.map_err(|_| SealedBodyOpeningError)?;
+        let body = body.ok_or(SealedBodyOpeningError)?;
         let bindings = body.protected.bindings();
         if bindings.sender != message.sender()
             || bindings.message_id != message.message_id()

@@ -1,15 +1,15 @@
-//! Encodes and parses a signed message's payload in its fixed layout, without building a JSON tree.
+//! Encodes and parses a signed message's payload.
 
 use crate::{
     agent_card::AgentCard,
-    base64url,
-    canonical_json::{LayoutError, LayoutParser},
+    base64url, canonical_json,
     identifiers::{AgentCardDigest, AgentId, MessageId},
     schema_error::{SchemaError, member_error},
     wire_constants::{SIGNED_MESSAGE_KIND, VERSION_MEMBER},
     wire_version::WireVersion,
 };
-use std::{fmt::Display, str::FromStr};
+use serde::Deserialize;
+use std::fmt::Display;
 
 use super::{BODY_BYTES_MAX, RECIPIENTS_MAX};
 
@@ -17,13 +17,18 @@ use super::{BODY_BYTES_MAX, RECIPIENTS_MAX};
 pub(super) const ARTIFACT_NAME: &str = "signed message";
 
 /// The fields of a message's payload.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub(super) struct MessageClaims {
+    #[serde(rename = "senderAgentId")]
     pub(super) sender: AgentId,
     pub(super) agent_card_digest: AgentCardDigest,
+    #[serde(rename = "recipientAgentIds")]
     pub(super) recipients: Vec<AgentId>,
     pub(super) message_id: MessageId,
+    #[serde(deserialize_with = "base64url::deserialize")]
     pub(super) body: Vec<u8>,
+    #[serde(rename = "sharnessVersion")]
     pub(super) version: WireVersion,
 }
 
@@ -37,17 +42,15 @@ impl MessageClaims {
         body: Vec<u8>,
         version: WireVersion,
     ) -> Option<Self> {
-        let is_valid = (1..=RECIPIENTS_MAX).contains(&recipients.len())
-            && is_ascending(&recipients)
-            && body.len() <= BODY_BYTES_MAX;
-        is_valid.then(|| Self {
+        let claims = Self {
             sender: card.agent_id(),
             agent_card_digest: card.digest(),
             recipients,
             message_id,
             body,
             version,
-        })
+        };
+        claims.validate().ok()
     }
 
     /// Encodes the claims as canonical JSON. A fixed template with sorted members is enough, because nothing
@@ -67,88 +70,37 @@ impl MessageClaims {
 
     /// Parses and validates a canonical payload.
     pub(super) fn parse(payload: &[u8]) -> Result<Self, SchemaError> {
-        let raw = RawMessageClaims::from_canonical_bytes(payload)
-            .map_err(|error| invalid_member("payload", &error))?;
-        let version = parse_member(VERSION_MEMBER, raw.version)?;
-        let body = base64url::decode(raw.body).map_err(|error| invalid_member("body", &error))?;
-        if body.len() > BODY_BYTES_MAX {
-            return Err(invalid_member("body", &format_args!("{} bytes", body.len())));
+        canonical_json::decode_with_encoder(payload, |claims: &Self| claims.to_canonical_text().into_bytes())
+            .map_err(|error| invalid_member("payload", &error))?
+            .validate()
+    }
+
+    fn validate(self) -> Result<Self, SchemaError> {
+        if self.body.len() > BODY_BYTES_MAX {
+            return Err(invalid_member("body", &format_args!("{} bytes", self.body.len())));
         }
-        let recipients = raw
-            .recipients
-            .into_iter()
-            .map(|text| parse_member("recipientAgentIds", text))
-            .collect::<Result<Vec<AgentId>, _>>()?;
-        if !is_ascending(&recipients) {
+        let count = self.recipients.len();
+        if !(1..=RECIPIENTS_MAX).contains(&count) {
+            return Err(invalid_member(
+                "recipientAgentIds",
+                &format_args!("{count} recipients"),
+            ));
+        }
+        if !self.recipients.is_sorted_by(|earlier, later| earlier < later) {
             return Err(invalid_member("recipientAgentIds", &"not strictly ascending"));
         }
-        Ok(Self {
-            sender: parse_member("senderAgentId", raw.sender)?,
-            agent_card_digest: parse_member("agentCardDigest", raw.agent_card_digest)?,
-            recipients,
-            message_id: parse_member("messageId", raw.message_id)?,
-            body,
-            version,
-        })
+        Ok(self)
     }
-}
-
-/// The payload's strings, still undecoded.
-struct RawMessageClaims<'a> {
-    agent_card_digest: &'a str,
-    body: &'a str,
-    message_id: &'a str,
-    recipients: Vec<&'a str>,
-    sender: &'a str,
-    version: &'a str,
-}
-
-impl<'a> RawMessageClaims<'a> {
-    /// Splits a canonical payload with 1 to [`RECIPIENTS_MAX`] recipients into its strings.
-    fn from_canonical_bytes(payload: &'a [u8]) -> Result<Self, LayoutError> {
-        let mut parser = LayoutParser::new(payload);
-        let agent_card_digest = parser.read_text(r#"{"agentCardDigest":""#)?;
-        let body = parser.read_text(r#","body":""#)?;
-        parser.expect_literal(r#","kind":""#)?;
-        parser.expect_literal(SIGNED_MESSAGE_KIND)?;
-        let message_id = parser.read_text(r#"","messageId":""#)?;
-        let mut recipients = vec![parser.read_text(r#","recipientAgentIds":[""#)?];
-        while recipients.len() < RECIPIENTS_MAX && parser.expect_literal(",").is_ok() {
-            recipients.push(parser.read_text("\"")?);
-        }
-        let sender = parser.read_text(r#"],"senderAgentId":""#)?;
-        parser.expect_literal(r#",""#)?;
-        parser.expect_literal(VERSION_MEMBER)?;
-        let version = parser.read_text(r#"":""#)?;
-        parser.finish("}")?;
-        Ok(Self {
-            agent_card_digest,
-            body,
-            message_id,
-            recipients,
-            sender,
-            version,
-        })
-    }
-}
-
-fn parse_member<T: FromStr<Err: Display>>(member: &str, text: &str) -> Result<T, SchemaError> {
-    text.parse().map_err(|error| invalid_member(member, &error))
 }
 
 fn invalid_member(member: &str, problem: &dyn Display) -> SchemaError {
     member_error(ARTIFACT_NAME, member, problem)
 }
 
-/// Returns whether the recipients are sorted and distinct.
-fn is_ascending(recipients: &[AgentId]) -> bool {
-    recipients.is_sorted_by(|earlier, later| earlier < later)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{canonical_json, wire_version::WIRE_VERSION};
+    use crate::wire_version::WIRE_VERSION;
     use proptest::prelude::*;
     use serde_json::json;
 
@@ -206,10 +158,11 @@ mod tests {
     }
 
     #[test]
-    fn parse_rejects_a_message_with_129_recipients() {
-        let many = claims(129, b"", WIRE_VERSION);
-        let rejected = MessageClaims::parse(&encoded(&many));
-        assert!(rejected.is_err(), "{rejected:?}");
+    fn parse_rejects_a_message_with_no_recipients_or_with_129() {
+        for count in [0, 129] {
+            let rejected = MessageClaims::parse(&encoded(&claims(count, b"", WIRE_VERSION)));
+            assert!(rejected.is_err(), "{rejected:?}");
+        }
     }
 
     proptest! {

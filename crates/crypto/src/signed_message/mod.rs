@@ -7,7 +7,7 @@ mod claims;
 
 use crate::{
     agent_card::AgentCard,
-    canonical_json::{self, CanonicalJsonError, Limits},
+    canonical_json::{self, CanonicalJsonError},
     identifiers::{AgentCardDigest, AgentId, MessageId, SignedMessageDigest},
     jws::{EncodedJws, RawJws},
     key::{AgentKey, PublicKey, Signature},
@@ -94,15 +94,13 @@ impl EncodedSignedMessage {
     ///
     /// Fails unless `bytes` is the canonical JSON of exactly one message.
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, CanonicalJsonError> {
-        if bytes.len() <= SIGNED_MESSAGE_BYTES_MAX
-            && let Ok(raw) = RawJws::from_canonical_bytes(bytes)
-        {
-            return Self::from_raw_jws(&raw).map_err(|error| CanonicalJsonError::Schema {
-                message: error.to_string(),
+        if bytes.len() > SIGNED_MESSAGE_BYTES_MAX {
+            return Err(CanonicalJsonError::TooLong {
+                bytes: bytes.len(),
+                bytes_max: SIGNED_MESSAGE_BYTES_MAX,
             });
         }
-        // The fast parser failed, so fall back to the general decoder for a more precise error.
-        canonical_json::decode(bytes, Limits::for_identity_artifact(SIGNED_MESSAGE_BYTES_MAX))
+        canonical_json::decode_with_encoder(bytes, Self::to_canonical_bytes)
     }
 
     /// Rebuilds the message that [`SignedMessage::sign`] would produce from these parts, using the given
