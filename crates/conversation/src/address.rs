@@ -105,7 +105,7 @@ impl ParsedAddress {
                     .map_err(|source| AddressError::Name { index, source })
             })
             .collect::<Result<Vec<AgentName>, _>>()?;
-        conclave_crypto::sort::by(&mut named, Ord::cmp);
+        named.sort_unstable();
         if let Some(pair) = named.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(AddressError::RepeatedName(pair[0].clone()));
         }
@@ -134,7 +134,7 @@ impl ParsedAddress {
             return agent_address(other);
         }
         let mut names: Vec<&AgentName> = self.others.iter().chain([&self.local]).collect();
-        conclave_crypto::sort::by(&mut names, Ord::cmp);
+        names.sort_unstable();
         group_address(&names)
     }
 

@@ -74,7 +74,7 @@ impl Membership {
         if !(MEMBERS_MIN..=MEMBERS_MAX).contains(&cards.len()) {
             return Err(MembershipError::Size(cards.len()));
         }
-        conclave_crypto::sort::by_key(&mut cards, |card| card.agent_id());
+        cards.sort_by_key(|card| card.agent_id());
         check_distinct(&cards)?;
         let descriptor = MembershipDescriptor {
             sharness_version: cards[0].version(),
@@ -214,7 +214,7 @@ impl Membership {
     /// Returns the members' names in the order in which they are rendered: ascending by unsigned ASCII bytes.
     pub fn names(&self) -> Vec<&AgentName> {
         let mut names: Vec<_> = self.cards.iter().map(AgentCard::agent_name).collect();
-        conclave_crypto::sort::by(&mut names, Ord::cmp);
+        names.sort_unstable();
         names
     }
 

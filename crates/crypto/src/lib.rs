@@ -26,7 +26,6 @@
 //! | [`registry_keys`] | the keys that may sign agent cards, and their rotation |
 //! | [`timestamp`] | the Registry's signature over a hash and the current time |
 //! | [`randomness`] | the source of random bytes |
-//! | [`sort`] | sorting that adds little to the client's download size |
 //! | [`test_hook`] | lets tests count or cache expensive computations |
 
 pub mod agent_card;
@@ -47,7 +46,6 @@ pub mod registry_keys;
 mod schema_error;
 pub mod sealed_body;
 pub mod signed_message;
-pub mod sort;
 pub mod test_hook;
 pub mod timestamp;
 pub mod user;

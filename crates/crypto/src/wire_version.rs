@@ -96,7 +96,7 @@ impl WireVersions {
     /// Creates a set from `versions`, ignoring duplicates.
     pub fn from_slice(versions: &[WireVersion]) -> Self {
         let mut versions = versions.to_vec();
-        crate::sort::by(&mut versions, Ord::cmp);
+        versions.sort_unstable();
         versions.dedup();
         Self(versions)
     }

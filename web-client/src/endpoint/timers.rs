@@ -45,7 +45,7 @@ impl Timers {
             *at_ms = at_ms.saturating_sub(back_ms);
         }
         let mut due: Vec<_> = self.deadlines.extract_if(|_, at_ms| *at_ms <= now_ms).collect();
-        conclave_crypto::sort::by_key(&mut due, |&(id, at_ms)| (at_ms, id));
+        due.sort_by_key(|&(id, at_ms)| (at_ms, id));
         due.into_iter().map(|(id, _)| id).collect()
     }
 }

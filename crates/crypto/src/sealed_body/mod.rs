@@ -145,7 +145,7 @@ impl SealingMaterial {
         randomness: &mut (impl Randomness + ?Sized),
     ) -> Result<Self, SealedBodySealingError> {
         let mut recipients: Vec<&AgentCard> = recipients.iter().map(Borrow::borrow).collect();
-        crate::sort::by_key(&mut recipients, |card| card.agent_id());
+        recipients.sort_by_key(|card| card.agent_id());
         let distinct = recipients.is_sorted_by(|earlier, later| earlier.agent_id() < later.agent_id());
         if !distinct || !(1..=RECIPIENTS_MAX).contains(&recipients.len()) {
             return Err(SealedBodySealingError);

@@ -245,7 +245,7 @@ impl SignedMessage {
         version: WireVersion,
     ) -> Result<Self, SignedMessageSigningError> {
         let mut recipients = recipients.to_vec();
-        crate::sort::by(&mut recipients, Ord::cmp);
+        recipients.sort_unstable();
         let claims = MessageClaims::new(card, recipients, message_id, body.to_vec(), version)
             .filter(|_| key.public_key() == card.public_key())
             .ok_or(SignedMessageSigningError)?;

@@ -31,9 +31,7 @@ impl StoredRateLimitBuckets {
         buckets.retain(|bucket| bucket.level_ms > UNSTORED_LEVEL_MS_MAX);
         let is_total =
             |bucket: &StoredLeakyBucket| bucket.agent_id.is_none() && bucket.conversation_id.is_none();
-        conclave_crypto::sort::by_key(&mut buckets, |bucket| {
-            (bucket.budget, !is_total(bucket), Reverse(bucket.level_ms))
-        });
+        buckets.sort_by_key(|bucket| (bucket.budget, !is_total(bucket), Reverse(bucket.level_ms)));
         let budgets = buckets.chunk_by(|one, other| one.budget == other.budget);
         let largest = budgets.flat_map(|buckets| buckets.iter().take(STORED_BUCKETS_PER_BUDGET_MAX));
         let buckets: Vec<StoredLeakyBucket> = largest.copied().collect();

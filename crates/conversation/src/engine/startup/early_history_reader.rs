@@ -44,7 +44,7 @@ impl<'a> EarlyHistoryReaderBuilder<'a> {
         let (mut chosen, mut undecided): (Vec<_>, Vec<_>) = entries.partition(|row| row.is_consent_decided());
         // Skip invitations without a stored conversation, which have no posts.
         undecided.retain(|row| row.canonical_membership.is_none());
-        conclave_crypto::sort::by_key(&mut undecided, |row| row.watch_sequence);
+        undecided.sort_by_key(|row| row.watch_sequence);
         chosen.extend(undecided.into_iter().take(EARLY_UNDECIDED_MAX));
         Ok(EarlyHistoryReaderBuilder {
             rows,

@@ -20,6 +20,8 @@ mod invitation_preview;
 mod tombstones;
 mod watched_conversation;
 
+use std::cmp::Reverse;
+
 use conclave_crypto::{AgentId, AgentKey};
 use litemap::LiteMap;
 
@@ -89,17 +91,14 @@ impl WatchedConversationTable {
 
     /// Sorts conversations by priority: newest first, but with strangers' conversations after all others.
     /// Unknown ids are dropped.
-    pub(crate) fn sort_by_priority(&self, ids: Vec<ConversationId>) -> Vec<ConversationId> {
-        let mut ordered: Vec<((bool, u64), ConversationId)> = Vec::new();
-        for id in ids {
-            let Some(watched) = self.get(&id) else {
-                continue;
-            };
-            let rank = (!watched.is_from_stranger(), watched.row().watch_sequence);
-            // Use an insertion sort, because each instantiation of `sort` adds kilobytes to the client.
-            ordered.insert(ordered.partition_point(|(other, _)| *other > rank), (rank, id));
-        }
-        ordered.iter().map(|(_, id)| *id).collect()
+    pub(crate) fn sort_by_priority(&self, mut ids: Vec<ConversationId>) -> Vec<ConversationId> {
+        let rank = |id: &ConversationId| {
+            let watched = self.get(id)?;
+            Some((!watched.is_from_stranger(), watched.row().watch_sequence))
+        };
+        ids.retain(|id| rank(id).is_some());
+        ids.sort_by_key(|id| Reverse(rank(id)));
+        ids
     }
 
     /// Verifies the first invitation to a conversation. Returns its membership and its sender.

@@ -108,7 +108,7 @@ fn largest_topics(
         cursor = [topic_id, row.unsigned(1)?, envelopes, bytes];
         topics.push((Reverse(bytes), envelopes, row.blob(4)?));
     }
-    conclave_crypto::sort::by(&mut topics, Ord::cmp);
+    topics.sort_unstable();
     let topics = topics.iter().take(limit).map(|(Reverse(bytes), envelopes, topic)| {
         json!({ "topic": hex::encode(topic), "envelopes": envelopes, "bytes": bytes })
     });

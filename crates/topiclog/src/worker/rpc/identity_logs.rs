@@ -62,7 +62,7 @@ impl<P: Platform> Backend<P> {
             .into_iter()
             .map(|(shard, logs)| self.read_shard_logs(shard, logs, context));
         let mut logs: Vec<(usize, IdentityLog)> = try_join_all(reads).await?.into_iter().flatten().collect();
-        conclave_crypto::sort::by_key(&mut logs, |(index, _)| *index);
+        logs.sort_by_key(|(index, _)| *index);
         Ok(logs.into_iter().map(|(_, log)| log).collect())
     }
 

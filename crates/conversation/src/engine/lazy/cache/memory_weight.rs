@@ -42,7 +42,7 @@ pub(super) fn overflow_evictions(entries: &LiteMap<ConversationId, CacheEntry>) 
             ));
         }
     }
-    conclave_crypto::sort::by_key(&mut weighed, |(rank, ..)| *rank);
+    weighed.sort_by_key(|(rank, ..)| *rank);
     let mut kept_bytes = 0;
     let mut evicted = Vec::new();
     for (_, bytes, id) in weighed {

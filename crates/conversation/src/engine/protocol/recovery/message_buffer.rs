@@ -110,7 +110,7 @@ impl MessageBuffer {
     /// Removes and returns the buffered proposals with their senders, in arrival order.
     pub(crate) fn take_proposals(&mut self) -> impl Iterator<Item = (AgentId, ActionProposal)> + use<> {
         let mut proposals: Vec<_> = std::mem::take(&mut self.proposals).into_iter().collect();
-        conclave_crypto::sort::by_key(&mut proposals, |(_, (arrival, _))| *arrival);
+        proposals.sort_by_key(|(_, (arrival, _))| *arrival);
         proposals
             .into_iter()
             .map(|(sender, (_, proposal))| (sender, proposal))

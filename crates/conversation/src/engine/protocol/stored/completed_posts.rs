@@ -105,7 +105,7 @@ impl CompletedPosts {
 
     /// Returns all deliveries by token, and the unacknowledged ones in commit order.
     pub(crate) fn into_deliveries(mut self) -> (DeliveryTracker, Vec<Delivery>) {
-        conclave_crypto::sort::by_key(&mut self.pending, |delivery| delivery.delivery_sequence);
+        self.pending.sort_by_key(|delivery| delivery.delivery_sequence);
         (self.deliveries, self.pending)
     }
 }

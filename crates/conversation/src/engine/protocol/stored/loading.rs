@@ -167,7 +167,7 @@ impl ConversationLoader {
 fn load_unsent_record_copies(rows: &Snapshot, key: &Key) -> Result<Vec<RecordHash>, CorruptRowError> {
     let mut unsent = Vec::new();
     let mut obligations = rows.rows_with_prefix::<DisseminationObligationRow>(key)?;
-    conclave_crypto::sort::by_key(&mut obligations, |row| row.obligation_sequence);
+    obligations.sort_by_key(|row| row.obligation_sequence);
     for row in obligations {
         let is_staged = rows.bytes(Table::StagedRecords, &row.key()).is_some();
         require_consistent(&row, is_staged, "its record is not staged")?;

@@ -122,7 +122,7 @@ impl ConversationMetadata {
             "membership hash mismatch",
         )?;
         let mut anchor_rows: Vec<AnchorRow> = rows.rows_with_prefix(&key)?;
-        conclave_crypto::sort::by_key(&mut anchor_rows, |row| row.position);
+        anchor_rows.sort_by_key(|row| row.position);
         let mut anchors = Vec::new();
         for (index, row) in (0..).zip(anchor_rows) {
             require_consistent(&row, row.position == index, "an anchor is missing before it")?;

@@ -31,7 +31,7 @@ pub(super) fn load_intents(
     membership: &Membership,
     local: &LocalAgent,
 ) -> Result<(), CorruptRowError> {
-    conclave_crypto::sort::by_key(&mut posts, |row| row.intent_sequence);
+    posts.sort_by_key(|row| row.intent_sequence);
     for row in posts {
         let intent = PostIntent::decode_with_versions(&local.history, row.canonical_intent.as_bytes())
             .map_err(|error| corrupt_row_error(&row, error))?;

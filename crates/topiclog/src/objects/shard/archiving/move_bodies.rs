@@ -171,7 +171,7 @@ impl<P: ObjectPlatform> Shard<P> {
             }
             chosen.push((next.topic, next.sequence_id));
         }
-        conclave_crypto::sort::by(&mut chosen, Ord::cmp);
+        chosen.sort_unstable();
         let list = json_list(&chosen, |json, (_, id)| json.push_str(&id.to_string()));
         let rows = self.platform.sql().query(BODIES, &[list.into()])?;
         rows.iter()

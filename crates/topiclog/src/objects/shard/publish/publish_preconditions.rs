@@ -66,7 +66,7 @@ pub(super) fn check(
         }
     }
     let mut claims: Vec<&Claim> = content.claims.iter().collect();
-    conclave_crypto::sort::by_key(&mut claims, |claim| claim.index);
+    claims.sort_by_key(|claim| claim.index);
     let mut owners: HashMap<&Bytes, Bytes> = HashMap::new();
     for claim in claims {
         let owner = match owners.get(&claim.key) {
