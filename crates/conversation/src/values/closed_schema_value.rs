@@ -241,7 +241,7 @@ macro_rules! kind_union {
                 let value = serde_json::Value::deserialize(deserializer)?;
                 $(
                     if value["kind"] == <$type as crate::values::HasKind>::KIND {
-                        return conclave_crypto::canonical_json::from_tree(value).map($name::$variant).map_err(serde::de::Error::custom);
+                        return serde_json::from_value(value).map($name::$variant).map_err(serde::de::Error::custom);
                     }
                 )+
                 Err(serde::de::Error::custom(concat!("unknown kind of ", stringify!($name))))

@@ -55,10 +55,8 @@ impl<'de> Deserialize<'de> for RecordCore {
         use serde::de::Error;
         let value = serde_json::Value::deserialize(deserializer)?;
         let core = match value["action"]["kind"].as_str() {
-            Some(GenesisActionCore::KIND) => {
-                conclave_crypto::canonical_json::from_tree(value).map(Self::Genesis)
-            }
-            Some(PostActionCore::KIND) => conclave_crypto::canonical_json::from_tree(value).map(Self::Post),
+            Some(GenesisActionCore::KIND) => serde_json::from_value(value).map(Self::Genesis),
+            Some(PostActionCore::KIND) => serde_json::from_value(value).map(Self::Post),
             _ => Err(Error::custom(
                 "the action of a record core is neither GENESIS nor POST",
             )),

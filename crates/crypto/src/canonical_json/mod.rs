@@ -5,10 +5,6 @@
 //! bytes. That one check rejects duplicate names, whitespace, `1.0` and integers that a double cannot
 //! represent.
 
-mod tree_deserializer;
-
-pub use self::tree_deserializer::from_tree;
-
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 /// The maximum nesting depth of identity artifacts, such as agent cards. The root container counts as one
@@ -92,7 +88,7 @@ pub fn parse_lenient<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> serde_json::
 ///
 /// Fails in the same cases as [`parse_lenient`], or if the outermost value is not an object.
 pub fn parse_lenient_object<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
-    from_tree(parse_lenient(bytes)?)
+    serde_json::from_value(serde_json::Value::Object(parse_lenient(bytes)?))
 }
 
 /// Decodes canonical JSON, and rejects any other encoding.
