@@ -21,7 +21,7 @@ import { BUILDS, CURRENT, measureAlternately, isComparison, reportBuilds } from 
 import { COMPARED_TURNS } from "./support/limits.mjs";
 import { portAndPid, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
-import { SOCKET_VARIABLES, socketVariablesFor } from "./support/socket_variables.mjs";
+import { SOCKET_VARIABLES } from "./support/socket_variables.mjs";
 
 const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
@@ -194,7 +194,7 @@ async function measureWaking(deployment) {
   );
 }
 
-const deploy = (worker) => Deployment.start({ shards: 1, direct: true, variables: socketVariablesFor(worker), worker });
+const deploy = (worker) => Deployment.start({ shards: 1, direct: true, variables: SOCKET_VARIABLES, worker });
 
 async function measureThisBuild() {
   const deployment = await deploy(CURRENT.worker);

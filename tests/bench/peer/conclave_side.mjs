@@ -4,7 +4,7 @@ import path from "node:path";
 import { registerAgent } from "../../support/agents.mjs";
 import { root } from "../../support/project.mjs";
 import { groupId } from "../../support/envelopes.mjs";
-import { socketVariablesFor } from "../support/socket_variables.mjs";
+import { SOCKET_VARIABLES } from "../support/socket_variables.mjs";
 import { ConclaveClient } from "./conclave_client.mjs";
 import { Runtime } from "./runtime.mjs";
 
@@ -31,7 +31,7 @@ export function loginSide(worker) {
 
 /** `identify` returns the agent name that a user registers, and the headers of that user's login. */
 async function side(worker, bundle, prefix, identify) {
-  const variables = { ...socketVariablesFor(worker), CONCLAVE_REQUEST_LOGGER: false };
+  const variables = { ...SOCKET_VARIABLES, CONCLAVE_REQUEST_LOGGER: false };
   const runtime = await Runtime.prepare({ ...bundle, variables });
   let users = 0;
   return {
