@@ -164,7 +164,6 @@ pub(crate) fn open<S: Sql>(
     randomness: &mut dyn Randomness,
 ) -> Result<RegistrySigningKeys, RegistryOpenError> {
     sql.transaction(|| {
-        reject_unversioned(sql)?;
         SCHEMA.migrate(sql)?;
         crate::erased_data::adopt_replaced_list(sql)?;
         let foundation = sql.query("SELECT wire_version, signer FROM foundation", &[])?;
@@ -183,19 +182,6 @@ pub(crate) fn open<S: Sql>(
         }
         RegistrySigningKeys::load(sql, &first_thumbprint, configuration)
     })
-}
-
-/// Rejects a Registry database that has no recorded schema version, which would otherwise be mistaken for an
-/// empty one.
-fn reject_unversioned(sql: &impl Sql) -> Result<(), MigrationError> {
-    let tables = "SELECT name FROM sqlite_master WHERE name IN ('foundation', 'migration')";
-    match sql.query(tables, &[])?.as_slice() {
-        [only] if only.text(0)? == "foundation" => Err(MigrationError::EarlierSchema {
-            found: 0,
-            baseline: SCHEMA.baseline,
-        }),
-        _ => Ok(()),
-    }
 }
 
 /// Checks that the `foundation` row has the expected wire version, and returns the thumbprint URI of the

@@ -18,7 +18,7 @@ pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 /// The format version of a whole export's header line.
 const WHOLE_HEADER_VERSION: u64 = 4;
 
-/// The format version of an excerpt's header line. Release 0.7.0 reports it as too new.
+/// The format version of an excerpt's header line.
 const EXCERPT_HEADER_VERSION: u64 = 5;
 
 /// The format version of an export's timestamp line. No other version is written or accepted.

@@ -184,16 +184,27 @@ fn open_rejects_storage_with_a_schema_older_than_the_baseline_without_changing_i
     drop(file.open(None, 1).unwrap());
     let to_baseline = "DELETE FROM migration WHERE version > 3";
     file.database().execute(to_baseline, &[]).unwrap();
-    for (ageing, found) in [
-        ("UPDATE migration SET version = 2", 2),
-        ("DROP TABLE migration", 0),
-    ] {
-        file.database().execute(ageing, &[]).unwrap();
-        let bytes = std::fs::read(&file.0).unwrap();
-        let rejection = MigrationError::EarlierSchema { found, baseline: 3 };
-        assert_eq!(file.open(None, 1).err(), Some(rejection.into()));
-        assert!(std::fs::read(&file.0).unwrap() == bytes);
-    }
+    file.database()
+        .execute("UPDATE migration SET version = 2", &[])
+        .unwrap();
+    let bytes = std::fs::read(&file.0).unwrap();
+    let rejection = MigrationError::EarlierSchema {
+        found: 2,
+        baseline: 3,
+    };
+    assert_eq!(file.open(None, 1).err(), Some(rejection.into()));
+    assert!(std::fs::read(&file.0).unwrap() == bytes);
+}
+
+#[test]
+fn open_rejects_tables_without_a_schema_version_without_changing_them() {
+    let file = File::new("unversioned");
+    drop(file.open(None, 1).unwrap());
+    file.database().execute("DROP TABLE migration", &[]).unwrap();
+    let bytes = std::fs::read(&file.0).unwrap();
+    let error = file.open(None, 1).err().unwrap();
+    assert!(error.to_string().contains("already exists"), "{error}");
+    assert!(std::fs::read(&file.0).unwrap() == bytes);
 }
 
 #[test]
