@@ -127,9 +127,7 @@ for (const backend of Object.keys(releases)) {
             result.posts.map(({ hash, content }) => ({ hash, content })),
             posts,
           );
-          // Release 0.7.0 calls this field `complete`.
-          const statements = result.completeness ?? result.complete;
-          assert.deepEqual(statements.map(({ agent }) => agent).toSorted(), [ann.address, ben.address]);
+          assert.deepEqual(result.completeness.map(({ agent }) => agent).toSorted(), [ann.address, ben.address]);
         }
       });
     }

@@ -1,6 +1,6 @@
 // Records and runs the starter app's part of a release fixture: the chat app under wrangler, with its assistant, two
-// users' devices, an order, an open proposal and a backup. The fixture also includes the app's source, because an
-// upgrade changes only the packages and whatever their changelogs list.
+// users' devices, an order, an open proposal and a backup. The fixture also includes the app's source, so that
+// a later release can test its changelog's upgrade steps.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,6 +1,7 @@
-// Runs the packed release, with its default settings, on the data of each published release, as recorded by
-// `make_fixture.mjs`. This file also rehearses the next upgrade: it records a fixture from the current build, and opens
-// it with the client of a simulated next release.
+// Runs the packed release, with its default settings and the current chat template, on the data of each release, as
+// recorded by `make_fixture.mjs`. This file also rehearses the next upgrade: it records a fixture from the current
+// build, and opens it with the client of a simulated next release. The last suite follows the changelog's upgrade steps
+// for an app from 0.8.0.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -15,17 +16,24 @@ import { Child, Member, send, takeMessage, texts } from "../support/machine.mjs"
 import { writeNextRelease } from "../support/next_release.mjs";
 import { UserMachine, waitForExit, waitUntilReady } from "../support/release.mjs";
 import { FIXTURES, NAMES, TRANSFER, blocked, exported, hashes, observe, readDraft } from "./fixture.mjs";
-import { applyRenames } from "./renames.mjs";
-import { ASSISTANT, BUYER, Starter, USER, approve, greet, shown } from "./starter_fixture.mjs";
+import { ASSISTANT, BUYER, Starter, USER, approve, greet, requestOrder, shown } from "./starter_fixture.mjs";
 
 const folder = temporaryFolder();
 after(folder.remove);
 
-const published = fs.globSync("*.tar.br", { cwd: FIXTURES }).map((name) => ({
+const installPackages = (user) => user.unpack("conclave", "@conclave/client");
+
+/** What the oldest fixtures do not contain. Every other fixture has all of it. */
+const LACKING = {
+  "0.7.0.tar.br": ["excerpt", "orders", "transfer"],
+  "0.8.0.tar.br": ["orders", "transfer"],
+};
+
+const released = fs.globSync("*.tar.br", { cwd: FIXTURES }).map((name) => ({
   versions: `from ${path.basename(name, ".tar.br")}`,
-  release: /^\d+\.\d+\.\d+/.exec(name)[0],
   fixture: path.join(FIXTURES, name),
-  install: (user) => user.unpack("conclave", "@conclave/client"),
+  lacks: LACKING[name],
+  install: installPackages,
   draft: "Dear Bob",
 }));
 
@@ -43,19 +51,30 @@ function extract(fixture, user) {
   execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(fixture)) });
 }
 
-/** How an order from 0.7.0 is listed. That release stored no date, and proofs instead of a receipt. */
-const OLDEST_ORDER = { status: "done", approvedAt: 0, receipt: null };
+/** Extracts a fixture's starter app, makes it the working directory, and returns what it is expected to contain. */
+function extractStarter(fixture, user) {
+  extract(fixture, user);
+  user.folder = user.file("starter");
+  return JSON.parse(user.read("expected.json"));
+}
 
-/** The changelog's steps for the Worker of an app from 0.8.0. */
-const COPIED = ["action.ts", "wording.ts", "assistant.ts", "order_routes.ts", "placement.ts"];
-const DELETED = ["order_posts.ts", "order_store.ts", "orders.ts", "proposals.ts", "receipt.ts", "receipt_range.ts"];
+/** The installed chat template. */
+const TEMPLATE = "node_modules/conclave/init/templates/chat";
 
-/** Replaces an app's own approval code with the current template's. An app from 0.7.0 needs the whole Worker. */
-function adoptTemplate(user, release) {
-  const template = user.file("node_modules/conclave/init/templates/chat/worker");
-  for (const name of DELETED) fs.rmSync(user.file(`worker/${name}`), { force: true });
-  for (const name of release === "0.7.0" ? fs.readdirSync(template) : COPIED)
-    fs.copyFileSync(path.join(template, name), user.file(`worker/${name}`));
+/** Has the user of `device` order a lamp. */
+async function orderLamp(device) {
+  await requestOrder(device, "a lamp");
+  assert.match(await approve(device), /^Done\W+Order a lamp/);
+}
+
+/** Checks that the user's only order is the lamp, and that erasing the user deletes it. */
+async function assertErasesOrder(starter) {
+  assert.deepEqual(
+    (await starter.orders(USER)).map(({ description }) => description),
+    ["Order a lamp"],
+  );
+  await starter.command("operate", "erase-user", USER, "--yes");
+  assert.deepEqual(await starter.orders(USER), []);
 }
 
 /** Checks that the buyer has the recorded order and its receipt, and can approve the proposal that was left open. */
@@ -70,9 +89,8 @@ async function assertKeepsOrders(starter, { orders }) {
   assert.deepEqual(earlier, orders);
 }
 
-for (const { versions, release, fixture, install, draft } of [...published, rehearsal]) {
-  // The first two fixtures have no orders, blocked contact or transfer file.
-  const isComplete = !["from 0.7.0", "from 0.8.0"].includes(versions);
+for (const { versions, fixture, lacks = [], install, draft } of [...released, rehearsal]) {
+  const isReleased = fixture !== rehearsal.fixture;
 
   describe(`an upgrade ${versions}`, () => {
     const user = new UserMachine();
@@ -128,7 +146,7 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       await carol.close();
     });
 
-    if (isComplete)
+    if (!lacks.includes("transfer"))
       test("a block is kept, and a transfer file brings back its agent, history and block", async () => {
         const carol = open("carol", "carol.sqlite");
         await carol.opened;
@@ -154,21 +172,19 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       assert.match(await verify(5, expected.bare), /No one has signed to confirm where this file ends/);
     });
 
-    // The 0.7.0 fixture was recorded before excerpts existed.
-    if (versions !== "from 0.7.0") test("an old excerpt is still valid", () => verify(6, expected.excerpt));
+    if (!lacks.includes("excerpt")) test("an old excerpt is still valid", () => verify(6, expected.excerpt));
   });
 
-  describe(`an upgrade of the starter ${versions}`, () => {
+  describe(`the current template on the starter's data, after an upgrade ${versions}`, () => {
     const user = new UserMachine();
     const starter = new Starter(user);
     let expected, device;
 
     before(async () => {
-      extract(fixture, user);
-      user.folder = user.file("starter");
-      if (release) applyRenames(user.folder, release);
-      expected = JSON.parse(user.read("expected.json"));
+      expected = extractStarter(fixture, user);
       install(user);
+      fs.rmSync(user.file("worker"), { recursive: true });
+      fs.cpSync(user.file(`${TEMPLATE}/worker`), user.file("worker"), { recursive: true });
       await starter.start();
       device = await starter.device();
     });
@@ -200,30 +216,9 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       assert.deepEqual(added, ["Upgraded", reply]);
     });
 
-    if (release) {
-      test("the app's own copy of the approval code still takes orders", async () => {
-        await device.run(send, [ASSISTANT, "order a lamp"]);
-        await device.run(takeMessage);
-        assert.match(await approve(device), /^(Done|I have ordered it)/);
-      });
+    if (isReleased) test("the user can place a new order", () => orderLamp(device));
 
-      test("the current template's Worker lists the order that the app's own copy took", async () => {
-        const earlier = release === "0.7.0" ? [OLDEST_ORDER] : await starter.orders(USER);
-        await device.close();
-        await starter.stop();
-        adoptTemplate(user, release);
-        await starter.start();
-        device = await starter.device();
-        const orders = await starter.orders(USER);
-        assert.partialDeepStrictEqual(orders, earlier);
-        assert.deepEqual(
-          orders.map(({ description }) => description),
-          ["Order a lamp"],
-        );
-      });
-    }
-
-    if (isComplete)
+    if (!lacks.includes("orders"))
       test("an order keeps its receipt, and an open proposal can be approved", () =>
         assertKeepsOrders(starter, expected));
 
@@ -238,11 +233,50 @@ for (const { versions, release, fixture, install, draft } of [...published, rehe
       assert.deepEqual(await devices(), before);
     });
 
-    if (release)
-      test("erasing the user deletes the order that the app's own copy took", async () => {
-        assert.equal((await starter.orders(USER)).length, 1);
-        await starter.command("operate", "erase-user", USER, "--yes");
-        assert.deepEqual(await starter.orders(USER), []);
-      });
+    if (isReleased) test("erasing the user deletes the new order", () => assertErasesOrder(starter));
   });
 }
+
+describe("the starter of 0.8.0, changed only by the changelog's upgrade steps", () => {
+  /** The files in `worker/` that the steps for adopting `Approvals` copy from the template, and those they delete. */
+  const COPIED = ["action.ts", "wording.ts", "assistant.ts", "order_routes.ts", "placement.ts", "email.ts"];
+  const DELETED = ["order_posts.ts", "order_store.ts", "orders.ts", "proposals.ts", "receipt.ts", "receipt_range.ts"];
+
+  const user = new UserMachine();
+  const starter = new Starter(user);
+  let expected;
+
+  before(async () => {
+    expected = extractStarter(path.join(FIXTURES, "0.8.0-orders.tar.br"), user);
+    installPackages(user);
+    await starter.start();
+  });
+  after(() => user.stop());
+
+  test("with only the packages updated, the app keeps its conversation and orders, and takes a new order", async () => {
+    const device = await starter.device();
+    assert.deepEqual(await device.run(shown, ASSISTANT), expected.rows);
+    assert.equal(await device.run(takeMessage), expected.rows.at(-1).text);
+    assert.deepEqual(await starter.orders(BUYER), expected.orders);
+    await orderLamp(device);
+    await device.close();
+  });
+
+  test("after adopting `Approvals`, the app lists the order that its own code took", async () => {
+    const changelog = user.read("node_modules/conclave/CHANGELOG.md");
+    for (const name of [...COPIED, ...DELETED])
+      assert.match(changelog, new RegExp(`\`(worker/)?${name}\``), `the changelog has no step for ${name}`);
+
+    const orders = await starter.orders(USER);
+    assert.match(orders[0].receipt, /Order a lamp/);
+    await starter.stop();
+    for (const name of COPIED) fs.copyFileSync(user.file(`${TEMPLATE}/worker/${name}`), user.file(`worker/${name}`));
+    for (const name of DELETED) fs.rmSync(user.file(`worker/${name}`));
+    await starter.start();
+    assert.deepEqual(await starter.orders(USER), orders);
+  });
+
+  test("an order keeps its receipt, and an open proposal can be approved", () => assertKeepsOrders(starter, expected));
+
+  test("erasing the user deletes the order that the app's own code took", () => assertErasesOrder(starter));
+});
