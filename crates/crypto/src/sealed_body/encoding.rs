@@ -106,7 +106,7 @@ impl EncodedSealedBody {
         .into_bytes()
     }
 
-    /// Parses a sealed body. Returns `None` unless [`Self::to_canonical_bytes`] would produce exactly `bytes`.
+    /// Parses a sealed body. Returns `None` unless [`Self::to_canonical_bytes`] produces exactly `bytes`.
     pub(super) fn parse(bytes: &[u8]) -> Option<Self> {
         if bytes.len() > BODY_BYTES_MAX {
             return None;
@@ -129,8 +129,8 @@ impl EncodedSealedBody {
             message_id: header.message_id,
             sender: header.sender,
         };
-        // The header is rebuilt rather than copied, so the comparison below also checks its constants, and that
-        // each ephemeral key was in the right place.
+        // The header is rebuilt rather than copied, so the comparison below also checks its constants, and
+        // that each ephemeral key was in the right place.
         let parsed = Self {
             ciphertext: body.ciphertext,
             iv: body.iv,

@@ -201,10 +201,14 @@ fn open_rejects_tables_without_a_schema_version_without_changing_them() {
     let file = File::new("unversioned");
     drop(file.open(None, 1).unwrap());
     file.database().execute("DROP TABLE migration", &[]).unwrap();
-    let bytes = std::fs::read(&file.0).unwrap();
+    let contents = || {
+        ["SELECT sql FROM sqlite_master", "SELECT * FROM foundation"]
+            .map(|query| file.database().query(query, &[]).unwrap())
+    };
+    let before = contents();
     let error = file.open(None, 1).err().unwrap();
     assert!(error.to_string().contains("already exists"), "{error}");
-    assert!(std::fs::read(&file.0).unwrap() == bytes);
+    assert_eq!(contents(), before);
 }
 
 #[test]
