@@ -38,3 +38,7 @@ test("a former agent's store is due for deletion after 30 days, or at once when 
   assert.equal(deletionDueAt(second, 8e9), 5 + 30 * DAY_MS);
   assert.equal(deletionDueAt(second, 8.5e9), 0);
 });
+
+test("`previousNames` accepts a list of other agents' names", () => {
+  assert.deepEqual(parseFormerNames("shop-3", ["shop", "shop-2"]), ["shop", "shop-2"]);
+});

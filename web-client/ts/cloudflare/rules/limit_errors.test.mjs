@@ -24,3 +24,7 @@ test("an invitation that is waiting for the app's decision is not reported as a 
   const invitation = { kind: "invitation", address: "agent:ann", from: "agent:ann", isWaiting: true };
   assert.equal(new LimitErrorDeduplicator(false).errorToReport(invitation, 0), undefined);
 });
+
+test("a store that still has space is not reported as full", () => {
+  assert.equal(new LimitErrorDeduplicator(true).errorToReport({ kind: "storage", pressure: "none" }, 0), undefined);
+});

@@ -6,7 +6,8 @@ import { test } from "node:test";
 import { toConversationAddresses, membersOf, parseAddress, parseAgentName } from "./address.ts";
 import { PendingMembersGracePeriod, pendingMembersToShow } from "./pending_members.ts";
 import { checkMembership, conversationEndError } from "./membership.ts";
-import { withDeviceSwitches } from "./device_switches.ts";
+import { replacementMembers, withDeviceSwitches } from "./device_switches.ts";
+import { isStuckOnRetiredAuthor, postsNeedingAuthor } from "./posts_needing_author.ts";
 
 const OWN = "agent:own";
 const formsOf = (address) => toConversationAddresses(parseAddress(address, OWN), OWN);
@@ -135,4 +136,38 @@ test("a member's device switch is reported only if the other members cannot cert
   assert.deepEqual(movesOf({ moved: "b", awaited: "bc", retired: "d" }), ["b"]);
   // When only one member is awaited, such as a post's author, no other member can sign in its place.
   assert.deepEqual(movesOf({ moved: "bc", awaited: "b" }), ["b"]);
+});
+
+test("a replacement conversation swaps a retired or moved device for its user, and keeps the other devices", () => {
+  const moved = { ...member("laptop", "ben"), movedTo: { agent: "agent:phone" } };
+  const members = [member("own", "ann"), moved, member("stolen", "cem", "retired")];
+  assert.deepEqual(replacementMembers(members), [OWN, "user:ben", "user:cem"]);
+});
+
+test("there is no replacement conversation if a retired device's user has been erased", () => {
+  assert.equal(replacementMembers([member("own", "ann"), member("erased", undefined, "retired")]), undefined);
+});
+
+/** Returns whether Ben's post blocks the conversation for good. */
+const isStuck = (progress, members) => isStuckOnRetiredAuthor([{ author: "agent:ben", progress }], members);
+const UNSIGNED = { stage: "proposed", signedBy: [] };
+const RETIRED_BEN = member("ben", "ben", "retired");
+
+test("a conversation is stuck on a post that a retired device proposed but never signed", () => {
+  assert.equal(isStuck(UNSIGNED, [RETIRED_BEN]), true);
+});
+
+for (const [situation, progress, members] of [
+  ["the retired author never proposed it", { ...UNSIGNED, stage: "sent" }, [RETIRED_BEN]],
+  ["the retired author has signed it", { ...UNSIGNED, signedBy: ["agent:ben"] }, [RETIRED_BEN]],
+  ["only another member is retired", UNSIGNED, [member("ben", "ben"), member("cem", "cem", "retired")]],
+])
+  test(`a conversation is not stuck on a post if ${situation}`, () => {
+    assert.equal(isStuck(progress, members), false);
+  });
+
+test("a device is asked to stay online only for its own posts that need their author", () => {
+  const waiting = { author: OWN, needsAuthor: true };
+  const rows = [{ ...waiting, author: "agent:ben" }, { ...waiting, needsAuthor: false }, waiting];
+  assert.deepEqual(postsNeedingAuthor(OWN, rows, []), [waiting]);
 });

@@ -245,3 +245,23 @@ test("marking rows as read after jumping to an older page does not acknowledge s
   });
   assert.deepEqual(acknowledge, [{ hash: "question" }]);
 });
+
+test("a post by a suspended device is flagged like one by a retired device", () => {
+  const entries = history(post("a"), post("b"));
+  const shown = rows(entries, [], { checks: new Map([[entries[1], "suspended"]]) });
+  assert.deepEqual(
+    shown.map(({ isRetired }) => isRetired),
+    [false, true],
+  );
+});
+
+test("a conversation's pending posts exclude those of other conversations", () => {
+  const posts = [post("a", { address: BOB }), post("b", { address: "agent:eve" })];
+  assert.deepEqual(uncertifiedPosts({ posts, previews: [] }, BOB).pending, [posts[0]]);
+});
+
+test("a quotation says whether the quoted post is right above the reply", () => {
+  const replyTo = (name) => post("yes", { content: withContext("yes", { at: 0, after: null, replyTo: hashOf(name) }) });
+  const quotationOf = (name) => rows(history(post("a"), post("b"), replyTo(name)))[2].quotation;
+  assert.deepEqual([quotationOf("a").isRightAbove, quotationOf("b").isRightAbove], [false, true]);
+});

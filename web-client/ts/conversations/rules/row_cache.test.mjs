@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withContext } from "../../rules/content/post_context.ts";
 import { RowCache } from "./row_cache.ts";
 
 const BOB = "agent:bob";
@@ -58,4 +59,12 @@ test("cached rows equal freshly built rows after any change to the inputs", () =
         `${first[0]}, ${name}`,
       );
     }
+});
+
+test("a cached row's order warning is updated when a post that its author had seen arrives, or is replaced", () => {
+  const offer = { ...post("offer"), author: "agent:eve", hash: `pit_${"A".repeat(43)}` };
+  const yes = { ...post("yes"), content: withContext("Yes", { at: 0, after: null, announced: [offer.hash] }) };
+  const cache = new RowCache();
+  const markOf = (...posts) => Array.from(cache.buildRows(posts, FACTS))[0].marks[0].kind;
+  assert.deepEqual([markOf(yes), markOf(yes, offer), markOf(yes)], ["missing", "overtaking", "missing"]);
 });

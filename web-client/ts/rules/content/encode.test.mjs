@@ -5,6 +5,7 @@ import { describe, test } from "node:test";
 import vm from "node:vm";
 import { reactive } from "@vue/reactivity";
 import { encodeContent } from "./encode.ts";
+import { parseContent } from "./parse.ts";
 
 const data = (value) => [{ type: "data", value }];
 const rejects = (content, message) =>
@@ -90,4 +91,28 @@ describe("encodeContent()", () => {
       assert.equal(encodeContent(data(value)), JSON.stringify(data(value)));
     }
   });
+});
+
+test("encodeContent() rejects deep nesting before it can overflow the stack", () => {
+  rejects(data(JSON.parse("[".repeat(200) + "]".repeat(200))), "is nested too deeply");
+});
+
+describe("parseContent()", () => {
+  const text = { type: "text", text: "hi" };
+
+  test("parseContent() turns a string into a text part, and accepts text and data parts", () => {
+    assert.deepEqual(parseContent("hi"), [text]);
+    assert.deepEqual(parseContent([text, ...data(null)]), [text, ...data(null)]);
+  });
+
+  for (const [name, content] of [
+    ["content without parts", []],
+    ["a part with an extra field", [{ ...text, note: "never shown" }]],
+    ["a text part whose text is a number", [{ type: "text", text: 1 }]],
+    ["a data part without a value", [{ type: "data", text: "hi" }]],
+    ["a part of an unknown type", [text, { type: "image", value: 1 }]],
+  ])
+    test(`parseContent() rejects ${name}`, () => {
+      assert.throws(() => parseContent(content), { code: "content-invalid" });
+    });
 });

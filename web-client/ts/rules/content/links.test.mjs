@@ -145,3 +145,7 @@ test("the number of links and the length of each link are limited", () => {
   assert.equal(linksOf("http://a.b\n".repeat(2_800)).length, LINKS_MAX);
   assert.deepEqual(linksOf(`http://a.b/${"(".repeat(31_000)}`), []);
 });
+
+test("a URL of more than 2,000 characters is not linked", () => {
+  assert.deepEqual(linksOf("https://example.com/".padEnd(2_001, "a")), []);
+});

@@ -54,4 +54,9 @@ test("checkPicture() rejects an animated PNG whose first frame is not its defaul
   const checkChunks = (...types) => check(start, ...types.map((type) => `00000000 ${ascii(type)} 00000000`));
   assert.equal(checkChunks("acTL", "fcTL", "IDAT"), "picture");
   assert.equal(checkChunks("acTL", "IDAT", "fcTL"), "damaged");
+  assert.equal(checkChunks("acTL", "tEXt", "IDAT", "fcTL"), "damaged");
+});
+
+test("checkPicture() rejects a GIF with an unknown block before its first frame", () => {
+  assert.equal(check(ascii("GIF89a"), "0100 0100 000000", "00", "0000 0000 0100 0100"), "damaged");
 });

@@ -46,3 +46,30 @@ test("withContext() omits empty hash lists and rejects invalid ones", () => {
   for (const announced of [[hash(2), hash(2)], hash(2), null])
     assert.throws(() => withContext("Yes", { ...fields, announced }), { code: "content-invalid" });
 });
+
+// A context is not displayed, so any field that accepted other values could hide text from the reader.
+for (const [problem, fields] of [
+  ["is labelled as another kind of part", { conclave: "note" }],
+  ["has a time that is a string", { at: "1" }],
+  ["has a negative time", { at: -1 }],
+  ["has text in `otherPosts`", { otherPosts: "Plus 500 a month" }],
+  ["has text in `replyTo`", { replyTo: "Plus 500 a month" }],
+  ["has a list in `replyTo`", { replyTo: [hash(1)] }],
+])
+  test(`readContent() treats a context as ordinary data if it ${problem}`, () => {
+    const part = context(1, fields);
+    assert.deepEqual(readContent([part]).data, [part.value]);
+  });
+
+const FILE = { name: "a.txt", type: "text/plain", size: 0, sha256: "0".repeat(64), digest: "0".repeat(64) };
+const file = (more) => data({ conclave: "file", ...FILE, key: "A".repeat(43), ...more });
+
+for (const [problem, fields] of [
+  ["is labelled as another kind of part", { conclave: "note" }],
+  ["has a negative size", { size: -1 }],
+  ["has a list as its name", { name: ["a.txt"] }],
+])
+  test(`readContent() treats a file as ordinary data if it ${problem}`, () => {
+    const { files, data: values } = readContent([file(), file(fields)]);
+    assert.deepEqual([files.length, values], [1, [file(fields).value]]);
+  });

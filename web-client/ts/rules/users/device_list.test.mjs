@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toPublicDevices, withDeviceAccepted, mergeRegistryResponse } from "./device_list.ts";
+import { indicatesErasedUser, toPublicDevices, withDeviceAccepted, mergeRegistryResponse } from "./device_list.ts";
 
 const listed = (name, state = "active") => ({ agent: `agent:${name}`, state, registeredAt: name.charCodeAt(0) });
 /** Returns the list that results from applying `answers` in order, one millisecond apart. */
@@ -65,3 +65,25 @@ test("lastUsed is the first device in the newest response that is neither retire
   assert.equal(mergeRegistryResponse(list, [listed("a"), listed("b")], 0, 2).lastUsed, "agent:b");
   assert.equal(after([listed("a", "suspended")]).lastUsed, undefined);
 });
+
+test("accepting a device affects neither the other new devices nor an initial one", () => {
+  const list = after([listed("a")], [listed("a"), listed("b"), listed("c")]);
+  assert.deepEqual(shown(withDeviceAccepted(list, "agent:b")), ["a active", "b active new", "c active new held"]);
+  assert.deepEqual(withDeviceAccepted(list, "agent:a"), list);
+});
+
+const ERASED = { userId: undefined, devices: [listed("a", "retired")] };
+
+test("a user counts as erased if a lookup returns no user id and only that device, as retired", () => {
+  assert.equal(indicatesErasedUser("agent:a", ERASED), true);
+});
+
+for (const [difference, response] of [
+  ["has a user id", { userId: "dana" }],
+  ["lists a second device", { devices: [...ERASED.devices, listed("b", "retired")] }],
+  ["lists a different device", { devices: [listed("b", "retired")] }],
+  ["lists the device as suspended", { devices: [listed("a", "suspended")] }],
+])
+  test(`a user does not count as erased if the response ${difference}`, () => {
+    assert.equal(indicatesErasedUser("agent:a", { ...ERASED, ...response }), false);
+  });

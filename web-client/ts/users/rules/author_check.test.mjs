@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkAuthor } from "./author_check.ts";
+import { checkAuthor, isProvisional } from "./author_check.ts";
 
 const AUTHOR = "agent:laptop";
 const DANA = "user:dana";
@@ -21,4 +21,27 @@ test("checkAuthor() flags devices that are retired or not yet accepted", () => {
     [{ kind: "unknown", requiresAcceptance: true }, AUTHOR, "unaccepted"],
   ])
     assert.deepEqual(checkAuthor({ author: AUTHOR }, author), { from, device: check });
+});
+
+for (const [who, author, check] of [
+  ["a suspended device", device("suspended"), "suspended"],
+  ["a device of an erased user", { kind: "erased" }, "retired"],
+  ["a suspended agent", { kind: "program", isSuspended: true }, "suspended"],
+  ["any other agent", { kind: "program" }, "ok"],
+])
+  test(`a post by ${who} is judged as ${check}`, () => {
+    assert.equal(checkAuthor({ author: AUTHOR }, author).device, check);
+  });
+
+for (const [situation, author] of [
+  ["the Registry is unreachable", { kind: "program", isUnreachable: true }],
+  ["the author could not be looked up", { kind: "unknown", requiresAcceptance: false }],
+  ["the list of devices is outdated", { ...device("active"), isStale: true }],
+])
+  test(`a judgement is provisional if ${situation}`, () => {
+    assert.equal(isProvisional(author), true);
+  });
+
+test("a judgement that is based on a fresh list of devices is not provisional", () => {
+  assert.equal(isProvisional(device("active")), false);
 });

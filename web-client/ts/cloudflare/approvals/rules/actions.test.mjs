@@ -46,7 +46,8 @@ test("an invalid table of actions is rejected with the action's name", () => {
   checkActions({ pay });
   assert.throws(() => checkActions(undefined), /`actions` must be an object/);
   assert.throws(() => checkActions({ pay: { ...pay, terms: {} } }), /`pay` must be a Standard Schema/);
-  assert.throws(() => checkActions({ pay: { ...pay, run: undefined } }), /`pay` needs the functions/);
+  for (const name of ["describe", "run"])
+    assert.throws(() => checkActions({ pay: { ...pay, [name]: undefined } }), /`pay` needs the functions/);
   checkActions({ pay: { ...pay, timeoutMs: 300_000 } });
   for (const timeoutMs of [0, 300_001, "5000"])
     assert.throws(() => checkActions({ pay: { ...pay, timeoutMs } }), /`timeoutMs` of the action `pay` must be/);

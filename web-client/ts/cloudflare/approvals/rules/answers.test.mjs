@@ -37,15 +37,19 @@ const yesTo = (target, name) => ({
   content: withContext("Yes", { at: 0, after: null, replyTo: hashOf(target) }),
 });
 const answer = yesTo("tea", "answer");
+const bensAnswer = { ...yesTo("tea", "first"), author: "agent:ben" };
 
 for (const [cause, situation, recent, hasOpen] of /** @type {const} */ ([
   ["notProposal", "its target is not in the history", [answer], true],
+  ["notProposal", "the only proposal is not its target", [proposal("pie"), answer], true],
   ["notProposal", "its target is ordinary text", [{ ...proposal("tea"), content: [] }, answer], false],
   ["notProposal", "the user wrote the proposal", [proposal("tea", "agent:ann"), answer], false],
   ["answered", "another answer came first", [proposal("tea"), yesTo("tea", "first"), proposal("pie"), answer], true],
   ["replaced", "another proposal came first", [proposal("tea"), proposal("pie"), yesTo("tea", "late"), answer], false],
   ["replaced", "the newer proposal is not certified yet", [proposal("tea"), answer], true],
   ["closed", "the only other answer is later", [proposal("tea"), answer, yesTo("tea", "later")], false],
+  ["closed", "the earlier answer is another member's", [proposal("tea"), bensAnswer, answer], false],
+  ["closed", "the earlier answer is to another post", [proposal("tea"), yesTo("pie", "first"), answer], false],
 ]))
   test(`an answer is refused as ${cause} if ${situation}`, () => {
     assert.equal(explainNotOpen(answer, recent, AGENT, hasOpen), cause);

@@ -40,3 +40,8 @@ test("a receipt is not widened beyond 21 posts, or for a `meanwhile` post by the
 test("widenToCitedPosts() reports a cited post that is missing from the history", () => {
   assert.equal(widenToCitedPosts(RANGE, historyWith({ 31: { announced: [hashOf(99)] } })).isMissingPost, true);
 });
+
+test("a receipt is not widened for the citations of posts outside it", () => {
+  for (const citations of [{ 29: { replyTo: hashOf(20) } }, { 32: { replyTo: hashOf(20) } }])
+    assert.deepEqual(widenToCitedPosts(RANGE, historyWith(citations)), { ...RANGE, isMissingPost: false });
+});

@@ -112,3 +112,46 @@ test("a chat card's reply cannot be sent twice and leaves the draft text unchang
   assert.equal(failed.retry(post.id).post.reply, reply);
   assert.equal(failed.restoreUnsentToDraft(post.id).reply(reply, "Yes", []).draft.text, "But");
 });
+
+test("a reply from one card does not block a reply from another", () => {
+  const { draft } = new Draft().reply({ to: { hash: "offer" }, body: "Yes" }, "Yes", []);
+  assert.equal(draft.hasRepliedTo({ hash: "another offer" }), false);
+});
+
+test("a draft with an unsent post is not empty, and counts as failed only once that post fails", () => {
+  const { draft, post } = typed("first").submit([]);
+  assert.deepEqual([new Draft().isEmpty, draft.isEmpty, draft.hasFailed], [true, false, false]);
+  assert.equal(draft.setPostState(post.id, FAILED).hasFailed, true);
+});
+
+test("restoring saved text keeps the attached files", () => {
+  const files = [{ name: "a.jpg" }];
+  assert.deepEqual(new Draft().edit({ files }, []).restore({ text: "saved" }).files, files);
+});
+
+/** Attaches a photo to `draft`, with the author's choice about its location. */
+const withPhoto = (draft, location) => draft.edit({ files: [{ name: "a.jpg" }], location }, []);
+
+for (const [situation, failedChoice, edit, keeps] of [
+  ["that was chosen and no other file is attached", "keep", (draft) => draft, true],
+  ["that was chosen for the attached file too", "keep", (draft) => withPhoto(draft, "keep"), true],
+  ["that was not chosen for the attached file", "keep", (draft) => withPhoto(draft), false],
+  ["that was chosen only for the attached file", undefined, (draft) => withPhoto(draft, "keep"), false],
+])
+  test(`taking back a failed photo ${keeps ? "keeps" : "does not keep"} the location if ${situation}`, () => {
+    const { draft, post } = withPhoto(new Draft(), failedChoice).submit([]);
+    assert.equal(edit(draft).setPostState(post.id, FAILED).restoreUnsentToDraft(post.id).keepsLocation, keeps);
+  });
+
+test("if two merged texts follow the same certified post, the one that saw fewer rows sets the context", () => {
+  const fewer = [{ hash: "offer" }];
+  const more = [...fewer, { hash: "correction" }];
+  for (const [first, second] of [
+    [fewer, more],
+    [more, fewer],
+  ]) {
+    const { draft, post } = typed("Yes", first).submit([]);
+    const merged = draft.edit({ text: "Hello?" }, second).setPostState(post.id, FAILED).restoreUnsentToDraft(post.id);
+    assert.deepEqual(merged.submit([]).post.shown, fewer);
+  }
+});
