@@ -109,6 +109,34 @@ describe("Exif", () => {
         assert.equal(await outcomeOf(build(exif({ position }), xmp('exif:GPSVersionID="2.2"', ""))), "absent");
   });
 
+  test("a position is removed in every format if the first directory does not follow the header", async () => {
+    const data = exif({ thumbnail: exif().subarray(8, EXIF_LAYOUT.gpsAt) });
+    data.writeUInt32BE(exif().length, 4);
+    for (const build of Object.values(FORMATS)) await cleaned(build(data, ""));
+    await cleaned(png(pngChunk("tEXt", "Raw profile type exif\0", rawProfile(data))));
+  });
+
+  test("a position is removed if only the Exif directory or the next directory links to it", async () => {
+    const { gpsLinkAt, gpsAt } = EXIF_LAYOUT;
+    const end = uint(exif().length, 4);
+    const gpsLink = exif().subarray(gpsLinkAt, gpsLinkAt + 12);
+    for (const links of [join(uint(0x8769, 2), uint(4, 2), uint(1, 4), end, uint(0, 4)), join(Buffer.alloc(12), end)]) {
+      const data = exif({ thumbnail: join(uint(1, 2), gpsLink) });
+      data.set(links, gpsAt - links.length);
+      await cleaned(jpeg(exifSegment(data)));
+    }
+  });
+
+  test("the outcome is unknown for an invalid byte order", async () => {
+    assert.equal(await outcomeOf(jpeg(exifSegment(join("XX", exif({ position: "empty" }).subarray(2))))), "unknown");
+  });
+
+  test("the outcome is unknown for a directory of more than 1,000 entries", async () => {
+    const directory = (count) => join("MM\0*", uint(8, 4), uint(count, 2), Buffer.alloc(12 * count + 4));
+    assert.equal(await outcomeOf(jpeg(exifSegment(directory(1_000)))), "absent");
+    assert.equal(await outcomeOf(jpeg(exifSegment(directory(1_001)))), "unknown");
+  });
+
   test("a dangling or circular link to the next directory is ignored", async () => {
     for (const link of [8, 60_000]) {
       const data = exif();
@@ -153,6 +181,15 @@ describe("XMP", () => {
     }
   });
 
+  test("coordinates are erased in every format, whichever prefix the RDF namespace has", async () => {
+    for (const build of Object.values(FORMATS))
+      await cleaned(build(exif({ position: "empty" }), xmp().replaceAll("rdf:", "r:")));
+  });
+
+  test("an altitude without coordinates is not a position", async () => {
+    assert.equal(await outcomeOf(jpeg(xmpSegment(xmp('exif:GPSAltitude="35/1"', "")))), "absent");
+  });
+
   test("the time, namespaces and similar names stay", async () => {
     const kept = 'xmlns:gps="urn:a" gps:Other="1" exif:GPSTimeStamp="2026" exifEX:ISOSpeedLatitudeyyy="1" a:Flat="1"';
     assert.ok((await cleaned(jpeg(xmpSegment(xmp(kept))))).includes(kept));
@@ -194,6 +231,23 @@ describe("what a file carries besides its main picture", () => {
       assert.deepEqual(await cleaned(build(LOCATED.jpeg)), build(clean));
   });
 
+  test("a picture in an unknown chunk or item is cleaned", async () => {
+    await cleaned(png(pngChunk("prVw", LOCATED.jpeg)));
+    await cleaned(webp(webpChunk("PRVW", LOCATED.jpeg)));
+    await cleaned(heif([{ type: "jpeg", data: LOCATED.jpeg }, xmpItem("")]));
+  });
+
+  test("the pixels of a PNG or a WebP are not mistaken for metadata", async () => {
+    for (const file of [png(pngChunk("IDAT", "latitude")), png(pngChunk("fdAT", "latitude"))])
+      assert.equal(await outcomeOf(file), "absent");
+    assert.equal(await outcomeOf(webp(webpChunk("ALPH", "latitude"))), "absent");
+  });
+
+  test("bytes that only start like metadata are ignored", async () => {
+    for (const start of ["II*\0", "<rdf", "moov", "FLIR\0", segment(0xe1, "FLIRT"), segment(0xe1, "Exifs")])
+      assert.equal(await outcomeOf(join(jpeg(), start, "x".repeat(20))), "absent", String(start));
+  });
+
   test("metadata is found at any offset, after a near miss, and in a file's last bytes", async () => {
     for (const gap of ["", "\0", "\0\0", "Ex", "Lat", "http", "lati\0"]) {
       for (const trailer of [exif(), exif({ isLittleEndian: true }), xmp(), xmpSegment(xmp()), VIDEO])
@@ -220,6 +274,22 @@ describe("what a file carries besides its main picture", () => {
       for (const build of [(video) => join(jpeg(), video), (video) => join(heif([]), box("mpvd", video))])
         assert.deepEqual(await cleaned(build(mp4(wrap(position)))), build(mp4(wrap(padding(position)))));
     assert.equal(await outcomeOf(join(jpeg(), mp4(box("meta", box("keys", "com.android.version"))))), "absent");
+  });
+
+  test("a video's position is removed from a box with a 64-bit size", async () => {
+    const position = box("\xa9xyz", ISO_6709);
+    await cleaned(join(jpeg(), mp4(join(uint(1, 4), "udta", uint(16 + position.length, 8), position))));
+  });
+
+  test("a video's sample tables are not mistaken for a position", async () => {
+    assert.equal(await outcomeOf(join(jpeg(), mp4(box("stbl", box("stsz", "gps"))))), "absent");
+  });
+
+  test("the outcome is unknown for a video whose boxes are nested too deeply", async () => {
+    const nested = Array(9)
+      .fill("trak")
+      .reduce((inner, type) => box(type, inner), "");
+    assert.equal(await outcomeOf(join(jpeg(), mp4(nested))), "unknown");
   });
 
   test("the outcome is unknown for a track of positions, a truncated video and makers' own records", async () => {
@@ -252,6 +322,10 @@ describe("PNG text", () => {
     assert.deepEqual(await cleaned(withProfile(exif())), withProfile(exifWithoutPosition()));
   });
 
+  test("an ordinary comment is not a position", async () => {
+    assert.equal(await outcomeOf(png(pngChunk("tEXt", "Comment\0A day out"))), "absent");
+  });
+
   test("a chunk that is one coordinate is removed", async () => {
     assert.deepEqual(await cleaned(png(pngChunk("tEXt", `exif:GPSLatitude\0${DIGITS}/1`))), PICTURES.png);
   });
@@ -271,6 +345,18 @@ test("the outcome is unknown for a HEIC item that is compressed or outside the f
   const outside = join(LOCATED.heic.subarray(0, -4), uint(1e6, 4));
   for (const file of [compressed, outside]) assert.equal(await outcomeOf(file), "unknown");
 });
+
+for (const [problem, type, offset, value] of [
+  ["has an unsupported version of item locations", "iloc", 4, 3],
+  ["has an unsupported version of item entries", "infe", 4, 1],
+  ["keeps an item in another file", "iloc", 17, 1],
+])
+  test(`the outcome is unknown for a HEIC that ${problem}`, async () => {
+    const file = heif([xmpItem(xmp("", ""))]);
+    assert.equal(await outcomeOf(file), "absent");
+    file[file.indexOf(type) + offset] = value;
+    assert.equal(await outcomeOf(file), "unknown");
+  });
 
 test("videos and pictures in other formats are unknown, and other files have no position", async () => {
   const transportStream = "G\0".padEnd(188, "\xff").repeat(3);
