@@ -63,6 +63,30 @@ test("direction marks that reorder text cause a warning and are all replaced wit
   }
 });
 
+const [LRM, RLM, FSI, PDI] = "\u200e\u200f\u2068\u2069";
+const HEBREW = "שלום";
+const isolate = (text) => FSI + text + PDI;
+
+for (const [problem, accepted, marked] of [
+  ["an isolate is not closed", `Pay ${isolate("Ann")}`, `Pay ${FSI}Ann`],
+  ["an isolate is closed before it is opened", `Pay ${isolate("1 or 2")}`, `Pay 1${PDI} or ${FSI}2`],
+  ["isolates are nested three deep", isolate(`a ${isolate("b")}`), isolate(`a ${isolate(`b ${isolate("c")}`)}`)],
+  ["their line is too long to check", isolate("Ann").padEnd(2_000, " a"), isolate("Ann").padEnd(2_001, " a")],
+  ["a character's direction is unknown", `${HEBREW} ${isolate("Ann")}`, `${HEBREW} ${isolate("ไป")}`],
+  ["an isolate contains a tab", `${HEBREW} ${isolate("Ann Lee")}`, `${HEBREW} ${isolate("Ann\tLee")}`],
+  [
+    "they reorder a line that is laid out alone",
+    `Hi ${RLM}Ann ${RLM}pays ${RLM}Ben ${HEBREW}`,
+    `Hi\n${RLM}Ann ${RLM}pays ${RLM}Ben\n${HEBREW}`,
+  ],
+  ["they reorder a later line", `${RLM}${HEBREW}\n${HEBREW} Ben`, `${LRM}${HEBREW}\n${HEBREW} Ben`],
+  ["they reverse a Latin sentence with a long isolate", `Ann ${isolate(HEBREW)}`, `${RLM}Ann ${isolate(HEBREW)}`],
+])
+  test(`direction controls are marked if ${problem}`, () => {
+    assert.equal(markHidden(accepted), accepted);
+    assert.doesNotMatch(markHidden(marked), /\p{Cf}/u);
+  });
+
 const PIECES = [..."aa111   .,-$<<>«{]}", "{1}", "[a}"];
 
 test("accepted direction marks never reorder the letters or the digits of a Latin sentence", () => {
