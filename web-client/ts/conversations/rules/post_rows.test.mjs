@@ -265,3 +265,10 @@ test("a quotation says whether the quoted post is right above the reply", () => 
   const quotationOf = (name) => rows(history(post("a"), post("b"), replyTo(name)))[2].quotation;
   assert.deepEqual([quotationOf("a").isRightAbove, quotationOf("b").isRightAbove], [false, true]);
 });
+
+test("a reply to an unknown post is marked as stray only if all earlier posts are loaded", () => {
+  const content = withContext("yes", { at: 0, after: null, replyTo: hashOf("unknown") });
+  const [entry] = history(post("yes", { content }));
+  const kindsAt = (position) => rows([{ ...entry, position }])[0].marks.map(({ kind }) => kind);
+  assert.deepEqual([kindsAt(0), kindsAt(5)], [["stray-reply"], []]);
+});

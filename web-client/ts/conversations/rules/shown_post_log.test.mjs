@@ -126,3 +126,20 @@ test("a new post reports a discrepancy exactly when previously shown posts chang
   };
   return fc.assert(fc.property(fc.array(step, { minLength: 1, maxLength: 6 }), property), { numRuns: scaled(2_000) });
 });
+
+/** Returns the changed posts once invitations have shown `excerpts` and the first post turns out to say "5 million". */
+const changedAfterInvitations = (...excerpts) =>
+  excerpts
+    .reduce((log, text) => log.recordInvitation(text), new ShownPostLog())
+    .reconcileWithFirstPost(postOf("b1"), "5 million")
+    .discrepanciesWith(postsOf("b1")).changed;
+
+test("the first post counts as changed if any invitation showed a different excerpt", () => {
+  assert.deepEqual(changedAfterInvitations("5 million"), []);
+  assert.deepEqual(changedAfterInvitations("3 million"), ["b b1"]);
+  assert.deepEqual(changedAfterInvitations("5 million", "5 million", "3 million"), ["b b1"]);
+});
+
+test("at most two invitation excerpts are remembered", () => {
+  assert.equal(new ShownPostLog().recordInvitation("a").recordInvitation("b").recordInvitation("c").entries.length, 2);
+});

@@ -39,3 +39,9 @@ test("a topic count mismatch marks the recipient stale, unless an unanswered cal
   assert.equal(sent.afterAcknowledgement(topics, 1).withTopicCount(1).row.phase, "registered");
   assert.equal(sent.afterAcknowledgement(topics, 1).withTopicCount(2).row.phase, "stale");
 });
+
+test("replacing a webhook with a target that strangers may not trigger starts a new subscription round", () => {
+  const browser = { kind: "browser", url: "https://push.example/" };
+  assert.equal(REGISTERED.afterEnable(browser).row.round, 1);
+  assert.equal(REGISTERED.afterEnable({ ...browser, requests: true }).row.round, 0);
+});

@@ -247,3 +247,12 @@ test("`membersSwitchedDevice` is hidden when offline, for a stranger or for an u
     [{ ...moved(true), invitation: { from: "user:ann" } }, "invitation waitingForMembers", "open"],
   ]);
 });
+
+test("the user cannot write after the connection has failed", () => {
+  assert.equal(composerMode(factsOf({ status: "failed" })), "closed");
+});
+
+test("the user cannot write after the view has failed, unless the error is temporary", () => {
+  const modeAfter = (retryable) => composerMode(factsOf({ error: new ConclaveError("unknown", "no", { retryable }) }));
+  assert.deepEqual([modeAfter(false), modeAfter(true)], ["closed", "open"]);
+});
