@@ -27,6 +27,9 @@ pub const AGENT_CARD_BYTES_MAX: usize = 2_048;
 const ARTIFACT_NAME: &str = "agent card";
 
 /// The fields of an agent card, which the Registry signs.
+///
+/// Deserialising this type checks neither the encoding nor the `kind`. To read a card, use
+/// [`EncodedAgentCard`].
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AgentCardClaims {
@@ -96,15 +99,15 @@ impl EncodedAgentCard {
     ///
     /// Fails unless the bytes are the canonical JSON of a non-empty array of cards.
     pub fn list_from_canonical_bytes(bytes: &[u8]) -> Result<Vec<Self>, CanonicalJsonError> {
-        let cards: Vec<Self> = canonical_json::decode_with_encoder(bytes, |cards: &Vec<Self>| {
-            let encoded: Vec<Vec<u8>> = cards.iter().map(Self::to_canonical_bytes).collect();
+        let cards = canonical_json::decode_with_encoder(bytes, |cards: &Vec<RawJws<'_>>| {
+            let encoded: Vec<Vec<u8>> = cards.iter().map(RawJws::to_canonical_bytes).collect();
             [b"[", &*encoded.join(&b','), b"]"].concat()
         })?;
         if cards.is_empty() {
             let message = "the list has no cards".to_owned();
             return Err(CanonicalJsonError::Schema { message });
         }
-        Ok(cards)
+        cards.iter().map(|raw| Ok(Self::from_raw_jws(raw)?)).collect()
     }
 
     fn from_raw_jws(raw: &RawJws<'_>) -> Result<Self, SchemaError> {

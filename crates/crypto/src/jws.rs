@@ -39,6 +39,14 @@ struct RawSignature<'a> {
 }
 
 impl RawJws<'_> {
+    /// Encodes the JWS as canonical JSON, provided that its strings need no escaping. Base64url needs none.
+    pub(crate) fn to_canonical_bytes(&self) -> Vec<u8> {
+        let payload = &self.payload;
+        let [RawSignature { protected, signature }] = &self.signatures;
+        let signature = format!(r#"{{"protected":"{protected}","signature":"{signature}"}}"#);
+        format!(r#"{{"payload":"{payload}","signatures":[{signature}]}}"#).into_bytes()
+    }
+
     /// Returns the encoded payload, protected header and signature, in that order.
     pub(crate) fn parts(&self) -> [&[u8]; 3] {
         [
@@ -130,16 +138,18 @@ impl EncodedJws {
         &self.signature
     }
 
-    /// Encodes the JWS as canonical JSON. A fixed template with sorted members is enough, because base64url
-    /// needs no escaping.
+    fn to_raw(&self) -> RawJws<'_> {
+        let payload = self.payload.as_str().into();
+        let signatures = [RawSignature {
+            protected: self.protected.as_str().into(),
+            signature: base64url::encode(self.signature.as_bytes()).into(),
+        }];
+        RawJws { payload, signatures }
+    }
+
+    /// Encodes the JWS as canonical JSON.
     pub(crate) fn to_canonical_bytes(&self) -> Vec<u8> {
-        format!(
-            r#"{{"payload":"{}","signatures":[{{"protected":"{}","signature":"{}"}}]}}"#,
-            self.payload,
-            self.protected,
-            base64url::encode(self.signature.as_bytes()),
-        )
-        .into_bytes()
+        self.to_raw().to_canonical_bytes()
     }
 
     /// Returns the SHA-256 of the JWS's canonical JSON.
@@ -169,12 +179,7 @@ fn parse_key_id<'a>(typ: &str, header: &'a [u8]) -> Result<&'a str, CanonicalJso
 
 impl Serialize for EncodedJws {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let payload = self.payload.as_str().into();
-        let signatures = [RawSignature {
-            protected: self.protected.as_str().into(),
-            signature: base64url::encode(self.signature.as_bytes()).into(),
-        }];
-        RawJws { payload, signatures }.serialize(serializer)
+        self.to_raw().serialize(serializer)
     }
 }
 

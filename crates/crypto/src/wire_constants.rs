@@ -1,5 +1,7 @@
 //! String constants defined by Conclave's wire format rather than by a standard.
 //!
+//! Serde's attributes accept only literals, so the types that parse these members repeat their names.
+//!
 //! These values belong to wire version 2026.1021.3. They are signed and hashed, so changing any of them
 //! invalidates every agent card and record.
 

@@ -7,6 +7,8 @@
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
+use crate::schema_error::SchemaError;
+
 /// The maximum nesting depth of identity artifacts, such as agent cards. The root container counts as one
 /// level, and scalars do not count.
 pub const DEPTH_MAX_IDENTITY: usize = 16;
@@ -70,8 +72,8 @@ fn to_encode_error(error: serde_json::Error) -> CanonicalJsonError {
     }
 }
 
-/// Parses JSON that need not be canonical, such as a stored row or an argument from the host application. Use
-/// [`decode`] for bytes from other agents.
+/// Parses JSON that need not be canonical, such as a stored row or an argument from the host application.
+/// Bytes from other agents must also be compared with their encoding, as [`decode`] does.
 ///
 /// # Errors
 ///
@@ -131,15 +133,18 @@ pub(crate) fn decode_with_encoder<'de, T: Deserialize<'de>>(
     bytes: &'de [u8],
     encode: impl FnOnce(&T) -> Vec<u8>,
 ) -> Result<T, CanonicalJsonError> {
-    let value = parse_lenient(bytes).map_err(to_schema_error)?;
+    let value = parse_lenient(bytes).map_err(to_position_error)?;
     check_canonical(bytes, &encode(&value))?;
     Ok(value)
 }
 
 /// Reports only the position, because serde's own message quotes untrusted input of any length.
-fn to_schema_error(error: serde_json::Error) -> CanonicalJsonError {
-    CanonicalJsonError::Schema {
-        message: format!("a member is invalid or missing at column {}", error.column()),
+fn to_position_error(error: serde_json::Error) -> CanonicalJsonError {
+    let message = format!("see column {}", error.column());
+    if error.is_data() {
+        CanonicalJsonError::Schema { message }
+    } else {
+        CanonicalJsonError::NotJson { message }
     }
 }
 
@@ -285,6 +290,14 @@ pub enum CanonicalJsonError {
         /// The serialiser's error message.
         message: String,
     },
+}
+
+impl From<SchemaError> for CanonicalJsonError {
+    fn from(error: SchemaError) -> Self {
+        Self::Schema {
+            message: error.to_string(),
+        }
+    }
 }
 
 #[cfg(test)]

@@ -100,7 +100,8 @@ impl EncodedSignedMessage {
                 bytes_max: SIGNED_MESSAGE_BYTES_MAX,
             });
         }
-        canonical_json::decode_with_encoder(bytes, Self::to_canonical_bytes)
+        let raw = canonical_json::decode_with_encoder(bytes, RawJws::to_canonical_bytes)?;
+        Ok(Self::from_raw_jws(&raw)?)
     }
 
     /// Rebuilds the message that [`SignedMessage::sign`] would produce from these parts, using the given

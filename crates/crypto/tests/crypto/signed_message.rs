@@ -103,6 +103,17 @@ fn a_message_body_may_be_empty_but_must_not_exceed_the_size_limit() {
 }
 
 #[test]
+fn the_error_for_an_invalid_message_names_the_member_and_does_not_quote_the_input() {
+    let error = |bytes: &[u8]| EncodedSignedMessage::from_canonical_bytes(bytes).unwrap_err();
+    let (header, payload) = jws_parts(MESSAGE_A_TO_A);
+    let other_type = error(&forge_jws(&key_a(), &header.replace("+jws", ""), &payload));
+    assert!(other_type.to_string().contains("protected"), "{other_type}");
+    let quoted = error(br#"{"signatures":"secret"}"#);
+    assert_eq!(quoted.to_string(), "unexpected value: see column 22");
+    assert!(matches!(error(b"{"), CanonicalJsonError::NotJson { .. }));
+}
+
+#[test]
 fn sign_rejects_a_key_that_does_not_match_the_agent_card() {
     let recipients = [card_a().agent_id()];
     assert_eq!(
