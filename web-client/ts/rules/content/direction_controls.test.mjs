@@ -7,6 +7,7 @@ import bidiFactory from "bidi-js";
 import { parseLine, bidiStructureKey } from "./bidi.ts";
 import { detectSpoofing } from "./spoofed_text.ts";
 import { markHidden, HiddenTextMarker } from "./hidden_text.ts";
+import { truncateDisplayText } from "../display/excerpt.ts";
 import { detectPostSpoofing } from "../display/spoofing.ts";
 import { readContent } from "./read.ts";
 import { toDisplayParts } from "./text.ts";
@@ -86,6 +87,17 @@ for (const [problem, accepted, marked] of [
     assert.equal(markHidden(accepted), accepted);
     assert.doesNotMatch(markHidden(marked), /\p{Cf}/u);
   });
+
+test("direction marks in a data part are also checked assuming automatic direction, as in a quotation", () => {
+  const json = JSON.stringify([`${RLM}Ann ${RLM}pays ${RLM}Ben`, 5]);
+  assert.doesNotMatch(new HiddenTextMarker().markHiddenData(json), /\p{Cf}/u);
+});
+
+test("a truncated text keeps its direction controls unless the cut makes them misleading", () => {
+  const text = `Pay ${isolate("Ann Lee")} today`;
+  assert.equal(truncateDisplayText(text, 16), `Pay ${isolate("Ann Lee")} to…`);
+  assert.equal(truncateDisplayText(text, 8), "Pay Ann…");
+});
 
 const PIECES = [..."aa111   .,-$<<>«{]}", "{1}", "[a}"];
 

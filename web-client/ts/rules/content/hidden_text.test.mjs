@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { contentText, markHiddenInJson, markHidden } from "../../index.ts";
+import { hasStrippedInvisibles } from "../display/display.ts";
 import { PASTED, SMUGGLED } from "../../../../tests/support/pasted_texts.mjs";
 
 test("markHidden() marks every kind of invisible character, even in emoji or next to joiners", () => {
@@ -67,4 +68,14 @@ test("contentText() marks invisible characters that could change the meaning or 
     assert.match(shown(text), /⟨U\+/, JSON.stringify(text));
     assert.equal(shown(text), markHidden(text));
   }
+});
+
+test("a left-to-right mark is not stripped from text that has right-to-left letters", () => {
+  assert.equal(shown("\u200eHello Dana\u200b"), "Hello Dana");
+  assert.equal(shown("\u200eHello שלום\u200b"), "\u200eHello שלום");
+});
+
+test("hasStrippedInvisibles() reports a post whose displayed text differs from the signed one", () => {
+  assert.equal(hasStrippedInvisibles([{ type: "text", text: "Hello\u200b" }]), true);
+  assert.equal(hasStrippedInvisibles([{ type: "text", text: "Hello" }]), false);
 });

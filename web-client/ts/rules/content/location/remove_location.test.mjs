@@ -127,6 +127,10 @@ describe("Exif", () => {
     }
   });
 
+  test("coordinates beyond the end of the data are not read as zeros", async () => {
+    assert.equal(await outcomeOf(jpeg(exifSegment(exif().subarray(0, exif().indexOf(TAKEN))))), "unknown");
+  });
+
   test("the outcome is unknown for an invalid byte order", async () => {
     assert.equal(await outcomeOf(jpeg(exifSegment(join("XX", exif({ position: "empty" }).subarray(2))))), "unknown");
   });
