@@ -34,7 +34,7 @@ test("the repository has no script that npm would run during an installation", (
 describe("`npx git+URL init`", () => {
   const user = new UserMachine();
   const clone = user.file("my clone");
-  const cache = user.file("cache/conclave");
+  const checkout = user.file("cache/conclave/checkout");
   const bin = user.env.PATH;
   user.env.PATH = [bin, process.env.PATH].join(path.delimiter);
   Object.assign(user.env, { XDG_CACHE_HOME: user.file("cache"), RUST: `${RUST}.0`, FINISH: "", NODE_OPTIONS: "" });
@@ -83,7 +83,7 @@ describe("`npx git+URL init`", () => {
 
   test("`--help` starts no build", async () => {
     assert.match(await npx(0, "init", "--help"), /^Usage: conclave init/m);
-    assert.ok(!fs.existsSync(cache));
+    assert.ok(!fs.existsSync(checkout));
   });
 
   test("without Rust, or with an old version, it says what to install", async () => {
@@ -91,7 +91,7 @@ describe("`npx git+URL init`", () => {
     assert.ok(missing.includes(`needs Rust ${RUST} or later; install it from https://rustup.rs`), missing);
     const old = await waitForExit(startWith({ RUST: "1.9.0" }, "init", "app"), 1);
     assert.match(old, /but you have 1\.9\.0; run `rustup update`/);
-    assert.ok(!fs.existsSync(cache) && !fs.existsSync(user.file("app")));
+    assert.ok(!fs.existsSync(user.file("app")));
   });
 
   test("invalid arguments and other subcommands start no build", async () => {
@@ -100,28 +100,31 @@ describe("`npx git+URL init`", () => {
     assert.match(await run(2, "init", "app", "--from", RELEASE), /omit --from/);
     assert.match(await run(1, "init", "my clone"), /not empty/);
     assert.match(await run(2, "dev"), /create an app, and run `npx conclave dev` in it/);
-    assert.ok(!fs.existsSync(cache));
+    assert.ok(!fs.existsSync(checkout));
   });
 
-  test("a running build shows its progress and keeps a second build out", async () => {
-    const first = startWith({ FINISH: "sleep 600" }, "init", "app");
+  test("a build shows its progress, and a second command waits for it and takes over after an interruption", async () => {
+    const first = startWith({ FINISH: "sleep 600" }, "init", "other");
     await until("the build's output", () => first.stderr.includes("compiling first"));
-    assert.match(await run(1, "init", "other"), /process \d+ is building in /);
+    const second = startWith({}, "init", "app", "--no-install");
+    await until("the second command", () => second.stderr.includes("Waiting for process"));
+    assert.doesNotMatch(second.stderr, /Building/);
     await pressCtrlC(first);
+    assert.match(await waitForExit(second), /compiling first/);
   });
 
-  test("after an interruption, it builds again and creates an app that does not depend on the caches", async () => {
-    assert.match(await run(0, "init", "app", "--no-install"), /compiling first/);
+  test("the app has its own copy of the packages", () => {
     const archive = `vendor/${archiveName("conclave")}`;
     assert.equal(JSON.parse(user.read("app/package.json")).dependencies.conclave, `file:${archive}`);
     assert.ok(fs.lstatSync(user.file(`app/${archive}`)).isFile());
   });
 
-  test("a second run reuses the build, even without Rust", async () => {
-    const second = startWith({ RUST: "none" }, "init", "my app", "--template", "plain", "--no-install");
-    const output = await waitForExit(second);
-    assert.ok(output.includes(`Using the packages in ${cache}/checkout/target/packages`), output);
-    assert.ok(fs.existsSync(user.file("my app/src/app.js")));
+  test("later runs reuse the build, even simultaneously and without Rust", async () => {
+    const folders = ["my app", "your app"];
+    const init = (folder) => startWith({ RUST: "none" }, "init", folder, "--template", "plain", "--no-install");
+    for (const output of await Promise.all(folders.map((folder) => waitForExit(init(folder)))))
+      assert.ok(output.includes(`Using the packages in ${checkout}/target/packages`), output);
+    for (const folder of folders) assert.ok(fs.existsSync(user.file(`${folder}/src/app.js`)));
   });
 
   test("a new commit is built, and a failed build creates no app", async () => {

@@ -7,13 +7,11 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { LAYERS } from "../../apps/cli/init/command.mjs";
 
 const ROOT = path.join(import.meta.dirname, "../..");
 const TEMPLATES = "apps/cli/init/templates";
 const WORKER = "apps/cli/worker";
-
-/** The folders that make up each template, in the order in which `conclave init` copies them. */
-const LAYERS = { chat: ["common", "chat"], assistant: ["common", "chat", "assistant"], plain: ["common", "plain"] };
 
 /** The settings for the plain template, which is JavaScript and has no `tsconfig.json`. */
 const JAVASCRIPT_PROJECT = {

@@ -2,6 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { Failure } from "../shared/failure.mjs";
 import { ProcessLock } from "../shared/process_lock.mjs";
 import { retryBriefly } from "./retry.mjs";
 
@@ -15,8 +16,7 @@ export class StateFolder {
   static async open(/** @type {string} */ folder) {
     const state = new StateFolder(folder);
     process.once("exit", state.registerProcess(process.pid));
-    const conflict = `is using the data in ${folder}: stop it, or use --state or --fresh`;
-    await retryBriefly(() => state.#lock.checkNoOtherHolder(conflict));
+    await retryBriefly(() => state.#checkNotInUse());
     return state;
   }
 
@@ -45,5 +45,13 @@ export class StateFolder {
     const file = path.join(this.folder, "identifier");
     if (fs.readdirSync(this.objects).length === 0) fs.writeFileSync(file, wanted);
     return fs.existsSync(file) ? fs.readFileSync(file, "utf8") : undefined;
+  }
+
+  #checkNotInUse() {
+    const holder = this.#lock.findOtherHolder();
+    if (holder === undefined) return;
+    throw new Failure(
+      `process ${holder.pid} is using the data in ${this.folder}: stop it, or use --state or --fresh.\nIf that process is unrelated to Conclave, delete ${holder.file}.`,
+    );
   }
 }

@@ -5,13 +5,12 @@ import fs from "node:fs";
 import path from "node:path";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
-import { readJson } from "../shared/files.mjs";
 
 /**
  * The folders in `templates/` that make up each template. Files in a later folder overwrite those in an earlier one,
  * except that the `dependencies` in `package.json` are merged.
  */
-const LAYERS = {
+export const LAYERS = {
   chat: ["common", "chat"],
   assistant: ["common", "chat", "assistant"],
   plain: ["common", "plain"],
@@ -66,27 +65,4 @@ Templates:
 /** @param {string} name @returns {name is Template} */
 function isTemplate(name) {
   return Object.hasOwn(LAYERS, name);
-}
-
-/** Returns the folders that make up a template, in the order in which they are copied. */
-export function layersOf(/** @type {Template} */ template) {
-  return LAYERS[template].map((layer) => new URL(`templates/${layer}/`, import.meta.url));
-}
-
-/** Returns the `package.json` of a template's first layer that has one, with the `dependencies` of all layers. */
-export function manifestOf(/** @type {Template} */ template) {
-  const files = layersOf(template).map((layer) => new URL("package.json", layer));
-  const manifests = files.filter((file) => fs.existsSync(file)).map((file) => readJson(file));
-  return { ...manifests[0], dependencies: Object.assign({}, ...manifests.map(({ dependencies }) => dependencies)) };
-}
-
-/**
- * Warns if this Node version is too old for the new app. This command supports older versions than the app's tools do,
- * and those would only fail after the lengthy installation.
- */
-export function warnOfOldNode(/** @type {Template} */ template) {
-  const needed = manifestOf(template).engines.node.replace(">=", "");
-  const { node } = process.versions;
-  if (node.localeCompare(needed, "en", { numeric: true }) < 0)
-    console.error(`warning: the app needs Node ${needed} or later, but you are running ${node}`);
 }

@@ -4,11 +4,11 @@
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { copy, writeJson } from "../shared/files.mjs";
+import { copy, readJson, writeJson } from "../shared/files.mjs";
 import { manifest } from "../shared/package_contents.mjs";
 import { newSecret } from "../shared/secrets.mjs";
 import { readText } from "../shared/text_file.mjs";
-import { defineInit, layersOf, manifestOf, warnOfOldNode } from "./command.mjs";
+import { LAYERS, defineInit } from "./command.mjs";
 import { install, MANAGER } from "./install.mjs";
 import { CHECKSUMS, archiveName, checkArchive, listGatewayPackages, ownReleaseFolder } from "./release_folder.mjs";
 
@@ -127,6 +127,29 @@ function writeApp(folder, template, { required, optional }) {
     .replace("{{name}}", name)
     .replace("{{identifier}}", `${name}-${randomBytes(4).toString("hex")}`);
   fs.writeFileSync(file("wrangler.jsonc"), settings);
+}
+
+/** Returns the folders that make up a template, in the order in which they are copied. */
+function layersOf(/** @type {Template} */ template) {
+  return LAYERS[template].map((layer) => new URL(`templates/${layer}/`, import.meta.url));
+}
+
+/** Returns the `package.json` of a template's first layer that has one, with the `dependencies` of all layers. */
+function manifestOf(/** @type {Template} */ template) {
+  const files = layersOf(template).map((layer) => new URL("package.json", layer));
+  const manifests = files.filter((file) => fs.existsSync(file)).map((file) => readJson(file));
+  return { ...manifests[0], dependencies: Object.assign({}, ...manifests.map(({ dependencies }) => dependencies)) };
+}
+
+/**
+ * Warns if this Node version is too old for the new app. This command supports older versions than the app's tools do,
+ * and those would only fail after the lengthy installation.
+ */
+function warnOfOldNode(/** @type {Template} */ template) {
+  const needed = manifestOf(template).engines.node.replace(">=", "");
+  const { node } = process.versions;
+  if (node.localeCompare(needed, "en", { numeric: true }) < 0)
+    console.error(`warning: the app needs Node ${needed} or later, but you are running ${node}`);
 }
 
 /** Derives a Worker name from the folder's name, within Cloudflare's limits on length and characters. */

@@ -3,7 +3,6 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { Failure } from "./failure.mjs";
 
 export class ProcessLock {
   #folder;
@@ -24,18 +23,29 @@ export class ProcessLock {
     return () => fs.rmSync(file, { force: true });
   }
 
-  /** Throws if another running process holds the lock. `conflict` completes the message "process 123 …". */
-  checkNoOtherHolder(/** @type {string} */ conflict) {
+  /** Returns another running process that holds the lock, if any, and the file that registers it. */
+  findOtherHolder() {
     for (const pid of fs.readdirSync(this.#folder).map(Number)) {
       if (!(pid > 0) || pid === process.pid) continue;
       const file = path.join(this.#folder, String(pid));
-      const recorded = fs.readFileSync(file, "utf8");
+      const recorded = readIfExists(file);
+      if (recorded === undefined) continue;
       const start = processStartTime(pid);
       // An empty file counts as in use, because its process may still be writing it.
-      if (start !== undefined && (recorded === "" || recorded === start))
-        throw new Failure(`process ${pid} ${conflict}.\nIf that process is unrelated to Conclave, delete ${file}.`);
+      if (start !== undefined && (recorded === "" || recorded === start)) return { pid, file };
       fs.rmSync(file, { force: true });
     }
+    return undefined;
+  }
+}
+
+/** Reads a holder's file, or returns `undefined` if the holder has just unregistered. */
+function readIfExists(/** @type {string} */ file) {
+  try {
+    return fs.readFileSync(file, "utf8");
+  } catch (error) {
+    if (/** @type {NodeJS.ErrnoException} */ (error).code === "ENOENT") return undefined;
+    throw error;
   }
 }
 

@@ -9,9 +9,13 @@ import { once } from "node:events";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { CHECKSUMS } from "../init/release_folder.mjs";
 import { Failure } from "../shared/failure.mjs";
 import { ProcessLock } from "../shared/process_lock.mjs";
+
+/** The longest pause between two attempts to lock the cache, in milliseconds. */
+const PAUSE_MS_MAX = 500;
 
 export class BuildCache {
   #folder = path.resolve(process.env.XDG_CACHE_HOME || path.join(os.homedir(), ".cache"), "conclave");
@@ -21,6 +25,24 @@ export class BuildCache {
   command = path.join(this.checkout, "apps/cli/conclave.mjs");
   /** The file that names the commit of `packages`. It exists only after a complete build. */
   #stamp = path.join(this.checkout, "target/packages.commit");
+  #lock = new ProcessLock(path.join(this.#folder, "processes"));
+
+  /** Waits until no other command is using the cache, and locks it until this process exits. */
+  static async open() {
+    const cache = new BuildCache();
+    for (let attempt = 0; ; attempt += 1) {
+      const unlock = cache.#lock.register(process.pid);
+      const holder = cache.#lock.findOtherHolder();
+      if (holder === undefined) {
+        process.once("exit", unlock);
+        return cache;
+      }
+      unlock();
+      if (attempt === 0) console.error(`Waiting for process ${holder.pid}, which is using ${cache.#folder}.`);
+      // The pause is random so that two commands that started together do not keep meeting.
+      await setTimeout(Math.random() * PAUSE_MS_MAX);
+    }
+  }
 
   /** Returns whether `packages` contains the complete release of `commit`. */
   hasRelease(/** @type {string} */ commit) {
@@ -28,38 +50,28 @@ export class BuildCache {
     return isComplete && fs.readFileSync(this.#stamp, "utf8") === commit;
   }
 
-  /** Builds the release of `commit` from the repository at `url`. Rejects if another build is running. */
-  async buildRelease(/** @type {string} */ url, /** @type {string} */ commit) {
-    const lock = new ProcessLock(path.join(this.#folder, "processes"));
-    const unlock = lock.register(process.pid);
-    try {
-      lock.checkNoOtherHolder(`is building in ${this.checkout}: run this again when it has finished`);
-      this.#fetch(url, commit);
-      fs.rmSync(this.#stamp, { force: true });
-      this.#git("checkout", "--quiet", "--force", "--detach", commit);
-      const cargo = spawn("cargo", ["xtask", "release"], { cwd: this.checkout, stdio: ["ignore", 2, 2] });
-      // The build outlives this process if only this one is killed.
-      if (cargo.pid !== undefined) cargo.once("exit", lock.register(cargo.pid));
-      const [status] = await once(cargo, "exit");
-      if (status !== 0)
-        throw new Failure(`the build failed; run this again to continue it, or delete ${this.#folder} to start afresh`);
-      fs.writeFileSync(this.#stamp, commit);
-    } finally {
-      unlock();
-    }
-  }
-
-  #fetch(/** @type {string} */ url, /** @type {string} */ commit) {
+  /** Builds the release of `commit`, which it fetches from the first of `urls` that works. */
+  async buildRelease(/** @type {string[]} */ urls, /** @type {string} */ commit) {
     fs.mkdirSync(this.checkout, { recursive: true });
     this.#git("init", "--quiet");
-    const fetch = (/** @type {string} */ source) => this.#git("fetch", "--quiet", "--depth=1", "--", source, commit);
-    // For hosts such as GitHub, npm records an SSH URL even if it used HTTPS, and the user may have no SSH key.
-    const https = url.replace(/^ssh:\/\/git@/, "https://");
+    this.#fetch(urls, commit);
+    fs.rmSync(this.#stamp, { force: true });
+    this.#git("checkout", "--quiet", "--force", "--detach", commit);
+    const cargo = spawn("cargo", ["xtask", "release"], { cwd: this.checkout, stdio: ["ignore", 2, 2] });
+    // The build outlives this process if only this one is killed.
+    if (cargo.pid !== undefined) cargo.once("exit", this.#lock.register(cargo.pid));
+    const [status] = await once(cargo, "exit");
+    if (status !== 0)
+      throw new Failure(`the build failed; run this again to continue it, or delete ${this.#folder} to start afresh`);
+    fs.writeFileSync(this.#stamp, commit);
+  }
+
+  #fetch(/** @type {string[]} */ [url, ...others], /** @type {string} */ commit) {
     try {
-      fetch(https);
+      this.#git("fetch", "--quiet", "--depth=1", "--", url, commit);
     } catch (error) {
-      if (https === url) throw error;
-      fetch(url);
+      if (others.length === 0) throw error;
+      this.#fetch(others, commit);
     }
   }
 

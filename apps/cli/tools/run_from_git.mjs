@@ -4,12 +4,13 @@
 // clone. This file must load without any dependencies.
 
 import { spawnSync } from "node:child_process";
-import { defineInit, warnOfOldNode } from "../init/command.mjs";
+import { defineInit } from "../init/command.mjs";
 import { installedFrom } from "../init/release_folder.mjs";
 import { EXIT } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { BuildCache } from "./build_cache.mjs";
 import { checkoutPath } from "./checkout_path.mjs";
+import { parseGitSource } from "./git_source.mjs";
 import { checkRust } from "./rust_version.mjs";
 
 /**
@@ -21,28 +22,21 @@ export async function runFromGit(name, args, failureStatus) {
     console.error(`error: only \`init\` runs from a git URL; create an app, and run \`npx conclave ${name}\` in it`);
     return EXIT.usage;
   }
-  const main = defineInit(async ({ template, from }) => {
+  const main = defineInit(async ({ from }) => {
     if (from !== undefined)
       throw new UsageFailure("a git URL builds its own release; omit --from, or run that folder's conclave archive");
-    const { url, commit } = ownSource();
-    const cache = new BuildCache();
-    if (!cache.hasRelease(commit)) {
+    const source = parseGitSource(installedFrom(checkoutPath()));
+    if (source === undefined)
+      throw new Failure("cannot tell which commit was installed; run `npx git+URL init` with the repository's URL");
+    const cache = await BuildCache.open();
+    if (!cache.hasRelease(source.commit)) {
       checkRust();
-      warnOfOldNode(template);
       console.error(`Building Conclave in ${cache.checkout}. This takes several minutes; later runs reuse the build.`);
-      await cache.buildRelease(url, commit);
+      await cache.buildRelease(source.urls, source.commit);
     }
     console.error(`Using the packages in ${cache.packages}.`);
     const { status } = spawnSync(process.execPath, [cache.command, "init", ...args], { stdio: "inherit" });
     return status ?? failureStatus;
   });
   return main("conclave init", args, failureStatus);
-}
-
-/** Returns the repository and the commit that npm installed. */
-function ownSource() {
-  const [, url, commit] = /^(?:git\+)?(.+)#([\da-f]{40,64})$/.exec(installedFrom(checkoutPath()) ?? "") ?? [];
-  if (commit === undefined)
-    throw new Failure("cannot tell which commit was installed; run `npx git+URL init` with the repository's URL");
-  return { url, commit };
 }
