@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, retireDevice } from "../../web-client/ts/app.ts";
+import { getClientServices } from "../../web-client/ts/app/client_services.ts";
 import { readContent } from "../../web-client/ts/rules/content/read.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
@@ -127,6 +128,21 @@ test("close() also waits for a send that starts after close() was called", async
   const second = outcomeOf(endpoint.pendingSends.runWithPreparation(slowSend));
   await world.pass(SOON_MS);
   assert.deepEqual([await first, await second, storedPosts(), process.phase], ["stored", "stored", 3, "closed"]);
+});
+
+test("a device disables push before it retires itself, because its calls are rejected afterwards", async (t) => {
+  const { process, done } = await authorWithView(createIdentity("laptop", "user:ann"));
+  const { endpoint } = process;
+  const steps = [];
+  const { state } = endpoint;
+  Object.defineProperty(endpoint, "state", { value: { ...state, push: { state: "on" } } });
+  t.mock.method(endpoint, "disablePush", async () => {
+    await Promise.resolve();
+    steps.push("push disabled");
+  });
+  t.mock.method(getClientServices(endpoint).directory, "retire", async () => steps.push("retired"));
+  await done(retireDevice(endpoint));
+  assert.deepEqual(steps, ["push disabled", "retired"]);
 });
 
 test("an offline sign-out does not consume the one-time warning about an unsent post", async (t) => {
