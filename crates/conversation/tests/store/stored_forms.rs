@@ -87,7 +87,7 @@ fn every_row_of_the_store_fixture_reencodes_unchanged() {
 }
 
 #[test]
-fn decoding_a_certified_record_rejects_a_wrong_length_wrong_key_or_duplicate_vote() {
+fn decoding_a_certified_record_rejects_a_wrong_length_a_wrong_key_and_unsorted_or_duplicate_votes() {
     let store = super::store();
     let mut row: CertifiedRecordRow = super::rows(&store).remove(0);
     let key = row.key();
@@ -99,6 +99,8 @@ fn decoding_a_certified_record_rejects_a_wrong_length_wrong_key_or_duplicate_vot
     assert!(
         is_rejected(&key.clone().with(1_u64), &bytes) && is_rejected(&Key::single("x").with(0_u64), &bytes)
     );
+    row.packed.votes.swap(0, 1);
+    assert!(is_rejected(&key, &row.encode()), "the votes are out of order");
     row.packed.votes[1].member = row.packed.votes[0].member;
     assert!(is_rejected(&key, &row.encode()), "one member votes twice");
 }

@@ -81,10 +81,10 @@ mod tests {
     }
 
     /// Checks that the entry limit is enforced before decoding, because decoding a huge number of entries
-    /// just to count them could exhaust the Worker's memory.
+    /// just to count them could exhaust the Worker's memory. None of these entries would decode.
     #[test]
-    fn the_entry_limit_rejects_a_request_with_a_million_empty_entries() {
-        let encoded = Bytes::from([0x0a, 0].repeat(1_000_000));
+    fn the_entry_limit_is_checked_before_the_request_is_decoded() {
+        let encoded = Bytes::from([0x0a, 1, 0xff].repeat(1_000_000));
         for failure in [
             decode_inbox_id_lookup(encoded.clone(), &Limits::default()).map(drop),
             decode_wallet_verification(encoded, &Limits::default()).map(drop),

@@ -237,13 +237,19 @@ fn an_undecodable_request_is_rejected() {
 }
 
 #[test]
-fn the_topic_limit_rejects_a_query_with_a_million_empty_entries() {
-    let empty_entries = Bytes::from([0x0a, 0].repeat(1_000_000));
-    let failure = ReadPlan::decode(empty_entries, &Limits::default()).expect_err("too many");
-    assert!(matches!(
-        failure,
-        RequestFailure::TooMany { count: 1_000_000, .. }
-    ));
+fn the_topic_limit_is_checked_before_the_request_is_decoded() {
+    let undecodable = Bytes::from([0x0a, 1, 0xff].repeat(1_000_000));
+    let limits = Limits::default();
+    for failure in [
+        ReadPlan::decode(undecodable.clone(), &limits).map(drop),
+        QueryNewestPlan::decode(undecodable.clone(), &limits).map(drop),
+        crate::request::SubscribeStaticPlan::decode(undecodable, &limits).map(drop),
+    ] {
+        assert!(matches!(
+            failure,
+            Err(RequestFailure::TooMany { count: 1_000_000, .. })
+        ));
+    }
 }
 
 proptest! {

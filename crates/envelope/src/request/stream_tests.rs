@@ -215,6 +215,27 @@ fn an_update_with_too_many_or_malformed_entries_is_rejected() {
     );
 }
 
+#[test]
+fn the_limits_of_an_update_are_checked_before_its_frame_is_decoded() {
+    let limits = Limits {
+        max_update_adds: 1,
+        max_update_removes: 1,
+        ..Limits::default()
+    };
+    for field in [ADDS_FIELD_NUMBER, REMOVES_FIELD_NUMBER] {
+        let mut undecodable = Vec::new();
+        for _ in 0..2 {
+            prost::encoding::bytes::encode(field, &vec![0xff], &mut undecodable);
+        }
+        let mut frame = Vec::new();
+        prost::encoding::bytes::encode(UPDATE_FIELD_NUMBER, &undecodable, &mut frame);
+        assert!(matches!(
+            decode_frame(frame.into(), &limits),
+            Err(RequestFailure::TooMany { count: 2, .. })
+        ));
+    }
+}
+
 proptest! {
     #[test]
     fn stream_request_parsing_does_not_panic_on_arbitrary_bytes(bytes in proptest::collection::vec(prop_oneof![3 => 0u8..40, 1 => 0u8..], 0..80)) {

@@ -34,6 +34,32 @@ fn a_full_identity_log_rejects_further_updates() {
     log.publish(&fourth).expect("there is room now");
 }
 
+// API-234
+#[test]
+fn a_full_identity_log_rejects_every_kind_of_update() {
+    let owner = EthereumAccountSigner::new(1);
+    let member = EthereumAccountSigner::new(2);
+    let newcomer = EthereumAccountSigner::new(3);
+    let inbox = inbox_id::derive(&owner.identifier(), 0);
+    let opening = [ActionSpec::Create(&owner, 0), ActionSpec::Add(&member, &owner)];
+    for action in [
+        ActionSpec::Add(&newcomer, &owner),
+        ActionSpec::Revoke(member.identifier(), &owner),
+        ActionSpec::Recovery(member.identifier(), &owner),
+        ActionSpec::Claim("alice#0001", &owner),
+    ] {
+        let mut log = Log {
+            max_identity_entries: 1,
+            ..Log::default()
+        };
+        log.publish(&build_update(&inbox, 1, &opening)).expect("it opens");
+        let update = build_update(&inbox, 2, &[action]);
+        assert_eq!(rejection(log.publish(&update)), Rejection::LogFull { max: 1 });
+        log.max_identity_entries = 2;
+        log.publish(&update).expect("there is room now");
+    }
+}
+
 // API-230, IDENT-094
 #[test]
 fn an_update_with_more_than_100_actions_is_rejected() {

@@ -82,7 +82,7 @@ fn wallet_queries_are_deduplicated_and_skipped_if_local_validation_fails() {
 
 // API-230, IDENT-093
 #[test]
-fn a_malformed_wallet_account_id_is_rejected_as_an_invalid_signature() {
+fn a_malformed_wallet_account_id_is_an_invalid_signature_and_causes_no_chain_query() {
     let wallet = Wallet::new(10, 0x11);
     for account_id in [
         "",
@@ -103,10 +103,9 @@ fn a_malformed_wallet_account_id_is_rejected_as_an_invalid_signature() {
         {
             signature.account_id = account_id.to_owned();
         }
-        assert_eq!(
-            reason(Log::default().publish(&malformed)),
-            Reason::InvalidSignature
-        );
+        // Only an update that passes this step can produce queries.
+        let rejected = CandidateUpdate::start_validation(&malformed, [0; 32], 0, 256).expect_err(account_id);
+        assert_eq!(rejected.reason(), Reason::InvalidSignature);
     }
 }
 

@@ -346,6 +346,41 @@ fn the_published_auth_configuration_lists_requirements_but_no_key_material() {
     assert_eq!(settings.backend.to_wire().auth, Some(expected));
 }
 
+#[test]
+fn no_key_or_secret_changes_the_published_configuration() {
+    // The two configurations differ in every key and secret, so any field derived from one would differ.
+    let published = |letter: &str, public_key: &str| {
+        let pem = format!("-----BEGIN PUBLIC KEY-----{public_key}-----END PUBLIC KEY-----");
+        let keys = format!(r#"[{{"kid":"one","alg":"EdDSA","public_key":"{pem}"}}]"#);
+        let secret = |name: &str| format!("{name}{}A", letter.repeat(42 - name.len()));
+        let settings = read(&[
+            ("CONCLAVE_AUTH_ENABLED", "true"),
+            ("CONCLAVE_AUTH_KEYS", &keys),
+            ("CONCLAVE_AUTH_API_KEY_app", &secret("api")),
+            ("CONCLAVE_OPERATOR_TOKEN", &secret("operator")),
+            ("CONCLAVE_METRICS_TOKEN", &secret("metrics")),
+            ("CONCLAVE_REGISTRY_SEED", &secret("seed")),
+            ("CONCLAVE_REGISTRY_NEXT_SEED", &secret("next")),
+            ("CONCLAVE_REGISTRY_ADMISSION_TOKEN", &secret("admission")),
+            (
+                "CONCLAVE_CHAIN_1_RPC_URL",
+                &format!("https://node.example/{}", secret("chain")),
+            ),
+        ]);
+        settings.expect("usable").backend.to_wire()
+    };
+    assert_eq!(
+        published(
+            "a",
+            "MCowBQYDK2VwAyEA0jyI/PoJlfir8J87CZaD9Ia+sIuKTaESt/DzBFc7IWk="
+        ),
+        published(
+            "b",
+            "MCowBQYDK2VwAyEA11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo="
+        )
+    );
+}
+
 // CONF-005, CONF-066
 #[test]
 fn a_non_text_auth_variable_is_rejected_unless_auth_is_explicitly_disabled() {

@@ -49,6 +49,7 @@ fn a_retried_registration_returns_the_same_card() {
 fn reusing_an_operation_id_with_a_different_request_is_an_idempotency_conflict() {
     let registry = registry();
     let first = registered_card(&registry, 1, "alice-agent");
+    let written = registry.rows_written();
     let conflict = RegistrationOutcome::Rejected(Refusal::IdempotencyConflict);
     assert_eq!(
         register(&registry, &registration_request(1, 1, "alice-other"), 1),
@@ -57,6 +58,7 @@ fn reusing_an_operation_id_with_a_different_request_is_an_idempotency_conflict()
     let mut other_principal = registration_request(1, 1, "alice-agent");
     other_principal.principal_id = conclave_crypto::PrincipalId::from_bytes([1; 16]);
     assert_eq!(register(&registry, &other_principal, 1), conflict);
+    assert_eq!(registry.rows_written(), written);
     assert_eq!(
         register(&registry, &registration_request(1, 1, "alice-agent"), 1),
         RegistrationOutcome::Card(Box::new(first))

@@ -111,7 +111,7 @@ fn a_call_with_an_unknown_field_returns_unimplemented() {
 }
 
 #[test]
-fn a_request_over_the_size_limit_is_rejected() {
+fn a_request_over_the_size_limit_is_rejected_before_it_is_decoded() {
     let long = vec![0; REQUEST_BYTES_MAX + 1];
     for path in [GetSigner::PATH, Register::PATH, Lookup::PATH, List::PATH] {
         let status = registry()
@@ -123,6 +123,8 @@ fn a_request_over_the_size_limit_is_rejected() {
             )
             .unwrap_err();
         assert_eq!(status.code, Code::InvalidArgument);
+        // These bytes would also fail to decode, with the same code.
+        assert!(status.message.contains("exceeding the limit"), "{path}: {status}");
     }
 }
 
