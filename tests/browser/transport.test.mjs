@@ -222,7 +222,8 @@ describe("an endpoint's connection", () => {
   test("an endpoint reconnects when the browser comes back online", async () => {
     const a = await pageOf(suite.browser, suite.deployment.url);
     const b = await pageOf(suite.browser, suite.deployment.url);
-    await open(a, "three-a");
+    await a.page.clock.install();
+    await open(a, "three-a", { worker: false });
     await open(b, "three-b");
     await send(b, "agent:three-a", "before");
     assert.equal(await next(a), "before");
@@ -230,7 +231,15 @@ describe("an endpoint's connection", () => {
     await suite.deployment.killRuntime();
     const state = () => a.page.evaluate(() => window.agent.state.connection.state);
     await until("the endpoint to be offline", async () => (await state()) === "offline");
-    await a.page.context().setOffline(false);
+    // Stop the retry timer, so that only the `online` event can start an attempt. Playwright rejects a time that has
+    // already passed, but stops the clock first, so a retry succeeds.
+    await until("the clock to stop", () => a.page.clock.pauseAt(Date.now() + 1_000).then(() => true));
+    await until("the endpoint to wait for its timer", () =>
+      a.page.evaluate(() => window.agent.state.connection.nextAttemptAt > Date.now()),
+    );
+    await Promise.all([a.page.waitForRequest("**/GetConfiguration"), a.page.context().setOffline(false)]);
+    // That attempt can fail, because Chromium fires `online` before the network works again.
+    await a.page.clock.resume();
     await until("the endpoint to be online", async () => (await state()) === "online");
     await send(b, "agent:three-a", "after");
     assert.equal(await next(a), "after");

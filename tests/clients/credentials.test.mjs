@@ -6,7 +6,7 @@ import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { ALGORITHMS, KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
-import { grpcStatus, request } from "../support/raw_http.mjs";
+import { frame, grpcStatus, request } from "../support/raw_http.mjs";
 import { until } from "../support/until.mjs";
 
 const API_KEY = "an-api-key-of-32-bytes-and-more-than-that";
@@ -234,6 +234,21 @@ describe("a deployment that requires credentials", () => {
       [auth.audiences, auth.issuers, auth.requiredScopes],
       [["backend", "another"], ["https://issuer.example"], ["chat"]],
     );
+  });
+
+  // CONF-011
+  test("GetConfiguration reveals no fetched key, API key or key set URL", async () => {
+    // Search the raw response, because a client's decoder would skip an unknown field.
+    const { body } = await request(deployment.url, "/xmtp.backend.v1.ConfigurationService/GetConfiguration", {
+      headers: { "content-type": "application/grpc-web" },
+      body: frame(Buffer.alloc(0)),
+    });
+    assert.ok(body.includes("key of EdDSA"));
+    for (const { jwk } of Object.values(pairs)) {
+      const material = jwk.x ?? jwk.n;
+      for (const form of [material, Buffer.from(material, "base64url")]) assert.ok(!body.includes(form), jwk.kid);
+    }
+    for (const secret of [API_KEY, issuer.url]) assert.ok(!body.includes(secret), secret);
   });
 
   // AUTH-004, AUTH-018

@@ -147,5 +147,6 @@ describe("conclave dev", () => {
   test("`conclave operate backup` refuses to write into the public folder", async () => {
     const url = await waitUntilReady(user.start(["dev"]));
     assert.match(await user.run(1, "operate", "backup", "app/copy", "--url", url), /app\/ is public/);
+    assert.ok(!fs.existsSync(user.file("app/copy")));
   });
 });

@@ -130,6 +130,7 @@ describe("the release", () => {
   test("`conclave init` fails if the folder is not empty, or if the release is corrupt or missing", async () => {
     user.write("mine/README.md", "mine");
     assert.match(await user.run(1, "init", "mine", "--from", RELEASE, "--no-install"), /not empty/);
+    assert.deepEqual([fs.readdirSync(user.file("mine")), user.read("mine/README.md")], [["README.md"], "mine"]);
     assert.match(await user.run(2, "init", "new", "--no-install"), /not on npm.*--from/);
     fs.cpSync(RELEASE, user.file("damaged"), { recursive: true });
     fs.appendFileSync(user.file(`damaged/${archiveName("@conclave/client")}`), "x");
