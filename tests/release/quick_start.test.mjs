@@ -216,6 +216,20 @@ describe("the quick start", () => {
     await cem.getByRole("textbox", { name: "Message" }).waitFor({ state: "hidden" });
   });
 
+  test("starting a conversation closes the open one before the server responds", async () => {
+    const field = dana.getByRole("textbox", { name: "Message" });
+    await field.waitFor();
+    const held = Promise.withResolvers();
+    await dana.route("**/api/assistant", held.resolve, { times: 1 });
+    await press(dana, "Chat with the assistant");
+    const request = await held.promise;
+    await field.waitFor({ state: "hidden" });
+    await request.continue();
+    await field.waitFor();
+    await lineOf(dana, ANN).click();
+    await waitForCertified(dana, "Lunch is on me");
+  });
+
   test("a user can block and then unblock someone they have accepted", async () => {
     await press(dana, "Block");
     await lineOf(dana, ANN).waitFor({ state: "hidden" });

@@ -6,15 +6,17 @@ import { Action, EmailInput, useAction } from "./parts.tsx";
 
 /**
  * A form that starts a conversation with the app's agent or another person. If the two devices already have a
- * conversation, it opens that one.
+ * conversation, it opens that one. The previous conversation closes at once, so that on a slow connection the user
+ * cannot write to the wrong person while waiting.
  */
 export function NewConversation() {
-  const { selectWith } = useSelectedConversation();
+  const { select, selectWith } = useSelectedConversation();
   const endpoint = useEndpoint();
   const isOpen = endpoint !== undefined;
   const [email, setEmail] = useState("");
 
   async function writeToAssistant() {
+    select(undefined);
     const response = await fetch("/api/assistant", { method: "POST" });
     if (!response.ok) throw new Error("The assistant is currently unavailable. Try again later.");
     await selectWith([await response.json()]);
@@ -25,6 +27,7 @@ export function NewConversation() {
   const writeToPerson = useAction(async () => {
     const id = parseEmail(email);
     if (`user:${id}` === endpoint?.user) throw new Error("That is your own address. Enter someone else's.");
+    select(undefined);
     await selectWith([`user:${id}`]).catch((error) => {
       const hasNoDevice = error instanceof ConclaveError && error.code === "unknown-agent";
       throw hasNoDevice ? new Error(`${id} has no usable device. Ask them to open this app.`) : error;
