@@ -1,4 +1,4 @@
-// Tests how much work a stranger's announced posts cause for the conversation list and an open view.
+// Tests which conversations the list reads, and how much work a stranger's announced posts cause for it and a view.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -103,4 +103,27 @@ test("the cost of a conversation summary does not grow with the size of a strang
     return countSteps(() => new SummaryCache(services).read("strangers", 1, () => undefined), /content\/read/);
   }
   assert.equal(await stepsOfLine(600), await stepsOfLine(65));
+});
+
+test("a conversation that changed before it was listed is read before sorting, and the others are not", async () => {
+  const CAROL = "agent:carol";
+  const services = announced(1, 2);
+  const source = services.sources.current();
+  // The catalog's count of Carol's posts is out of date, and no post is uncertified when the list is first read.
+  const posts = new Map([
+    [CAROL, 0],
+    [BEN, 0],
+  ]);
+  source.catalogSnapshot = async () => ({ posts, invitations: new Map(), fromStrangers: new Set(), blocked: [] });
+  services.sources.waitForVerified = async () => source;
+  services.endpoint.state.posts = [];
+  const read = [];
+  source.canShow = async (address) => {
+    read.push(address);
+    return true;
+  };
+  const cache = new SummaryCache(services);
+  cache.invalidate((address) => address === CAROL, { kind: "view", address: CAROL, stored: "record", position: 0 });
+  await cache.read("known", 0, () => undefined);
+  assert.deepEqual(read, [CAROL]);
 });

@@ -39,6 +39,11 @@ const READ_AHEAD = 4;
 export class SummaryCache {
   readonly #services: ViewServices;
   readonly #entries = new Map<Address, SummaryEntry>();
+  /**
+   * The conversations whose history has changed since the endpoint opened. The catalog is not reloaded for each post,
+   * so its count cannot show that their stored sort positions are stale.
+   */
+  readonly #changed = new Set<Address>();
   /** The conversations' persisted sort positions by storage key, as of the first read. */
   #storedPositions: ReadonlyMap<string, SortPosition> | undefined;
   /**
@@ -52,6 +57,7 @@ export class SummaryCache {
   }
 
   invalidate(affected: AddressFilter, change: HistoryChange | undefined): void {
+    if (typeof change === "object") this.#changed.add(change.address);
     for (const [address, entry] of this.#entries) if (affected(address)) entry.invalidate(change);
   }
 
@@ -126,7 +132,8 @@ export class SummaryCache {
       if (this.#entries.has(address)) continue;
       const sortPosition = stored.get(conversationValueKey(SORT_POSITION_PREFIX, address));
       const entry = new SummaryEntry(this.#services, source, address, sortPosition);
-      if (busy.has(address) || (sortPosition?.posts ?? 0) !== (posts.get(address) ?? 0)) entry.invalidate();
+      const hasOtherCount = (sortPosition?.posts ?? 0) !== (posts.get(address) ?? 0);
+      if (busy.has(address) || this.#changed.has(address) || hasOtherCount) entry.invalidate();
       this.#entries.set(address, entry);
     }
     return [...this.#entries.values()];
