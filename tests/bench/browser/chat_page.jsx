@@ -7,11 +7,7 @@ import { Chat, ConclaveProvider, ConversationList, useConnection, useEndpoint } 
 import { useEffect, useState } from "react";
 import { createRoot } from "react-dom/client";
 
-/**
- * The selector for a conversation in the list. `bench --against` also bundles this page with version 0.7.0, which used
- * the second class name.
- */
-const SUMMARY = ":is(.conclave-summary, .conclave-line)";
+const SUMMARY = ".conclave-summary";
 
 const { options, token, bare, firstPost } = JSON.parse(new URLSearchParams(location.search).get("app"));
 const credential = () => token;
