@@ -106,12 +106,7 @@ pub fn decode<T: DeserializeOwned + Serialize>(
     bytes: &[u8],
     limits: Limits,
 ) -> Result<T, CanonicalJsonError> {
-    if bytes.len() > limits.bytes_max {
-        return Err(CanonicalJsonError::TooLong {
-            bytes: bytes.len(),
-            bytes_max: limits.bytes_max,
-        });
-    }
+    check_length(bytes, limits.bytes_max)?;
     let text = std::str::from_utf8(bytes).map_err(|error| CanonicalJsonError::NotUtf8 {
         offset: error.valid_up_to(),
     })?;
@@ -167,6 +162,16 @@ fn classify_parse_error(bytes: &[u8], typed: &serde_json::Error) -> CanonicalJso
             }
         }
     }
+}
+
+pub(crate) fn check_length(bytes: &[u8], bytes_max: usize) -> Result<(), CanonicalJsonError> {
+    if bytes.len() > bytes_max {
+        return Err(CanonicalJsonError::TooLong {
+            bytes: bytes.len(),
+            bytes_max,
+        });
+    }
+    Ok(())
 }
 
 fn check_canonical(bytes: &[u8], canonical: &[u8]) -> Result<(), CanonicalJsonError> {

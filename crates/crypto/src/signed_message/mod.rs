@@ -94,12 +94,7 @@ impl EncodedSignedMessage {
     ///
     /// Fails unless `bytes` is the canonical JSON of exactly one message.
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, CanonicalJsonError> {
-        if bytes.len() > SIGNED_MESSAGE_BYTES_MAX {
-            return Err(CanonicalJsonError::TooLong {
-                bytes: bytes.len(),
-                bytes_max: SIGNED_MESSAGE_BYTES_MAX,
-            });
-        }
+        canonical_json::check_length(bytes, SIGNED_MESSAGE_BYTES_MAX)?;
         let raw = canonical_json::decode_with_encoder(bytes, RawJws::to_canonical_bytes)?;
         Ok(Self::from_raw_jws(&raw)?)
     }
