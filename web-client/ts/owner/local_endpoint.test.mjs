@@ -5,8 +5,12 @@ import { test } from "node:test";
 import { EventHub } from "./event_hub.ts";
 import { LocalEndpoint } from "./local_endpoint.ts";
 import { SignOutSendGate } from "./sign_out_send_gate.ts";
+import { CallFailure, localStatus } from "../backend/transport/status.ts";
 import { createValues } from "../endpoint/key_value_store.ts";
 import { ConclaveError } from "../rules/errors.ts";
+
+/** The failure with which the transport ends the calls of a retired device. */
+const REJECTION = new CallFailure(localStatus("unavailable", "this device is retired"));
 
 test("a call on a closed store rejects with the failure that closed the endpoint, if any", async () => {
   const transact = () => Promise.reject(new ConclaveError("closed", "the store is closed"));
@@ -58,7 +62,7 @@ test("a send that overlaps the device's retirement fails, unless it only waits f
       retired: retirement.signal,
     });
     const sending = endpoint.call("send", ["agent:ben", "[]", "an id", untilStored]);
-    retirement.abort();
+    retirement.abort(REJECTION);
     if (respond) resolve();
     return sending;
   }
@@ -67,4 +71,20 @@ test("a send that overlaps the device's retirement fails, unless it only waits f
   assert.equal(await sendWhileRetiring(true, () => post), post);
   await assert.rejects(sendWhileRetiring(true, failLookup), { code: "device-retired" });
   await assert.rejects(sendWhileRetiring(false), { code: "device-retired" });
+});
+
+test("on a retired device, a call that needs the deployment fails with `device-retired`, not as an outage", async () => {
+  const outage = { code: "network-unavailable", message: "the lookup failed", retryable: true };
+  const retirement = new AbortController();
+  const endpoint = new LocalEndpoint({
+    events: new EventHub({}, "a store"),
+    handle: { principal: () => Promise.reject(outage) },
+    connection: { unary: () => Promise.reject(REJECTION) },
+    retired: retirement.signal,
+  });
+  await assert.rejects(endpoint.call("principal", ["agent:ben"]), outage);
+  retirement.abort(REJECTION);
+  for (const operation of ["principal", "agents", "userId"])
+    await assert.rejects(endpoint.call(operation, ["agent:ben"]), { code: "device-retired", retryable: false });
+  await assert.rejects(endpoint.call("no such call", []), { code: "store-locked" });
 });

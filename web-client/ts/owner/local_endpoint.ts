@@ -15,6 +15,7 @@ import { sleep } from "../time/timer.js";
 import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type EventWatcher } from "./raw_events.js";
 import { START_EVENT } from "./live_state_cache.js";
 import type { Connection } from "../backend/transport/connection.js";
+import { CallFailure } from "../backend/transport/status.js";
 import { abortable, linkedController, whenAborted } from "../rules/util/abort.js";
 import { addWaitStartTime, deleteArrivalTimes, readArrivalTimes } from "./post_arrival_times.js";
 import { acknowledge } from "./acknowledge_deliveries.js";
@@ -296,6 +297,9 @@ export class LocalEndpoint {
       const error = deserializeError(thrown);
       const { storage, failure } = this.#parts.events;
       if (error instanceof ConclaveError) storage.onFailure(error);
+      // The transport reports a retired device's calls as an outage, so that the engine keeps its history readable.
+      if ((error instanceof CallFailure || hasCode(error, "network-unavailable")) && this.#parts.retired.aborted)
+        throw new ConclaveError("device-retired", "this device is retired");
       // Unwrap the quota error, which the wasm module wraps when it fails to store a member's agent card.
       if (hasCode(error, "persistence-failed") && hasCode(error.cause, "quota-exceeded")) throw error.cause;
       if (failure === undefined || !hasCode(error, "closed")) throw error;
@@ -355,14 +359,10 @@ async function send(
   { handle, gate, retired, signal }: OperationContext,
   ...post: [to: string, contentJson: string, postId: string, untilStored: boolean, key: string | undefined]
 ): Promise<SentPost> {
-  try {
-    retired.throwIfAborted();
-    gate.check();
-    const [, , , untilStored] = post;
-    return await abortable(handle.send(...post, signal), untilStored ? undefined : retired);
-  } catch (thrown) {
-    throw retired.aborted ? new ConclaveError("device-retired", "this device is retired") : thrown;
-  }
+  retired.throwIfAborted();
+  gate.check();
+  const [, , , untilStored] = post;
+  return abortable(handle.send(...post, signal), untilStored ? undefined : retired);
 }
 
 /**

@@ -43,4 +43,4 @@ export class RegistryLookups {
 
 /** Returns whether an error means that a lookup got no response from the Registry. */
 export const isRegistryUnreachable = (thrown: unknown): boolean =>
-  hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed");
+  hasCode(thrown, "network-unavailable", "unauthenticated", "credential-failed", "device-retired");

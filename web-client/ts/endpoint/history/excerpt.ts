@@ -3,7 +3,7 @@
  * one exchange, such as an approval, without disclosing the rest of the conversation (decision 0039).
  */
 import { checkAddress } from "../../rules/addresses.js";
-import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptionsError } from "../../rules/errors.js";
 import { readDescriptor, type TimestampLine } from "../../rules/evidence/history_lines.js";
 import { type SignerState, signerStates } from "../../rules/evidence/signer_states.js";
 import type { Address } from "../../rules/types.js";
@@ -54,6 +54,7 @@ export async function exportExcerpt(
   const body = new Blob([`${header}\n`, history]);
   const timestamp = await abortable(fetchTimestampLine(client, body, members), signal).catch((cause: unknown) => {
     signal?.throwIfAborted();
+    if (hasCode(cause, "device-retired")) throw cause;
     throw unavailableError(`the Registry did not provide a timestamp (${describeError(cause)})`, cause);
   });
   return {
