@@ -3,8 +3,8 @@
  * too many of them are retired, the conversation has *ended* and a new post would wait forever, and a post from another
  * of the user's devices would start a different conversation.
  *
- * The lists are refreshed when the view opens, when the user sends a post, and on a `LookupSchedule`. Only the lookup
- * on opening delays a send (decision 0067).
+ * The lists are refreshed when the view opens, when the user sends a post, when that post has to wait, and on a
+ * `LookupSchedule`. Only the lookup on opening delays a send (decision 0067).
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
@@ -43,6 +43,8 @@ export class MembershipChecker {
   readonly #rawAddress: Address;
   /** The lookup state. `undefined` until the view has been online, and again after `resetLookups`. */
   #lookups: LookupState | undefined;
+  /** Whether the user has sent a post since `recheckAwaited` last looked anyone up. */
+  #hasNewPost = false;
 
   /** `rawAddress` is the conversation's address exactly as the app supplied it. */
   constructor(services: ViewServices, rawAddress: Address) {
@@ -87,6 +89,17 @@ export class MembershipChecker {
   }
 
   /**
+   * Looks up the `awaited` members if the user has sent a post since they were last rechecked. A send trusts device
+   * lists for a minute, so its author could otherwise be asked to stay online for a device that has just been retired.
+   */
+  recheckAwaited(awaited: readonly AgentAddress[]): void {
+    const { endpoint, memberCache } = this.#services;
+    if (!this.#hasNewPost || awaited.length === 0 || endpoint.state.connection.state === "offline") return;
+    this.#hasNewPost = false;
+    void memberCache.lookUpDevices(awaited, 0);
+  }
+
+  /**
    * Checks that this device can take part in the conversation, and returns its members.
    *
    * @throws the errors of `checkMembership` in `rules/membership.ts`, or of any lookup needed for the check.
@@ -118,6 +131,7 @@ export class MembershipChecker {
     await this.#lookups?.first;
     const ending = await findEndReason(endpoint, this.#rawAddress, await this.checkMembership());
     if (ending !== undefined) throw ending;
+    this.#hasNewPost = true;
   }
 
   /**

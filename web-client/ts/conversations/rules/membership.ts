@@ -40,6 +40,16 @@ export const groupOmitsViewer = (rawAddress: Address, viewer: Viewer): boolean =
   viewer.user !== undefined && isGroup(rawAddress) && !agentsInAddress(rawAddress).includes(viewer.address);
 
 /**
+ * Returns whether the `members` of a conversation that omits the device `own` include its user only through retired
+ * devices. The user then cannot continue the conversation anywhere.
+ */
+export function isOnRetiredDevice(members: readonly StoredMemberInfo[], own: AgentAddress | undefined): boolean {
+  const ownUser = members.find(({ agent }) => agent === own)?.user;
+  const siblings = members.filter(({ agent, user }) => agent !== own && user !== undefined && user === ownUser);
+  return siblings.length > 0 && siblings.every(({ device }) => device === "retired");
+}
+
+/**
  * Checks that the viewer may open the conversation at `rawAddress`, the address as the app passed it.
  *
  * @throws {@link ConclaveError} `not-a-member`, `user-not-in-group`, or `invalid-address` if all members are devices of
@@ -55,8 +65,12 @@ export function checkMembership(rawAddress: Address, members: readonly StoredMem
       "this device is not in the group. To start a group, use `addressWith`",
     );
   if (sibling === undefined) return;
-  if (groupOmitsViewer(rawAddress, viewer))
-    throw new ConclaveError("not-a-member", `this conversation is on your device ${sibling.agent}, not on this one`);
+  if (groupOmitsViewer(rawAddress, viewer)) {
+    const advice = isOnRetiredDevice(members, viewer.address)
+      ? "which is retired. Start a new one with `addressWith`"
+      : "not on this one";
+    throw new ConclaveError("not-a-member", `this conversation is on your device ${sibling.agent}, ${advice}`);
+  }
   if (members.every((member) => isViewerDevice(member, viewer)))
     throw new ConclaveError("invalid-address", `a conversation needs a member besides the devices of ${viewer.user}`);
 }

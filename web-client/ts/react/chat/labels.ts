@@ -267,6 +267,8 @@ export interface ChatLabels {
   readonly memberStorageFull: (names: string) => string;
   /** The banner shown when the conversation is on another of the user's devices. */
   readonly onOtherDevice: string;
+  /** The banner shown when the conversation was on another of the user's devices, which is now retired. */
+  readonly onRetiredDevice: string;
   /** The banner shown when the address belongs to a group that does not include this user. */
   readonly noAccess: string;
   /** The banner shown when the address is invalid, for example because a link was truncated. */
@@ -341,12 +343,15 @@ export interface ChatLabels {
   readonly postsNotShown: string;
 }
 
+const RETIRED =
+  "This device is retired, so it can no longer send or receive posts. Use another device, or start again on this one.";
+
 /** User-facing messages for the error codes that can be explained without the error's own message. */
 const ADVICE: Partial<Record<ErrorCode, string>> = {
   "network-unavailable": "The server cannot be reached. Try again when you are online.",
   "quota-exceeded": "This browser’s storage is full. Free up some space to continue.",
   "too-large": "The file is too large.",
-  "device-retired": "This device is retired.",
+  "device-retired": RETIRED,
   "newer-schema": "This page is out of date. Reload it.",
   unauthenticated: "Your login is no longer valid. Reload the page and sign in again.",
 };
@@ -522,6 +527,8 @@ export const CHAT_LABELS: ChatLabels = {
     `You will need to be online again for your last ${posts === 1 ? "post" : `${posts} posts`} to be certified. Keep this page open, or come back later on this device.`,
   memberStorageFull: (names) => `New posts are on hold until this conversation’s storage limit is raised by ${names}.`,
   onOtherDevice: "This conversation is on one of your other devices. Open it there.",
+  onRetiredDevice:
+    "This conversation was on a device of yours that has been retired, so you cannot read or continue it here.",
   ended: "This conversation has ended. Its posts stay on the devices that took part.",
   noAccess: "You do not have access to this conversation. The link may be meant for someone else.",
   invalidAddress: "There is no such conversation. The link may be incomplete.",
@@ -534,7 +541,7 @@ export const CHAT_LABELS: ChatLabels = {
   certificationStopped: (names) =>
     `No more posts can be certified here, because a post from ${names} was still pending when their device was retired. You can still send posts, and the others can read them, but they will stay uncertified.`,
   readOnly: "This conversation is read-only here.",
-  deviceRetired: "This device is retired. You can read and export its posts, but you cannot send new ones.",
+  deviceRetired: `${RETIRED} You can still read and export its posts.`,
   changedKey: (names) =>
     `The key that identifies ${names} has changed. Someone else may be able to read and send posts under that name.`,
   invitation: (name) => `${name} wants to talk.`,

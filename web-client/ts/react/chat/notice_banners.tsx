@@ -74,6 +74,7 @@ function noticeButtons(
       ];
     case "newDevice":
       return [[labels.accept, () => actions.acceptDevice(notice.device)]];
+    case "onRetiredDevice":
     case "membersSwitchedDevice":
     case "membersRetired":
     case "certificationStopped":

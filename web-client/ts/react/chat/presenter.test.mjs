@@ -63,5 +63,5 @@ test("formatTime() shows a question mark for an invalid time", () => {
 });
 
 test("a retired device's error is explained, instead of being reported as unexpected", () => {
-  assert.equal(CHAT_LABELS.error(new ConclaveError("device-retired", "retired")), "This device is retired.");
+  assert.match(CHAT_LABELS.error(new ConclaveError("device-retired", "retired")), /is retired.*Use another device/);
 });

@@ -81,6 +81,7 @@ export function useChatState(
   const isOverdue = useIsOverdue(view.rows.find(({ author, status }) => author === own && status !== "certified"));
   return {
     ...known,
+    own,
     view: { ...view, gap: useDebouncedGap(view) },
     connection: useConnection(),
     warnings: useWarnings(address),

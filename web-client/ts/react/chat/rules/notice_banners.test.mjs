@@ -27,6 +27,7 @@ function factsOf({
   ...view
 }) {
   return {
+    own: "agent:u-ann",
     view: { ...LOADING, isLoading: false, members: [ann()], ...view },
     warnings: { changedKeys: [], fullMembers: [], isPaused: false, ...warnings },
     connection: { status, error: failure },
@@ -183,6 +184,22 @@ test("a terminal state closes the composer and replaces any waiting notice", () 
     [{ ...ELSEWHERE, isEndedByApp: true }, "ended", "closed"],
     [{ ...AWAITED, status: "retired", failure: retired, isEnded: true }, "deviceRetired", "closed"],
     [{ status: "failed", failure: corrupt, error: corrupt }, "error", "closed"],
+  ]);
+});
+
+test("the user is not sent to another device for a conversation if that device is retired", () => {
+  const onDevices = (...states) => ({
+    ...ELSEWHERE,
+    members: [
+      ann(),
+      ann({ agent: "agent:u-ben", user: "user:ben", device: "retired" }),
+      ...states.map((device, index) => ann({ agent: `agent:u-ann-${index}`, device })),
+    ],
+  });
+  assertStates([
+    [onDevices("retired"), "onRetiredDevice", "closed"],
+    [onDevices("ok"), "onOtherDevice", "closed"],
+    [onDevices("retired", "ok"), "onOtherDevice", "closed"],
   ]);
 });
 

@@ -6,7 +6,7 @@ import { hasCode } from "../../../rules/errors.js";
 import type { EndpointState } from "../../../rules/events.js";
 import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../../conversations/rules/address.js";
-import { distinctParties, partyOfMember } from "../../../conversations/rules/membership.js";
+import { distinctParties, isOnRetiredDevice, partyOfMember } from "../../../conversations/rules/membership.js";
 import { isStuckOnRetiredAuthor } from "../../../conversations/rules/posts_needing_author.js";
 import type { ConversationInvitation, ConversationSnapshot } from "../../../conversations/rules/types.js";
 import { areSameParties, type PendingPostBannerInfo, currentStepProgress } from "./post_status.js";
@@ -35,6 +35,8 @@ export function conversationWarnings(state: EndpointState, address: Address, own
 }
 
 export interface ChatState {
+  /** This device's address, or `undefined` until it is known. */
+  readonly own: AgentAddress | undefined;
   readonly view: ConversationSnapshot;
   readonly warnings: ConversationWarnings;
   readonly connection: {
@@ -62,6 +64,7 @@ export type Notice =
   | {
       readonly kind:
         | "onOtherDevice"
+        | "onRetiredDevice"
         | "noAccess"
         | "invalidAddress"
         | "deviceRetired"
@@ -103,9 +106,10 @@ export type Notice =
     };
 
 /** Returns the banner for a permanent state, such as an ended conversation, or `undefined` if none applies. */
-function permanentNotice({ view, warnings, connection, isEndedByApp }: ChatState): Notice | undefined {
+function permanentNotice({ own, view, warnings, connection, isEndedByApp }: ChatState): Notice | undefined {
   if (connection.status === "retired") return { kind: "deviceRetired" };
-  if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "onOtherDevice" };
+  if (hasCode(view.error, "not-a-member") && !isEndedByApp)
+    return { kind: isOnRetiredDevice(view.members, own) ? "onRetiredDevice" : "onOtherDevice" };
   if (hasCode(view.error, "user-not-in-group")) return { kind: "noAccess" };
   // Use a fixed text, because the error's message quotes the address, which anyone can put in a link.
   if (hasCode(view.error, "invalid-address")) return { kind: "invalidAddress" };
