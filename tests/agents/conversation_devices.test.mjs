@@ -278,3 +278,29 @@ test("a reply is marked as crossed if an unaccepted device's hidden post precede
     [true, [{ kind: "crossed", isWarning: false, first: 2, last: 3 }]],
   );
 });
+
+test("a group of four reports a member who has moved while no post waits, until the old device returns", async (t) => {
+  const [ann, ben, cem, laptop] = await Promise.all(
+    ["ann", "ben", "cem", "dan"].map((user) => device(`4${user}`, "pc")),
+  );
+  const group = groupAddress(ann, ben, cem, laptop);
+  const view = watchView(conversation(ann, group));
+  await view.send("hello");
+  await view.shows("hello certified");
+  await laptop.close();
+  const phone = await device("4dan", "phone");
+  await lookUp(ann, phone.user);
+  await view.send("where is Dan?");
+  await view.shows("hello certified", "where is Dan? certified");
+  const movesIn = ({ members }) => members.flatMap(({ agent, movedTo }) => (movedTo ? [agent, movedTo.agent] : []));
+  assert.deepEqual(view.history.flatMap(movesIn), []);
+
+  const { now } = ann;
+  t.mock.method(ann, "now", () => now.call(ann) + 61 * MINUTE_MS);
+  const lookups = t.mock.method(ann.userRegistry, "lookUp").mock;
+  assert.deepEqual([movesIn(await view.load()), lookups.callCount()], [[laptop.address, phone.address], 0]);
+
+  await device("4dan", "pc");
+  await view.when("the laptop's late signature", (snapshot) => movesIn(snapshot).length === 0);
+  assert.equal((await listDevices(ann, phone.user)).find(({ isLastUsed }) => isLastUsed).agent, phone.address);
+});

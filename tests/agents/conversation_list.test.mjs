@@ -102,7 +102,7 @@ test("an open conversation list shows an automatically admitted invitation that 
   assert.deepEqual([isInvitation, last], [true, undefined]);
 });
 
-test("a stranger's group sorts below known conversations, even after a block, until the user posts", async () => {
+test("a stranger's group sorts last, and after a block is hidden and unsigned until the endpoint posts to it", async () => {
   const [ann, ben, eve] = await Promise.all(["ann", "ben", "eve"].map((name) => open(name)));
   const group = groupAddress(ann, ben, eve);
   await conversation(ann, ben.address).send("hello");
@@ -114,8 +114,15 @@ test("a stranger's group sorts below known conversations, even after a block, un
       ({ address }) => address,
     );
   assert.deepEqual(await orderWhen("both posts", ({ unread }) => unread === 2), [ben.address, group]);
-  await conversation(ann, group).block();
-  assert.deepEqual(await orderWhen("the block", ({ isInvitation }) => !isInvitation), [ben.address, group]);
+  const view = watchView(conversation(ann, group));
+  await view.block();
+  await view.when("the block", ({ isBlocked, isHidden, rows }) => isBlocked && isHidden && rows.length === 0);
+  await list.when("only the known conversation", (lines) => lines.length === 1);
+  await eve.send(group, "last chance", { until: "stored" });
+  await watchView(conversation(ben, group)).when("the post", ({ rows }) => rows.length === 3);
+  await Promise.all([ben, ann].map((endpoint) => endpoint.settled({ quietMs: 0 })));
+  assert.deepEqual((await eve.waitingFor(group)).members.includes(ann.address), true);
+  assert.equal((await ann.history(group)).total, 2);
   await ann.send(group, "leave us alone");
   assert.deepEqual(await orderWhen("her answer", ({ last }) => last.mine && last.entry), [group, ben.address]);
 });

@@ -6,7 +6,7 @@ import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, test } from "node:test";
-import { addressWith, retireDevice } from "../../target/client-package/dist/app.js";
+import { addressWith, conversation, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { handlePush } from "../../target/client-package/dist/service_worker.js";
 import { Deployment } from "../support/deployment.mjs";
@@ -87,6 +87,29 @@ test("a push is sent for a contact's post, but not for own posts, votes, strange
   await until("a push", () => made[0].received.length > 0);
   const notification = { title: "New message", navigate: "https://app.example/chat/inbox" };
   assert.deepEqual(made[0].payloads, [{ web_push: 8030, mutable: true, notification }]);
+});
+
+test("a group with a blocked member sends pushes again once it is unmuted, and none once it is hidden", async () => {
+  await using person = await open("member");
+  await using pest = await open("pest");
+  const { made, target } = browser();
+  await person.enablePush(target);
+  const group = "group:friend,member,pest";
+  await person.send(group, "hello");
+  const view = conversation(person, group);
+  /** Returns how many pushes the person has received after a post that follows `change`. */
+  async function pushesAfter(change) {
+    await change;
+    await settled(person);
+    await friend.send(group, "news");
+    await laterPush();
+    return made[0].received.length;
+  }
+  assert.deepEqual([await pushesAfter(person.block(pest.address)), (await view.load()).isMuted], [0, true]);
+  assert.equal(await pushesAfter(view.hide()), 0);
+  await view.unhide();
+  await pushesAfter(view.unmute());
+  await until("a push", () => made[0].received.length > 0);
 });
 
 test("an offline user gets a push for a post from a known user's new device, but not a stranger's", async (t) => {

@@ -212,6 +212,31 @@ test("a post sent before its lookup finishes fails once the recipient is found t
   await done(assert.rejects(views[0].send("refused"), { code: "certification-unavailable" }));
 });
 
+test("a post's author learns within seconds that the device it waits for has just been retired", async (t) => {
+  const { world, ben, endpoints, views } = await quietGroup(3);
+  await Promise.all([views[0].send("refreshes the device lists"), world.pass(5 * SECOND)]);
+  await Promise.all([endpoints[1].close(), world.pass(5 * SECOND)]);
+  world.registry.retire(endpoints[1].address);
+  const lookups = [ben, endpoints[2]].map(({ userRegistry }) => t.mock.method(userRegistry, "lookUp").mock);
+  void views[0].send("too late");
+  await world.pass(10 * SECOND);
+  assert.deepEqual([lastRowOf(views[0]).status, views[0].get().isEnded], ["failed", true]);
+  assert.deepEqual(
+    lookups.map(({ calls }) => calls.map((call) => call.arguments[0])),
+    [[endpoints[1].address], []],
+  );
+});
+
+test("a link to a conversation of the user's retired device reports that device among the members", async () => {
+  const { world, open, show } = bensPage();
+  const old = open("old", "user:ben");
+  const ann = open("laptop", "user:ann");
+  world.registry.retire(old.address);
+  const { error, members } = (await show(`group:${old.name},${ann.name}`)).get();
+  assert.match(`${error.code} ${error.message}`, /^not-a-member .*retired/);
+  assert.equal(members.find(({ agent }) => agent === old.address)?.device, "retired");
+});
+
 test("after an idle period, a post's author looks up all members, but readers look up only the author", async (t) => {
   const { done, endpoints, views } = await quietGroup(3);
   const lookups = endpoints.map(({ userRegistry }) => t.mock.method(userRegistry, "lookUp").mock);

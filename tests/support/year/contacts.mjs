@@ -21,6 +21,8 @@ export class Contacts {
    * the endpoint's owner has exempted from the quota, and `since` is the day on which the party became known.
    */
   #usage = new Map();
+  /** The conversations that were under way, and not invitations, at the time of a block. */
+  #joined = new WeakSet();
   #isReviewDue = false;
 
   constructor(engine) {
@@ -48,11 +50,18 @@ export class Contacts {
     return this.isFromStranger(side) && this.contactStatusOf(side.topic.beginner.engine.address) !== "blocked";
   }
 
+  /** Returns whether a stored group was still an invitation when its sender was blocked. */
+  isDeclined(side) {
+    const isUnjoined = !side.isDirect && side.phase === "stored" && !this.#joined.has(side);
+    return isUnjoined && this.isFromStranger(side) && !this.isInvitation(side);
+  }
+
   /**
    * Returns whether the conversation is stopped because one of its members is blocked. Blocking a member does not stop
-   * a group conversation that is already under way.
+   * a group that this member has joined.
    */
   blocks(side) {
+    if (this.isDeclined(side)) return true;
     const mayStop = side.isDirect || side.phase !== "stored";
     return mayStop && side.others.some((member) => this.contactStatusOf(member) === "blocked");
   }
@@ -103,6 +112,8 @@ export class Contacts {
    */
   choose(choice, side) {
     const party = this.#partyOf(side.others[0]);
+    for (const other of choice === "block" ? this.#engine.sides.values() : [])
+      if (other.phase === "stored" && !this.isFromStranger(other)) this.#joined.add(other);
     if (choice === "block" && party !== this.#partyOf(this.#engine.address)) this.#set(side.others[0], "blocked");
     if (choice !== "block" && side.isDirect)
       for (const agent of this.choices.keys()) if (this.#partyOf(agent) === party) this.#set(agent, "known");

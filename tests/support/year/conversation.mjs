@@ -114,7 +114,8 @@ class MemberState {
     if (earlier !== undefined && JSON.stringify(earlier.content) !== JSON.stringify(content))
       throw new ConclaveError("idempotency-conflict", "the key was used for another content");
     if (earlier !== undefined) return earlier;
-    if (engine.contacts.blocks(this)) throw new ConclaveError("blocked", "a member is blocked");
+    if (engine.contacts.blocks(this) && !engine.contacts.isDeclined(this))
+      throw new ConclaveError("blocked", "a member is blocked");
     if (this.unfinished.size >= engine.world.limits.unfinishedPosts) {
       engine.world.noteLimit("unfinishedPosts");
       throw new ConclaveError("certification-unavailable", "too many posts are unfinished", { retryable: true });

@@ -340,6 +340,7 @@ export const OPERATIONS = {
         posts: side.certified,
         unfinished: side.unfinished.size,
         isFromStranger: contacts.isFromStranger(side),
+        ...(contacts.isDeclined(side) && { isDeclined: true }),
         state: "ready",
         detail: null,
       })),

@@ -87,7 +87,7 @@ export class Page {
 
   #show(visit, snapshot) {
     const world = this.#world;
-    if (visit.side.phase !== "forgotten")
+    if (visit.side.phase !== "forgotten" && !snapshot.isHidden)
       for (const row of findVanishedRows(visit.shown, snapshot))
         world.vanishedRows.push({ page: this, side: visit.side, row });
     visit.shown = snapshot;
@@ -164,6 +164,7 @@ export class Page {
       const { error } = await this.#call("scrolling", { side }, snapshot.hasOlder ? view.loadOlder : view.loadNewer);
       if (error !== undefined) return;
       snapshot = view.get();
+      if (snapshot.isHidden) return;
       if (!snapshot.hasOlder && !snapshot.hasNewer) this.#noteReading(side, certified, snapshot.rows);
     }
     if (snapshot.hasOlder || snapshot.hasNewer) this.#noteReading(side, certified, snapshot.rows);

@@ -147,7 +147,7 @@ const isSettled = (world, side, since) => isOverdue(world, side.changedAt, side.
 export function* openVisits(world) {
   for (const page of openPages(world))
     for (const { view, side, usedAt, waitingSince } of page.visits.values())
-      if (side.phase !== "forgotten")
+      if (side.phase !== "forgotten" && !side.engine.contacts.isDeclined(side))
         yield { page, side, waitingSince, snapshot: view.get(), isSettled: isSettled(world, side, usedAt) };
 }
 
@@ -221,7 +221,7 @@ function* findSummaryProblems(world, side, line) {
   const isNewest = (post) => post === certified || certified?.at === undefined || post.at >= certified.at;
   const last = posts.findLast(isNewest);
   const isInvitation = contacts.isInvitation(side) && side.verdict !== "blocked";
-  if (side.isDirect && contacts.blocks(side)) {
+  if (side.isDirect ? contacts.blocks(side) : contacts.isDeclined(side)) {
     if (line !== undefined) yield "is there, although it is blocked";
   } else if (line === undefined) {
     if (last !== undefined || isInvitation) yield "is missing";

@@ -33,8 +33,8 @@ impl EndpointHandle {
                 .await;
         }
         self.with_driver(|driver| {
-            // The engine keeps a group that has already started even after its initiator is blocked. Hide
-            // that group's invitation, because the user has already answered it by blocking the initiator.
+            // The engine keeps a group in which it has signed a post even after its initiator is blocked.
+            // Hide that group's invitation, because the user has answered it by blocking the initiator.
             let invitations = driver
                 .engine
                 .pending_invitations()

@@ -6,7 +6,7 @@ use conclave_conversation::engine::{
     RecoveryState,
 };
 use conclave_conversation::membership::Membership;
-use conclave_conversation::values::{ConversationId, PostIntent};
+use conclave_conversation::values::{ConversationId, GROUP_MEMBERS_MIN, PostIntent};
 use conclave_crypto::AgentId;
 use serde_json::json;
 
@@ -74,16 +74,20 @@ impl Driver {
     /// Builds the JSON for a `Conversation`, as declared in `ts/rules/types.ts`.
     pub(super) fn conversation_json(&self, view: &ConversationView<'_>) -> serde_json::Value {
         let (state, detail) = to_public_state(view.status);
-        let feed = Feed::Conversation(*view.membership.conversation_id());
-        json!({
+        let id = view.membership.conversation_id();
+        let mut conversation = json!({
             "address": canonical_address(view.membership, &self.local_id),
             "members": member_addresses(view.membership),
             "posts": view.records,
             "unfinished": view.unfinished,
-            "isFromStranger": self.engine.is_stranger_feed(feed),
+            "isFromStranger": self.engine.is_stranger_feed(Feed::Conversation(*id)),
             "state": state,
             "detail": detail,
-        })
+        });
+        if view.membership.len() >= GROUP_MEMBERS_MIN && self.engine.is_stopped_by_block(id) {
+            conversation["isDeclined"] = true.into();
+        }
+        conversation
     }
 
     /// Describes what the conversation at a canonical address is waiting for, as a `RawPendingMembers` (see

@@ -1,15 +1,16 @@
 /**
- * Caches the endpoint's conversations, invitations and blocked agents, which every *view* (the object that shows one
- * conversation in a page) needs. They rarely change, and each read from the store returns all of them.
+ * Caches the endpoint's conversations, invitations, blocked agents and hidden groups, which every *view* (the object
+ * that shows one conversation in a page) needs. They rarely change, and each read from the store returns all of them.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { ViewEvent } from "../owner/raw_events.js";
+import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
 import type { EndpointEvent } from "../rules/events.js";
+import { type GroupState, groupStates, type StoredGroupChoice } from "../rules/group_states.js";
 import { strangerConversations } from "../rules/stranger_conversations.js";
 import type { Address, AgentAddress, Invitation } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import type { ChangeNotifier } from "./change_notifier.js";
-import { isGroup } from "./rules/address.js";
 
 export interface CatalogSnapshot {
   /** Every conversation that has started, mapped to a lower bound on its number of posts. */
@@ -18,6 +19,8 @@ export interface CatalogSnapshot {
   /** The conversations started by strangers: invitations, plus unanswered groups started by blocked agents. */
   readonly fromStrangers: ReadonlySet<Address>;
   readonly blocked: readonly AgentAddress[];
+  /** The groups that are hidden, unmuted or declined. */
+  readonly groups: ReadonlyMap<Address, GroupState>;
 }
 
 function hasConversationChanged(before: CatalogSnapshot, after: CatalogSnapshot, address: Address): boolean {
@@ -25,25 +28,28 @@ function hasConversationChanged(before: CatalogSnapshot, after: CatalogSnapshot,
     before.posts.get(address) !== after.posts.get(address) ||
     before.invitations.get(address)?.isWaiting !== after.invitations.get(address)?.isWaiting ||
     before.fromStrangers.has(address) !== after.fromStrangers.has(address) ||
-    // A block applies to all of a user's devices, so it can affect any one-to-one conversation.
-    (!isGroup(address) && before.blocked.join() !== after.blocked.join())
+    before.groups.get(address) !== after.groups.get(address) ||
+    // A block applies to all of a user's devices, so it can affect any conversation.
+    before.blocked.join() !== after.blocked.join()
   );
 }
 
 async function loadCatalog(endpoint: Endpoint): Promise<CatalogSnapshot> {
-  const [, conversations, invitations, contacts] = await Promise.all([
+  const [, conversations, invitations, contacts, choices] = await Promise.all([
     // Subscribe to view events here, because every view waits for this listing before it reads anything else, including
     // after missed events. Whatever a view reads afterwards is therefore kept up to date.
     endpoint.startViewEvents(),
     endpoint.conversations(),
     endpoint.invitations(),
     endpoint.contacts(),
+    endpoint.values.list<StoredGroupChoice>(GROUP_CHOICE_PREFIX),
   ]);
   return {
     posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
     invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
     fromStrangers: strangerConversations(conversations, invitations),
     blocked: contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "blocked" ? [agent] : [])),
+    groups: groupStates(choices, conversations),
   };
 }
 
@@ -88,6 +94,7 @@ export class ConversationCatalog {
   #isOutdatedBy(event: EndpointEvent | ViewEvent): boolean {
     if (event.kind === "view") return event.stored === "invitation" && !this.#listing?.invitations.has(event.address);
     if (event.kind === "contacts" || event.kind === "invitation" || event.kind === "missed") return true;
+    if (event.kind === "value") return event.key.startsWith(GROUP_CHOICE_PREFIX);
     if (event.kind !== "post" && event.kind !== "conversation") return false;
     if (!this.#listing?.posts.has(event.address)) return true;
     // Posting to a stranger's conversation accepts it.

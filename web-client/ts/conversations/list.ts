@@ -6,19 +6,28 @@
  * The strangers' section is a separate live value: it is read after the known section, and the list's snapshots never
  * wait for it.
  */
+import { groupsIn } from "../rules/group_states.js";
+import type { Address } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import type { SummaryCache } from "./summary_cache.js";
 import { type Live, LiveValue } from "./live_value.js";
+import { toConversationAddresses } from "./rules/address.js";
 import { joinSections, splitIntoSections } from "./rules/list.js";
 import { LOADING_LIST } from "./rules/loading_placeholders.js";
-import type { BlockedConversation, ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
+import { distinctParties, isViewerDevice } from "./rules/membership.js";
+import type {
+  BlockedConversation,
+  ConversationsSnapshot,
+  ConversationSummary,
+  HiddenConversation,
+} from "./rules/types.js";
 import type { ViewServices } from "./view_services.js";
 
 /** The number of conversations in a long section's first snapshot, which is published while the rest are loading. */
 const FIRST_BATCH_SIZE = 25;
 
 /** The dependencies shared by all of an endpoint's conversation lists. */
-interface ListDependencies extends Pick<ViewServices, "endpoint" | "changes" | "sources"> {
+interface ListDependencies extends Pick<ViewServices, "endpoint" | "changes" | "sources" | "memberCache"> {
   readonly summaryCache: SummaryCache;
   readonly readBlocked: () => Promise<readonly BlockedConversation[]>;
 }
@@ -91,13 +100,22 @@ export class LiveConversationList implements Live<ConversationsSnapshot> {
     // Read the strangers first, so that a conversation accepted in between is found twice rather than missed.
     const strangers = this.#strangers.get();
     const known = await summaryCache.read("known", this.#limit, (first) => publishFirstBatch(this.#whole, first));
+    const { invitations, groups } = await sources.current().catalogSnapshot();
+    const hidden = groupsIn(groups, "hidden");
     return {
       isLoading: known.length === 0 && strangers.isLoading && this.get().isLoading,
       error: strangers.error,
       conversations: joinSections(known, strangers.conversations),
-      invitations: (await sources.current().catalogSnapshot()).invitations.size,
+      invitations: invitations.size - hidden.filter((address) => invitations.has(address)).length,
       blocked: await readBlocked(),
+      hidden: await Promise.all(hidden.map((address) => this.#describeHidden(address))),
     };
+  }
+
+  async #describeHidden(address: Address): Promise<HiddenConversation> {
+    const { endpoint, memberCache } = this.#dependencies;
+    const others = (await memberCache.membersOf(address)).filter((member) => !isViewerDevice(member, endpoint));
+    return { ...toConversationAddresses(address, endpoint.address), members: distinctParties(others) };
   }
 
   async #readStrangersSection(): Promise<ConversationsSnapshot> {

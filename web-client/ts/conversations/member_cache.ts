@@ -17,7 +17,7 @@ import { watchDeviceLists } from "../users/watch_device_lists.js";
 import type { ChangeNotifier } from "./change_notifier.js";
 import { LookupCache } from "./registry_lookup_cache.js";
 import { DeviceRecheckScheduler } from "./device_recheck_scheduler.js";
-import { agentsInAddress, isGroup, membersOf } from "./rules/address.js";
+import { agentsInAddress, membersOf } from "./rules/address.js";
 import { type StoredMemberInfo, partyOfMember } from "./rules/membership.js";
 import type { ShownPost } from "./rules/post_rows.js";
 
@@ -90,6 +90,12 @@ export class MemberCache {
     return later;
   }
 
+  /** Returns whether a member's device is retired or idle, according to the stored device lists. */
+  async isOutOfUse({ agent, user, device }: StoredMemberInfo): Promise<boolean> {
+    const read = async () => user && (await this.#directory.storedDevices(user))?.find((one) => one.agent === agent);
+    return device === "retired" || (await this.#cache.get(cacheKey(agent, "listed"), read))?.state === "idle";
+  }
+
   /**
    * Returns whether, according to the stored device lists, every other device in a conversation is in good standing.
    * Used while the store is still being verified at startup, when those lists are the only information available.
@@ -104,16 +110,13 @@ export class MemberCache {
     return (await Promise.all(others.map(isOk))).every(Boolean);
   }
 
-  /**
-   * Returns whether the other member of a one-to-one conversation is in `blocked`, or belongs to the same user as a
-   * blocked device. Larger groups are never blocked.
-   */
-  async isBlocked(address: Address, blocked: readonly AgentAddress[]): Promise<boolean> {
-    if (isGroup(address)) return false;
-    if (blocked.includes(address)) return true;
-    if (!looksLikeDevice(address)) return false;
-    const party = await this.resolveParty(address);
-    for (const other of blocked) if ((await this.resolveParty(other)) === party) return true;
+  /** Returns whether a conversation's member is in `blocked`, or belongs to the same user as a blocked device. */
+  async hasBlockedMember(address: Address, blocked: readonly AgentAddress[]): Promise<boolean> {
+    if (agentsInAddress(address).some((agent) => blocked.includes(agent))) return true;
+    for (const device of blocked.length > 0 ? this.#otherDevicesIn(address) : []) {
+      const party = await this.resolveParty(device);
+      for (const other of blocked) if ((await this.resolveParty(other)) === party) return true;
+    }
     return false;
   }
 

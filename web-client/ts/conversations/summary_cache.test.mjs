@@ -21,6 +21,7 @@ function announced(count, length, clock = { monotonic: () => 0 }) {
       invitations: new Map(),
       fromStrangers: new Set([BEN]),
       blocked: [],
+      groups: new Map(),
     }),
     canShow: async () => true,
     historyTail: async () => ({ entries: [], total: 0 }),
@@ -38,7 +39,7 @@ function announced(count, length, clock = { monotonic: () => 0 }) {
   };
   const memberCache = {
     findNewerDevices: async () => new Map(),
-    isBlocked: async () => false,
+    hasBlockedMember: async () => false,
     membersOf: async () => [{ agent: BEN, device: "ok" }],
   };
   return { endpoint, memberCache, sources: { current: () => source } };
@@ -114,7 +115,13 @@ test("a conversation that changed before it was listed is read before sorting, a
     [CAROL, 0],
     [BEN, 0],
   ]);
-  source.catalogSnapshot = async () => ({ posts, invitations: new Map(), fromStrangers: new Set(), blocked: [] });
+  source.catalogSnapshot = async () => ({
+    posts,
+    invitations: new Map(),
+    fromStrangers: new Set(),
+    blocked: [],
+    groups: new Map(),
+  });
   services.sources.waitForVerified = async () => source;
   services.endpoint.state.posts = [];
   const read = [];

@@ -4,6 +4,7 @@
  * beyond the list's limit are sorted without reading their histories. Start at `SummaryCache.read`.
  */
 import { buildExcerpt } from "../rules/display/excerpt.js";
+import { isHiddenState } from "../rules/group_states.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { forEachConcurrent } from "../rules/util/for_each_concurrent.js";
@@ -11,7 +12,7 @@ import { SORT_POSITION_PREFIX } from "../rules/conversation_keys.js";
 import type { CatalogSnapshot } from "./catalog.js";
 import type { AddressFilter, HistoryChange } from "./change_notifier.js";
 import { ConversationLoader, type LoadedPage } from "./loader.js";
-import { toConversationAddresses } from "./rules/address.js";
+import { isGroup, toConversationAddresses } from "./rules/address.js";
 import {
   canPickLastPost,
   canRecomputePosition,
@@ -216,9 +217,9 @@ class SummaryEntry {
   async #read(): Promise<ConversationSummary | undefined> {
     const { endpoint, memberCache } = this.#services;
     const { address } = this;
-    const { invitations, fromStrangers, blocked } = await this.#source.catalogSnapshot();
-    if (!(await this.#source.canShow(address))) return undefined;
-    if (await memberCache.isBlocked(address, blocked)) return undefined;
+    const { invitations, fromStrangers, blocked, groups } = await this.#source.catalogSnapshot();
+    if (isHiddenState(groups.get(address)) || !(await this.#source.canShow(address))) return undefined;
+    if (!isGroup(address) && (await memberCache.hasBlockedMember(address, blocked))) return undefined;
     // One corrupt history must not hide the other conversations. That conversation's own view reports the error.
     const loaded = await this.#load().catch(async (thrown: unknown) => {
       // If the store failed to open, fail the whole list.

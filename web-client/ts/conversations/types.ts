@@ -87,7 +87,8 @@ export interface ConversationActions {
    * @throws the errors of `Endpoint.send` and `Endpoint.attach`, `location-not-removed`, `module-unavailable`,
    *   `not-a-member` and `user-not-in-group`. If the conversation has ended, the code is `certification-unavailable` or
    *   `device-retired`. The code is also `certification-unavailable` while `invitation.isWaiting` is set, so call
-   *   `accept` first. Nothing is stored when the call fails, so keep the text in the input field.
+   *   `accept` first. It is `blocked` while `isHidden` is set. Nothing is stored when the call fails, so keep the text
+   *   in the input field.
    */
   send(content: string | Content, options?: ConversationSendOptions): Promise<SentPost>;
   /**
@@ -134,12 +135,31 @@ export interface ConversationActions {
    */
   acceptDevice(device: AgentAddress): Promise<void>;
   /**
-   * Blocks the other member of a two-member conversation or, in a larger group, the stranger who sent the invitation. A
-   * group that has already started continues, and still shows the blocked member's posts.
+   * Blocks the other member of a two-member conversation or, in a larger group, the stranger who sent the invitation.
+   * That invitation is then hidden, and this device signs no more of its posts. Groups that the user has joined
+   * continue, and still show the blocked member's posts.
    *
    * @throws {@link client!ConclaveError ConclaveError} `invalid-address` if there is nobody to block.
    */
   block(): Promise<void>;
+  /**
+   * Hides a group on this device: it moves to the list's `hidden` entries, and causes no push or notification. Members
+   * cannot leave a group, so the device still signs its posts whenever the app is open. They stay unread, and never
+   * count as shown to the user.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `invalid-address` for a two-member conversation, and `not-found`
+   *   if the group has not started.
+   */
+  hide(): Promise<void>;
+  /** Shows a hidden group again. Does nothing if the user has not hidden it. */
+  unhide(): Promise<void>;
+  /**
+   * Resumes a muted group's Web Push on this device, until the group is hidden. Its blocked members stay blocked: their
+   * posts cause a push too, but the notification never shows their text. Does nothing while the group is hidden.
+   *
+   * @throws the errors of `hide`.
+   */
+  unmute(): Promise<void>;
 }
 
 /** A live view of one certified conversation: its rows, and the actions that a user can take in it. */

@@ -4,23 +4,28 @@
  * documented in `types.ts`. Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/export_conversation.js";
-import { ConclaveError, signedOutError } from "../rules/errors.js";
+import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
+import { ConclaveError, hasCode, signedOutError } from "../rules/errors.js";
 import type { PendingMembers } from "../rules/events.js";
+import { type GroupChoice, isHiddenState, type StoredGroupChoice } from "../rules/group_states.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
+import type { Device } from "../rules/users/device_list.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { bindMembers } from "../rules/util/proxy.js";
+import type { CatalogSnapshot } from "./catalog.js";
 import { InvitationPreview } from "./invitation_preview.js";
-import { LiveValue } from "./live_value.js";
+import { LiveValue, withError } from "./live_value.js";
 import { ShownPostLogStore } from "./shown_post_log_store.js";
 import { RegistrationCheck } from "./member_registration_check.js";
 import { type ShownPostState, sendPost } from "./send_post.js";
-import { MembershipChecker } from "./membership_checker.js";
+import { findEndReason, MembershipChecker } from "./membership_checker.js";
 import { toConversationAddresses, isGroup } from "./rules/address.js";
+import { conversationValueKey } from "./rules/conversation_key.js";
 import { PendingMembersGracePeriod, pendingMembersToShow } from "./rules/pending_members.js";
 import { gapReason } from "./rules/post_row_gaps.js";
 import { LOADING } from "./rules/loading_placeholders.js";
-import { checkMembership } from "./rules/membership.js";
-import { shouldShowDeviceSwitch, withDeviceSwitches } from "./rules/device_switches.js";
+import { checkMembership, signersNeeded, type StoredMemberInfo } from "./rules/membership.js";
+import { absentMemberMovesAt, shouldShowDeviceSwitch, withDeviceSwitches } from "./rules/device_switches.js";
 import type { ShownPostDiscrepancies } from "./rules/shown_post_log.js";
 import { rowKey, parseRowKey, uncertifiedPosts } from "./rules/post_rows.js";
 import { type PostRef, START } from "./rules/post_context.js";
@@ -51,6 +56,12 @@ const EARLIER_POSTS_MAX = 512;
  * connection reconnects often, and each poll costs up to 31 lookups.
  */
 const RESUME_INTERVAL_MS = 60_000;
+
+const snapshotWithoutRows = (members: readonly StoredMemberInfo[]): ConversationSnapshot => ({
+  ...LOADING,
+  isLoading: false,
+  members: members.map((member) => ({ ...member, isAwaited: false })),
+});
 
 /** @internal */
 export class LiveConversationView implements ConversationView {
@@ -185,7 +196,9 @@ export class LiveConversationView implements ConversationView {
     if (this.#loaded === undefined || read.size === 0) return;
     // Rows that were loaded while the store was still being verified carry no unread state, so reload them first.
     await this.#reloadUnverifiedRows();
-    const loaded = this.#loaded;
+    const loaded = this.#loaded as LoadedConversation | undefined;
+    // The group may have been hidden in the meantime.
+    if (loaded === undefined) return;
     const { see, acknowledge } = planMarkRead(read, loaded);
     const { unread } = this.#services;
     const marking = Promise.all([
@@ -228,11 +241,12 @@ export class LiveConversationView implements ConversationView {
   }
 
   async export(options: ExportOptions = {}): Promise<ExportedHistory> {
-    const { endpoint, catalog, memberCache } = this.#services;
-    await this.#roster.checkMembership();
-    const canAsk = options.ending ?? !endpoint.state.connection.isReadOnly;
+    const { endpoint, catalog } = this.#services;
+    const members = await this.#roster.checkMembership();
+    const isRetired = members.some(({ agent, device }) => agent === endpoint.address && device === "retired");
+    const canAsk = !isRetired && (options.ending ?? !endpoint.state.connection.isReadOnly);
     // Do not ask a blocked member to confirm, because its response would never be read.
-    const confirm = canAsk && !(await memberCache.isBlocked(this.address, (await catalog.get()).blocked));
+    const confirm = canAsk && !(await this.#blockStatus(await catalog.get())).isBlocked;
     return endpoint.export(this.address, { confirm, ...options });
   }
 
@@ -255,15 +269,57 @@ export class LiveConversationView implements ConversationView {
     await endpoint.block(agent);
   }
 
+  hide(): Promise<void> {
+    return this.#chooseForGroup(() => "hidden");
+  }
+
+  unhide(): Promise<void> {
+    return this.#chooseForGroup((choice) => (choice === "hidden" ? undefined : choice));
+  }
+
+  unmute(): Promise<void> {
+    return this.#chooseForGroup((choice) => choice ?? "unmuted");
+  }
+
+  /** Updates the user's stored choice for this group, and resolves once this tab's catalog reflects it. */
+  async #chooseForGroup(change: (choice: GroupChoice | undefined) => GroupChoice | undefined): Promise<void> {
+    const { endpoint, catalog } = this.#services;
+    const { address } = this;
+    await this.#roster.checkMembership();
+    if (!isGroup(address)) throw new ConclaveError("invalid-address", `${address} is not a group: use \`block\``);
+    if (!(await catalog.get()).posts.has(address)) throw new ConclaveError("not-found", "the group has not started");
+    await endpoint.values.update<StoredGroupChoice>(conversationValueKey(GROUP_CHOICE_PREFIX, address), (stored) => {
+      const choice = change(stored?.choice);
+      return choice && { version: 1, address, choice };
+    });
+    await catalog.refresh();
+  }
+
+  /** Returns how the user's blocks affect this conversation. */
+  async #blockStatus({
+    posts,
+    invitations,
+    blocked,
+    groups,
+  }: CatalogSnapshot): Promise<Pick<ConversationSnapshot, "isBlocked" | "isMuted">> {
+    const { address } = this;
+    const state = groups.get(address);
+    const hasBlockedMember = await this.#services.memberCache.hasBlockedMember(address, blocked);
+    const isBlocked = state === "declined" || (hasBlockedMember && !(isGroup(address) && posts.has(address)));
+    return { isBlocked, isMuted: hasBlockedMember && !isBlocked && state === undefined && !invitations.has(address) };
+  }
+
   /**
-   * Checks that the user is signed in, that the roster allows posting, and that no invitation is waiting. An
-   * invitation's preview is not a row, so a reply's context could not list it, and the stranger could replace it
-   * without causing a warning.
+   * Checks that the user is signed in, that the roster allows posting, that the group is not hidden, and that no
+   * invitation is waiting. An invitation's preview is not a row, so a reply's context could not list it, and the
+   * stranger could replace it without causing a warning.
    */
   async #checkCanPost(): Promise<void> {
-    const { endpoint } = this.#services;
+    const { endpoint, catalog } = this.#services;
     if (endpoint.state.connection.isSignedOut) throw signedOutError();
     await this.#roster.checkCanPost();
+    if (isGroup(this.address) && isHiddenState((await catalog.get()).groups.get(this.address)))
+      throw new ConclaveError("blocked", "the group is hidden: call `unhide`, or unblock the sender of its invitation");
     const isWaiting = (invitation: Pick<Invitation, "address" | "isWaiting">): boolean =>
       invitation.isWaiting && invitation.address === this.address;
     // The snapshot and the state cost no read, but can lag behind a call to `accept`, so confirm with the store.
@@ -380,12 +436,13 @@ export class LiveConversationView implements ConversationView {
   }
 
   async #read(): Promise<ConversationSnapshot> {
-    const { endpoint, sources, memberCache } = this.#services;
+    const { endpoint, sources } = this.#services;
     const { address } = this;
     const move = this.#move;
     this.#move = "stay";
     const source = (await sources.current().canShow(address)) ? sources.current() : await sources.waitForVerified();
-    const { invitations, blocked } = await source.catalogSnapshot();
+    const listing = await source.catalogSnapshot();
+    if (isHiddenState(listing.groups.get(address))) return this.#readHidden(listing);
     // Poll the members' devices in the background, so that the rows are not delayed. Any change triggers another read.
     // Expected: a failure to open the endpoint, which the snapshot also reports.
     this.#roster.poll().catch(() => undefined);
@@ -396,14 +453,22 @@ export class LiveConversationView implements ConversationView {
     // Expected: any error from this read, which `recordShown` receives again below.
     source.loadShownLog(address).catch(() => undefined);
     const loaded = await this.#loader.read(source, move);
-    checkMembership(this.#rawAddress, loaded.members, endpoint);
+    try {
+      checkMembership(this.#rawAddress, loaded.members, endpoint);
+    } catch (error) {
+      if (!hasCode(error, "not-a-member")) throw error;
+      // Report the members, so that the page can tell whether the user's other device is retired.
+      return withError({ ...snapshotWithoutRows(loaded.members), error: this.#live.get().error }, error);
+    }
     await this.#shownLog.recordShown(loaded);
     if (!this.isWatched || source !== this.#loaded?.source) this.#grace.reset();
     this.#loaded = loaded;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
     const { wait, changesInMs } = await this.#getPendingMembers(loaded);
     const awaited = wait ? pendingMembersToShow(wait, members) : [];
-    const invitation = invitations.get(address);
+    this.#roster.recheckAwaited(awaited);
+    const moves = await this.#findAbsentMoves(loaded);
+    const invitation = listing.invitations.get(address);
     const hasStarted = loaded.total > 0 || rows.length > 0 || invitation !== undefined;
     const { unregistered, nextInMs } = this.#registrations.poll(
       this.isWatched && !hasStarted && !isEnded ? members : [],
@@ -415,6 +480,7 @@ export class LiveConversationView implements ConversationView {
         : Math.min(
             changesInMs,
             nextInMs,
+            moves.nextInMs,
             preview.nextInMs,
             this.#roster.nextLookupInMs(members, awaited, loaded.total),
           ),
@@ -427,7 +493,7 @@ export class LiveConversationView implements ConversationView {
       hasOlder,
       hasNewer,
       unread: unread.size,
-      members: await this.#shownMembers(loaded, awaited, wait?.since),
+      members: await this.#shownMembers(loaded, awaited, wait?.since, moves.devices),
       unregistered,
       waitingSince: awaited.length > 0 ? wait?.since : undefined,
       invitation: invitation && {
@@ -438,9 +504,50 @@ export class LiveConversationView implements ConversationView {
       gap: gapReason(loaded),
       changedRows: this.#shownLog.current.changedRowKeys,
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
-      isBlocked: await memberCache.isBlocked(address, blocked),
+      ...(await this.#blockStatus(listing)),
+      isHidden: false,
       isEnded,
     };
+  }
+
+  /** Returns the snapshot of a hidden group. No post is loaded, so none can be recorded as shown or marked as read. */
+  async #readHidden(listing: CatalogSnapshot): Promise<ConversationSnapshot> {
+    const { endpoint, memberCache } = this.#services;
+    this.#loaded = undefined;
+    this.#refreshIn(Infinity);
+    const members = await memberCache.membersOf(this.address);
+    checkMembership(this.#rawAddress, members, endpoint);
+    const isEnded = (await findEndReason(endpoint, this.address, members)) !== undefined;
+    return { ...snapshotWithoutRows(members), ...(await this.#blockStatus(listing)), isHidden: true, isEnded };
+  }
+
+  /**
+   * Returns the new device of each member who has moved while the group continues without them, and after how long that
+   * answer changes even if nothing else happens. Uses only the stored device lists, so it costs no lookup.
+   */
+  async #findAbsentMoves({
+    members,
+    rows,
+    total,
+    hasNewer,
+    isEnded,
+  }: LoadedConversation): Promise<{ devices: ReadonlyMap<AgentAddress, Device>; nextInMs: number }> {
+    const { endpoint, memberCache } = this.#services;
+    const devices = new Map<AgentAddress, Device>();
+    let nextInMs = Infinity;
+    if (isEnded || signersNeeded(members.length, total === 0) === members.length) return { devices, nextInMs };
+    const newestPage = hasNewer ? [] : rows.slice(-endpoint.limits.rowsPerPage);
+    const newer = await memberCache.findNewerDevices(members);
+    for (const member of members) {
+      const later = newer.get(member.agent);
+      if (later === undefined) continue;
+      // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
+      // what is displayed.
+      const remainingMs = absentMemberMovesAt(member.agent, later, newestPage) - endpoint.now();
+      if (remainingMs <= 0 || (await memberCache.isOutOfUse(member))) devices.set(member.agent, later);
+      else nextInMs = Math.min(nextInMs, remainingMs);
+    }
+    return { devices, nextInMs };
   }
 
   /**
@@ -475,6 +582,7 @@ export class LiveConversationView implements ConversationView {
     { members, total }: LoadedConversation,
     awaited: readonly AgentAddress[],
     since: number | undefined,
+    moves: ReadonlyMap<AgentAddress, Device>,
   ): Promise<ConversationMember[]> {
     const { endpoint, memberCache } = this.#services;
     // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
@@ -482,7 +590,10 @@ export class LiveConversationView implements ConversationView {
     const isLong = awaited.length > 0 && shouldShowDeviceSwitch(total, since, endpoint.now());
     const later = isLong ? await memberCache.findNewerDevices(members) : undefined;
     const shown = members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) }));
-    return later ? withDeviceSwitches(shown, later, total) : shown;
+    return (later ? withDeviceSwitches(shown, later, total) : shown).map((member) => {
+      const movedTo = moves.get(member.agent);
+      return movedTo ? { ...member, movedTo } : member;
+    });
   }
 
   #refreshIn(delayMs: number): void {

@@ -8,7 +8,8 @@ import type { HistoryPage } from "../endpoint/history/history.js";
 import type { UnverifiedStore } from "../endpoint/opening/early_read_client.js";
 import type { Address } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
-import { SORT_POSITION_PREFIX, SHOWN_LOG_PREFIX } from "../rules/conversation_keys.js";
+import { GROUP_CHOICE_PREFIX, SORT_POSITION_PREFIX, SHOWN_LOG_PREFIX } from "../rules/conversation_keys.js";
+import { groupStates, type StoredGroupChoice } from "../rules/group_states.js";
 import type { DeviceCheck } from "../users/rules/author_check.js";
 import type { ValueCache } from "../users/key_value_cache.js";
 import type { ConversationCatalog, CatalogSnapshot } from "./catalog.js";
@@ -82,10 +83,10 @@ interface SourceDependencies {
 }
 
 export function createSourceProvider(parts: SourceDependencies): ViewDataSourceProvider {
-  const { endpoint, memberCache } = parts;
+  const { endpoint } = parts;
   const { early } = endpoint;
   const complete = createVerifiedSource(parts);
-  const partial = early ? createUnverifiedSource(early, memberCache, complete) : complete;
+  const partial = early ? createUnverifiedSource(early, parts, complete) : complete;
   return {
     current: () => (early?.phase === "checking" ? partial : complete),
     waitForVerified: () => endpoint.opened.then(() => complete),
@@ -130,19 +131,21 @@ function createVerifiedSource({
  */
 function createUnverifiedSource(
   early: UnverifiedStore,
-  memberCache: MemberCache,
+  { endpoint, memberCache }: SourceDependencies,
   complete: ViewDataSource,
 ): ViewDataSource {
-  const listing: CatalogSnapshot = {
+  let listing: Promise<CatalogSnapshot> | undefined;
+  const loadListing = async (): Promise<CatalogSnapshot> => ({
     posts: early.posts,
     invitations: new Map(),
     fromStrangers: new Set(),
     blocked: [],
-  };
+    groups: groupStates(await endpoint.values.list<StoredGroupChoice>(GROUP_CHOICE_PREFIX)),
+  });
   const history: ViewDataSource["history"] = async (address, after, limit) =>
     (await early.history(address, { after, limit })) ?? complete.history(address, after, limit);
   return {
-    catalogSnapshot: async () => listing,
+    catalogSnapshot: () => (listing ??= loadListing()),
     refresh: async () => undefined,
     canShow: async (address) => early.posts.has(address) && memberCache.areCachedDevicesOk(address),
     history,

@@ -7,7 +7,9 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
+import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
 import type { PostEvent } from "../rules/events.js";
+import { groupStates, isHiddenState, type StoredGroupChoice } from "../rules/group_states.js";
 import { strangerConversations } from "../rules/stranger_conversations.js";
 import type { AgentAddress, Contact, Message, Party } from "../rules/types.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
@@ -66,8 +68,11 @@ export async function showUnseenPosts(
   for await (const { message } of cursor.read({ inPages: true })) certified.push(message);
 
   const passed = new Set(seen.hashes);
-  const posts = [...certified, ...unfinished].filter(({ hash }) => !passed.has(hash));
-  const strangers = strangerConversations(await endpoint.conversations(), await endpoint.invitations());
+  const conversations = await endpoint.conversations();
+  const groups = groupStates(await endpoint.values.list<StoredGroupChoice>(GROUP_CHOICE_PREFIX), conversations);
+  const isShown = ({ hash, address }: NewPost): boolean => !passed.has(hash) && !isHiddenState(groups.get(address));
+  const posts = [...certified, ...unfinished].filter(isShown);
+  const strangers = strangerConversations(conversations, await endpoint.invitations());
   const isAmongKnown = ({ address }: NewPost): boolean => !strangers.has(address);
   // Leave out strangers' conversations, so that they trigger no agent card lookups.
   const otherDevices = await otherDevicesOfKnownUsers(endpoint, contacts, posts.filter(isAmongKnown));

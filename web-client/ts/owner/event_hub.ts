@@ -2,6 +2,7 @@
  * Receives the wasm module's callbacks, which are declared in `src/event_observer.rs`, and forwards them as events. The
  * engine runs in only one tab, but every tab and the log need to know what it is doing.
  */
+import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
 import type { ConnectionEvent, StoreChange } from "../rules/events.js";
 import { stripQuotedInput } from "../rules/log/line.js";
 import type { Log } from "../rules/log/log.js";
@@ -43,7 +44,7 @@ export class EventHub {
   readonly opening: OpeningListener;
   /** Returns whether the wasm module should call `onStoreReadable` to allow reads while the store is being verified. */
   readonly wantsEarlyReads: () => boolean;
-  /** Called by the wasm module when the set of topics that it reads may have changed. Set by `PushReconciler`. */
+  /** Called when the set of topics that need a push subscription may have changed. Set by `PushReconciler`. */
   topicsChanged: () => void = () => undefined;
   /** Whether any tab has requested `ViewEvent`s. The wasm module produces none until then. */
   hasViews = false;
@@ -114,6 +115,7 @@ export class EventHub {
 
   onStoreChange(change: StoreChange): void {
     this.#emit(change);
+    if (change.kind === "value" && change.key.startsWith(GROUP_CHOICE_PREFIX)) this.topicsChanged();
   }
 
   onTransitionsCommitted(transitions: number): void {

@@ -125,6 +125,16 @@ export class ValueRowStore {
     return rows.map((row) => ({ key: String(row[0][1]), json: rowText(row) }));
   }
 
+  /** Reads and parses all the values whose keys start with `prefix`, like `Endpoint.values.list`. */
+  async listAll<T>(prefix: string): Promise<[key: string, value: T][]> {
+    const all: [string, T][] = [];
+    for (;;) {
+      const page = await this.list(prefix, all.at(-1)?.[0]);
+      for (const { key, json } of page) all.push([key, JSON.parse(json) as T]);
+      if (page.length < PAGE_ROWS_MAX) return all;
+    }
+  }
+
   /**
    * Writes `entry` and its index entries in one commit, unless the condition fails or the value is already stored.
    *

@@ -61,6 +61,9 @@ function bindActions(
     accept: async () => open().accept(),
     acceptDevice: async (device) => open().acceptDevice(device),
     block: async () => open().block(),
+    hide: async () => open().hide(),
+    unhide: async () => open().unhide(),
+    unmute: async () => open().unmute(),
   };
 }
 

@@ -15,9 +15,12 @@ export const SORT_POSITION_PREFIX = "conversations/latest/";
 export const DRAFT_PREFIX = "conversations/draft/";
 /** The key prefix for the chat's posts that have failed or await an upload, stored as an array of `SavedPost`s. */
 export const UNSENT_PREFIX = "conversations/unsent/";
+/** The key prefix for the user's choice to hide or unmute a group, stored as a `StoredGroupChoice`. */
+export const GROUP_CHOICE_PREFIX = "conversations/group/";
 
+/** The prefixes under which a direct conversation can have a value. */
 const PREFIXES = [SEEN_PREFIX, SHOWN_LOG_PREFIX, SORT_POSITION_PREFIX, DRAFT_PREFIX, UNSENT_PREFIX] as const;
-export type KeyPrefix = (typeof PREFIXES)[number];
+export type KeyPrefix = (typeof PREFIXES)[number] | typeof GROUP_CHOICE_PREFIX;
 
 /**
  * Returns all `Endpoint.values` keys that views use for the direct conversation with `agent`. An agent's address always

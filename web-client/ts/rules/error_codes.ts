@@ -62,7 +62,10 @@ export type ErrorCode =
    * succeed once that agent or user has opened an endpoint.
    */
   | "unknown-agent"
-  /** This endpoint has blocked the recipient, or a member of the new group. Final: call `unblock` first. */
+  /**
+   * This endpoint has blocked the recipient or a member of the new group, or the view's group is hidden. Final: call
+   * `unblock` or `unhide` first.
+   */
   | "blocked"
   /**
    * This endpoint has deleted its conversation with that member by calling `forget`. Final: this cannot be undone.

@@ -119,6 +119,8 @@ export interface Conversation {
    * nor posted to it.
    */
   readonly isFromStranger: boolean;
+  /** @internal Set if this is a group's invitation whose sender is blocked, so the endpoint no longer reads it. */
+  readonly isDeclined?: true;
   /** Whether the conversation can certify posts now. */
   readonly state: ConversationState;
   /** A human-readable reason why the conversation is unavailable; `null` when it is ready. */

@@ -161,6 +161,7 @@ fn blocking_an_agent_stops_direct_posts_and_new_groups_but_not_existing_groups()
     let old = world.membership(&[0, 1, 2]);
     let new = world.membership(&[0, 1, 3]);
     assert!(world.post(1, &pair, "direct") && world.post(1, &old, "old"));
+    world.choose(0, ConsentChoice::Accept(old.clone()));
     world.choose(0, ConsentChoice::Block(card(&world, 1)));
     world.restart(0);
     world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
@@ -180,6 +181,45 @@ fn blocking_an_agent_stops_direct_posts_and_new_groups_but_not_existing_groups()
     world.choose(0, ConsentChoice::Unblock(card(&world, 1)));
     world.run_until_idle();
     assert_eq!((world.chain(0, &pair).len(), world.chain(0, &new).len()), (2, 1));
+}
+
+#[test]
+fn blocking_the_sender_of_a_group_invitation_stops_signing_until_it_is_unblocked_or_accepted() {
+    for (members, accepts) in [(3, false), (4, true)] {
+        let mut world = World::new(members);
+        let group = world.everyone();
+        assert!(world.post(1, &group, "signed before the user has seen it"));
+        world.choose(0, ConsentChoice::Block(card(&world, 1)));
+        world.post(1, &group, "never signed");
+        assert_eq!(world.chain(0, &group).len(), 1);
+        world.restart(0);
+        world.post(2, &group, "nor is this");
+        assert!(world.engine(0).is_stopped_by_block(group.conversation_id()));
+        assert!(world.engine(0).locked_post(group.conversation_id()).is_none());
+        assert_eq!(world.chain(0, &group).len(), 1);
+
+        let choice = if accepts {
+            ConsentChoice::Accept(group.clone())
+        } else {
+            ConsentChoice::Unblock(card(&world, 1))
+        };
+        world.choose(0, choice);
+        world.run_until_idle();
+        assert_eq!(world.chain(0, &group).len(), 3);
+    }
+}
+
+#[test]
+fn blocking_a_known_agent_does_not_stop_the_groups_that_it_started() {
+    let mut world = World::new(4);
+    let as_stranger = world.membership(&[0, 1, 2]);
+    let as_contact = world.membership(&[0, 1, 3]);
+    assert!(world.post(1, &as_stranger, "first"));
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
+    assert!(world.post(1, &as_contact, "first"));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    world.restart(0);
+    assert!(world.post(2, &as_stranger, "second") && world.post(3, &as_contact, "second"));
 }
 
 #[test]

@@ -191,6 +191,28 @@ fn blocking_and_unblocking_a_user_apply_to_devices_whose_conversations_are_not_l
 }
 
 #[test]
+fn a_block_stops_an_unloaded_group_only_if_it_is_still_an_invitation() {
+    for is_known in [false, true] {
+        let mut world = with_lazy_engine(World::new(3));
+        let group = world.everyone();
+        let initiator = world.members[1].agent.card.clone();
+        if is_known {
+            world.choose(0, ConsentChoice::MarkKnown(initiator.clone()));
+        }
+        world.send(1, &group, "first");
+        run(&mut world, TICK_MS);
+        sleep(&mut world);
+        assert_eq!(world.members[0].texts(), ["first"]);
+        wake(&mut world);
+        world.choose(0, ConsentChoice::Block(initiator));
+        world.send(2, &group, "second");
+        send_webhook(&mut world, &group);
+        sleep(&mut world);
+        assert_eq!(world.members[0].texts().len(), 1 + usize::from(is_known));
+    }
+}
+
+#[test]
 fn quota_usage_stored_by_the_lazy_engine_matches_what_an_eager_engine_computes() {
     let mut world = with_lazy_engine(world_with_users(&["owner", "dana", "dana", "eve"]));
     for (author, members) in [(0, &[0, 1][..]), (2, &[0, 2]), (3, &[0, 3]), (0, &[0, 1, 2])] {

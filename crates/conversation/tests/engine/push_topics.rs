@@ -17,7 +17,7 @@ fn card(world: &World, member: usize) -> AgentCard {
 }
 
 fn subscribed_topics(world: &World, receiver: PushReceiver) -> Vec<Vec<u8>> {
-    let list = world.engine(0).push_topics(receiver);
+    let list = world.engine(0).push_topics(receiver, |_| None);
     list.into_iter().map(|push| push.topic).collect()
 }
 
@@ -112,6 +112,21 @@ fn a_group_with_a_blocked_member_still_triggers_pushes_for_bots_but_not_for_peop
 }
 
 #[test]
+fn a_persons_choice_for_a_group_overrides_a_block_but_never_applies_to_a_bot() {
+    let mut world = World::new(3);
+    let group = world.everyone();
+    assert!(world.post(0, &group, "hello"));
+    let wakes = |world: &World, receiver, choice| {
+        let list = world.engine(0).push_topics(receiver, |_| Some(choice));
+        list.iter().any(|push| push.topic == topic(world, &group))
+    };
+    assert!(!wakes(&world, PERSON, false));
+    assert!(wakes(&world, PushReceiver::Program, false));
+    world.choose(0, ConsentChoice::Block(card(&world, 2)));
+    assert!(wakes(&world, PERSON, true));
+}
+
+#[test]
 fn push_topics_exclude_pending_invitations_and_conversations_over_quota() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| {
@@ -137,7 +152,7 @@ fn push_topics_list_contacts_before_strangers_with_a_push_key_per_conversation()
     let friend = world.membership(&[0, 1]);
     let stranger = world.membership(&[0, 2]);
     assert!(world.post(0, &friend, "hello") && world.post(2, &stranger, "hello"));
-    let list = world.engine(0).push_topics(PushReceiver::Program);
+    let list = world.engine(0).push_topics(PushReceiver::Program, |_| None);
     let keys: Vec<_> = list
         .iter()
         .map(|push| push.key.as_ref().map(|key| *key.as_bytes()))

@@ -188,7 +188,7 @@ fn the_local_users_other_device_is_known_cannot_be_blocked_and_triggers_no_push(
     let wants_invitations = false;
     let topics = world
         .engine(0)
-        .push_topics(PushReceiver::Person { wants_invitations });
+        .push_topics(PushReceiver::Person { wants_invitations }, |_| None);
     let carols = world.keys(&world.membership(&[0, 2])).topic();
     // The first two push topics are the invitation topic and the topic that allows invitations from Carol.
     assert!(matches!(&topics[..], [_, _, only] if only.topic == carols.as_bytes()));

@@ -5,9 +5,15 @@
  */
 import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
-import { HOUR_MS } from "../../rules/util/time.js";
+import { DAY_MS, HOUR_MS } from "../../rules/util/time.js";
 import { signersNeeded } from "./membership.js";
-import type { ConversationMember, ConversationSummary } from "./types.js";
+import type { ConversationMember, ConversationSummary, RowHeader } from "./types.js";
+
+/**
+ * How long a device may miss posts before it counts as left, if its user is known to alternate between it and the other
+ * device. It outlasts a long weekend away from the laptop.
+ */
+const ALTERNATING_MS = 7 * DAY_MS;
 
 /**
  * Returns whether a post has been waiting long enough for the view to point out that a user it is waiting for has
@@ -34,6 +40,30 @@ export function withDeviceSwitches(
   const staying = marked.filter(({ movedTo, device }) => movedTo === undefined && device !== "retired");
   const hasQuorum = staying.length >= signersNeeded(members.length, posts === 0);
   return hasQuorum && staying.some(({ isAwaited }) => isAwaited) ? members : marked;
+}
+
+/**
+ * Returns when a member counts as having moved to `later`, its user's most recently used device, in a group that
+ * certifies posts without it. `rows` is the newest page. A device signs the newest post whenever it is opened, so the
+ * posts after its last signature are those that it has missed. Returns `Infinity` if there are none.
+ *
+ * The first missed post must be an hour old. It must be a week old if the member has signed one of these posts since
+ * `later` was registered, because its user then has both devices in use.
+ */
+export function absentMemberMovesAt(
+  member: AgentAddress,
+  later: Pick<Device, "registeredAt">,
+  rows: readonly Pick<RowHeader, "entry" | "receivedAt" | "at">[],
+): number {
+  let missedSince = Infinity;
+  for (const { entry, receivedAt, at } of rows.toReversed()) {
+    if (entry === undefined) continue;
+    const time = receivedAt ?? at;
+    if ([...entry.actionSigners, ...entry.durabilitySigners].some(({ agent }) => agent === member))
+      return missedSince + (time !== undefined && time < later.registeredAt ? HOUR_MS : ALTERNATING_MS);
+    missedSince = time ?? missedSince;
+  }
+  return missedSince + HOUR_MS;
 }
 
 /**

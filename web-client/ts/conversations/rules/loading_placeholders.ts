@@ -10,6 +10,7 @@ export const LOADING_LIST: ConversationsSnapshot = {
   conversations: [],
   invitations: 0,
   blocked: [],
+  hidden: [],
 };
 
 export const LOADING: ConversationSnapshot = {
@@ -27,5 +28,7 @@ export const LOADING: ConversationSnapshot = {
   changedRows: [],
   isFull: false,
   isBlocked: false,
+  isHidden: false,
+  isMuted: false,
   isEnded: false,
 };

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { toConversationAddresses, membersOf, parseAddress, parseAgentName } from "./address.ts";
 import { PendingMembersGracePeriod, pendingMembersToShow } from "./pending_members.ts";
 import { checkMembership, conversationEndError } from "./membership.ts";
-import { replacementMembers, withDeviceSwitches } from "./device_switches.ts";
+import { absentMemberMovesAt, replacementMembers, withDeviceSwitches } from "./device_switches.ts";
 import { isStuckOnRetiredAuthor, postsNeedingAuthor } from "./posts_needing_author.ts";
 
 const OWN = "agent:own";
@@ -136,6 +136,28 @@ test("a member's device switch is reported only if the other members cannot cert
   assert.deepEqual(movesOf({ moved: "b", awaited: "bc", retired: "d" }), ["b"]);
   // When only one member is awaited, such as a post's author, no other member can sign in its place.
   assert.deepEqual(movesOf({ moved: "bc", awaited: "b" }), ["b"]);
+});
+
+test("an absent member moves an hour after its first missed post, or a week if its user alternates devices", () => {
+  const HOUR = 3_600_000;
+  const signers = (names) => Array.from(names, (name) => ({ agent: `agent:${name}` }));
+  const row = (hour, signed, stored = signed) => ({
+    receivedAt: hour * HOUR,
+    entry: { actionSigners: signers(signed), durabilitySigners: signers(stored) },
+  });
+  const movesAt = (registeredHour, ...rows) =>
+    absentMemberMovesAt("agent:d", { registeredAt: registeredHour * HOUR }, rows) / HOUR;
+  const missed = [row(1, "abcd"), row(5, "abc"), row(9, "abc")];
+  assert.equal(movesAt(2, ...missed), 6);
+  assert.equal(movesAt(0, ...missed), 5 + 7 * 24);
+  // A member that has missed the whole page has moved, whenever its other device was registered.
+  assert.equal(movesAt(0, ...missed.slice(1)), 6);
+  // A device that comes back signs or votes for the newest post only.
+  assert.equal(movesAt(2, ...missed, row(10, "abc", "abd")), Infinity);
+  assert.equal(movesAt(2, row(1, "abcd"), { receivedAt: 5 * HOUR, entry: undefined }), Infinity);
+  // An author's own date counts only if the backend's time is unknown.
+  assert.equal(movesAt(2, missed[0], { ...missed[1], at: 0 }), 6);
+  assert.equal(movesAt(2, missed[0], { entry: missed[1].entry, at: 3 * HOUR }), 4);
 });
 
 test("a replacement conversation swaps a retired or moved device for its user, and keeps the other devices", () => {

@@ -111,12 +111,15 @@ export interface ConversationMember {
    */
   readonly isAwaited: boolean;
   /**
-   * The device that this member's user has used more recently than this one. Set only while a post is waiting for this
-   * member and cannot be certified by the other members alone: immediately for a conversation's first post, and after
-   * an hour for later posts.
+   * The device that this member's user has used more recently than this one. It is set in two cases:
+   *
+   * - A post is waiting for this member (`isAwaited`) and cannot be certified by the other members alone: immediately
+   *   for a conversation's first post, and after an hour for later posts.
+   * - A group of four or more continues without this member, whose device is retired or idle, or has missed posts for
+   *   an hour. That takes a week, or a full page of posts, if the user has been using both devices.
    *
    * Offer to start a new conversation: call {@link addressWith} with this member's `user`, and with the `agent` of each
-   * member that has not changed device. The waiting post cannot be withdrawn, and will still be certified if the
+   * member that has not changed device. A waiting post cannot be withdrawn, and will still be certified if the
    * original device comes back online.
    */
   readonly movedTo?: Device;
@@ -142,7 +145,8 @@ export interface ConversationInvitation {
 
 /**
  * The state of a conversation's view at one moment. An `error` with the code `not-a-member` means that the conversation
- * is on another of this user's devices, and `user-not-in-group` that it belongs to other people.
+ * is on another of this user's devices, which `members` lists and which may be retired. The code `user-not-in-group`
+ * means that it belongs to other people.
  */
 export interface ConversationSnapshot extends LoadState {
   /**
@@ -195,10 +199,23 @@ export interface ConversationSnapshot extends LoadState {
    */
   readonly isFull: boolean;
   /**
-   * Whether this is a two-member conversation whose other member is blocked. The conversation list reports such
-   * conversations separately. Call {@link ConversationActions.accept} to unblock the member.
+   * Whether a block keeps this device from reading and signing the conversation's posts. With two members, the other
+   * one is blocked, and {@link ConversationActions.accept} unblocks it. A group is blocked if it is an invitation from
+   * a blocked sender, or has a blocked member and no posts yet. To undo that, unblock the member in its own
+   * conversation, which {@link ConversationsSnapshot.blocked} lists.
    */
   readonly isBlocked: boolean;
+  /**
+   * Whether this is a group that the user has {@link ConversationActions.hide | hidden}, or a blocked invitation. The
+   * view then has no rows and nothing unread, and {@link ConversationActions.send} fails. Unless `isBlocked` is also
+   * set, tell the user that this device still signs the group's posts, and offer {@link ConversationActions.unhide}.
+   */
+  readonly isHidden: boolean;
+  /**
+   * Whether this group sends no Web Push because one of its members is blocked. The backend cannot tell who caused a
+   * push, so it cannot leave out only that member's. Tell the user, and offer {@link ConversationActions.unmute}.
+   */
+  readonly isMuted: boolean;
   /**
    * Whether the conversation has ended, because this device is retired or so many others are that no post can be
    * certified again. The rows remain available, but {@link ConversationActions.send} fails. Use {@link addressWith} to
@@ -236,6 +253,17 @@ export interface ConversationsSnapshot extends LoadState {
    * or to unblock the agent.
    */
   readonly blocked: readonly BlockedConversation[];
+  /**
+   * The groups that the user has {@link ConversationActions.hide | hidden}, regardless of `limit`. They are not in
+   * `conversations`. Open one to show it again.
+   */
+  readonly hidden: readonly HiddenConversation[];
+}
+
+/** A group that the user has hidden. */
+export interface HiddenConversation extends ConversationAddresses {
+  /** The other members, as in {@link ConversationSummary.members}. */
+  readonly members: readonly Party[];
 }
 
 /** The one-to-one conversation with a blocked agent. It has no posts if the agent was blocked from within a group. */
@@ -263,8 +291,8 @@ export interface ConversationSummary extends ConversationAddresses {
   /** Whether a stranger started the conversation and this agent has neither accepted it nor replied. */
   readonly isFromStranger: boolean;
   /**
-   * Whether the conversation is an invitation, that is, from a stranger who is not blocked. A group started by a
-   * blocked stranger continues, but the user is no longer asked to accept it.
+   * Whether the conversation is an invitation, that is, from a stranger who is not blocked. A group that a known member
+   * started continues if that member is blocked later, and the user is not asked to accept it.
    */
   readonly isInvitation: boolean;
   /**

@@ -10,8 +10,10 @@ import { whenSettled } from "../../rules/util/when_settled.js";
 import type { Rpc } from "../../backend/calls.js";
 import { deserializeError } from "../../wasm/core_errors.js";
 import type { EndpointHandle } from "../../conclave_web_client.js";
+import { GROUP_CHOICE_PREFIX } from "../../rules/conversation_keys.js";
 import { type ConclaveError, hasCode } from "../../rules/errors.js";
 import type { PushStateEvent } from "../../rules/events.js";
+import { groupsIn, groupStates, type StoredGroupChoice } from "../../rules/group_states.js";
 import { newestFirst } from "../../rules/object/push_subscription_priority.js";
 import type { TopicReadState } from "../../rules/object/missed_message_sweep.js";
 import type { StorageHost } from "../../hosts/host.js";
@@ -20,6 +22,7 @@ import type { Connection } from "../../backend/transport/connection.js";
 import { backoffDelayMs } from "../../backend/transport/retry.js";
 import type { CoreTransport } from "../wasm_core_transport.js";
 import type { EventHub } from "../event_hub.js";
+import { ValueRowStore } from "../key_value_row_store.js";
 import { callPush, GET_KEY, pushError } from "./rpc.js";
 import { SubscriptionEviction } from "./subscription_eviction.js";
 import { type TopicLister, PushRecipient, RENEW_MS } from "./recipient.js";
@@ -254,7 +257,11 @@ export class PushReconciler {
 
   async #listTopics(target: PushTarget): Promise<TopicWithKey[]> {
     const wantsInvitations = target.kind === "browser" && target.requests;
-    const lines = await this.#handle.push_topics(target.kind === "webhook", wantsInvitations);
+    const isProgram = target.kind === "webhook";
+    const values = new ValueRowStore(this.#handle.database());
+    const groups = groupStates(isProgram ? [] : await values.listAll<StoredGroupChoice>(GROUP_CHOICE_PREFIX));
+    const hidden = groupsIn(groups, "hidden");
+    const lines = await this.#handle.push_topics(isProgram, wantsInvitations, hidden, groupsIn(groups, "unmuted"));
     return lines.map((line) => line.split(" ") as unknown as TopicWithKey);
   }
 

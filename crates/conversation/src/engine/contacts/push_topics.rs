@@ -8,6 +8,7 @@ use conclave_crypto::{AgentCard, AgentKey, invitation_topic};
 use super::ContactTracker;
 use crate::binding::PushKey;
 use crate::engine::topics::{WatchedConversation, WatchedConversationTable};
+use crate::membership::Membership;
 
 /// The kind of receiver that a push wakes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,17 +35,18 @@ pub struct PushTopic {
 
 impl ContactTracker {
     /// Lists the topics that wake `receiver`. Strangers' conversations come last, so a limit on subscriptions
-    /// drops them first.
+    /// drops them first. See [`Engine::push_topics`](crate::engine::Engine::push_topics) for `wants_push`.
     pub(crate) fn push_topics(
         &self,
         receiver: PushReceiver,
+        wants_push: impl Fn(&Membership) -> Option<bool>,
         topics: &WatchedConversationTable,
         key: &AgentKey,
     ) -> Vec<PushTopic> {
         let mut list = self.invitation_topics(receiver, key);
         let waking = topics
             .iter()
-            .filter(|watched| self.should_send_push(receiver, watched));
+            .filter(|watched| self.should_send_push(receiver, wants_push(watched.membership()), watched));
         for id in topics.sort_by_priority(waking.map(WatchedConversation::id).collect()) {
             if let Some(keys) = topics.get(&id).and_then(WatchedConversation::keys) {
                 list.push(PushTopic {
@@ -83,13 +85,20 @@ impl ContactTracker {
         list
     }
 
-    fn should_send_push(&self, receiver: PushReceiver, watched: &WatchedConversation) -> bool {
+    fn should_send_push(
+        &self,
+        receiver: PushReceiver,
+        choice: Option<bool>,
+        watched: &WatchedConversation,
+    ) -> bool {
         let is_welcome =
             || !watched.is_from_stranger() && self.blocked_member(watched.membership()).is_none();
         // Skip conversations between the user's own devices, which only exchange copies of what that user
         // wrote.
         let peers_user = watched.peer(&self.local_id).and_then(AgentCard::user);
         let is_own = peers_user.is_some() && peers_user == self.own_user;
-        watched.should_read() && !is_own && (receiver == PushReceiver::Program || is_welcome())
+        watched.should_read()
+            && !is_own
+            && (receiver == PushReceiver::Program || choice.unwrap_or_else(is_welcome))
     }
 }

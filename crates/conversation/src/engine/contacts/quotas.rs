@@ -115,6 +115,12 @@ impl<'a> StorageQuotaView<'a> {
             return ReadStatus::Pending;
         }
         let initiator = row.beginner_agent_id;
+        // The policy may have let the engine sign a stranger's posts before the host saw the invitation.
+        if watched.is_unjoined_group()
+            && self.tracker.usage(&initiator).contact_status == ContactStatus::Blocked
+        {
+            return ReadStatus::Blocked;
+        }
         // A signed post has already been counted, so it may finish. The exception is a stranger's first post,
         // which must also fit in the quota for established conversations, where it moves once certified.
         if let Some(locked) = conversation.filter(|conversation| conversation.is_locked()) {

@@ -98,6 +98,7 @@ impl Engine {
         if party == Party::from_card(&self.shared.local().card) {
             return;
         }
+        self.mark_groups_joined(party, builder);
         self.set_contact(card, ConversationConsent::Blocked, builder);
         let mut invitations = self.topics.unsigned_invitations(&self.conversations);
         let is_blocked = |member| Party::from_card(member) == party;
@@ -105,6 +106,25 @@ impl Engine {
         let ids: Vec<_> = invitations.into_iter().map(WatchedConversation::id).collect();
         for id in ids {
             self.delete_watched(id, builder);
+        }
+    }
+
+    /// Keeps a block from stopping the groups that `initiator` started, unless they are still invitations.
+    /// Signing a post has already marked most of them, but the initiator may have become known since.
+    fn mark_groups_joined(&mut self, initiator: Party, builder: &mut StepBuilder<'_>) {
+        let is_theirs = |watched: &&WatchedConversation| {
+            let card = watched.membership().card(&watched.row().beginner_agent_id);
+            card.map(Party::from_card) == Some(initiator)
+        };
+        let started = self.topics.iter().filter(is_theirs);
+        for id in started.map(WatchedConversation::id).collect::<Vec<_>>() {
+            if self
+                .topics
+                .get_mut(&id)
+                .is_some_and(WatchedConversation::mark_joined)
+            {
+                self.save_watched(&id, builder);
+            }
         }
     }
 

@@ -153,8 +153,8 @@ pub enum ConsentChoice {
     Admit(ConversationId),
     /// Mark an agent as known and read the direct conversation with it, unless the agent is blocked.
     MarkKnown(AgentCard),
-    /// Ignore an agent's invitations and direct posts, and join no new groups that include it. Existing
-    /// groups continue.
+    /// Ignore an agent's invitations and direct posts, and join no new groups that include it. A group that
+    /// it started stops if it is still an invitation, and other groups continue.
     Block(AgentCard),
     /// Unblock an agent and mark it as known.
     Unblock(AgentCard),

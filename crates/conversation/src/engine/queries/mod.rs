@@ -161,9 +161,24 @@ impl Engine {
     }
 
     /// Returns the topics whose push notifications should wake the agent, most important first.
-    pub fn push_topics(&self, receiver: PushReceiver) -> Vec<PushTopic> {
+    ///
+    /// `wants_push` returns a person's own choice for a conversation. Without one, strangers' conversations
+    /// and those with a blocked member are left out.
+    pub fn push_topics(
+        &self,
+        receiver: PushReceiver,
+        wants_push: impl Fn(&Membership) -> Option<bool>,
+    ) -> Vec<PushTopic> {
         self.contacts
-            .push_topics(receiver, &self.topics, &self.shared.local().key)
+            .push_topics(receiver, wants_push, &self.topics, &self.shared.local().key)
+    }
+
+    /// Returns whether a block has stopped the engine from reading and signing a conversation's posts.
+    pub fn is_stopped_by_block(&self, conversation_id: &ConversationId) -> bool {
+        self.topics
+            .get(conversation_id)
+            .and_then(WatchedConversation::read_status)
+            == Some(ReadStatus::Blocked)
     }
 
     /// Returns the agent whose exhausted storage quota has stopped the engine from reading a conversation, if

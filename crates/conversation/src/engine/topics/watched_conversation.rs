@@ -16,7 +16,7 @@ use crate::engine::outbox::MessagePurpose;
 use crate::engine::protocol::TopicState;
 use crate::membership::Membership;
 use crate::store::rows::{ConversationConsent, WatchedConversationRow};
-use crate::values::ConversationId;
+use crate::values::{ConversationId, GROUP_MEMBERS_MIN};
 
 /// Whether the engine reads a conversation, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,6 +169,25 @@ impl WatchedConversation {
         self.row.consent == ConversationConsent::Blocked
     }
 
+    /// Returns whether this is a group that the host has not accepted, admitted or posted to, and that was
+    /// not [joined as a known agent's group](Self::mark_joined) either. Blocking its initiator stops it.
+    pub(crate) fn is_unjoined_group(&self) -> bool {
+        self.membership.len() >= GROUP_MEMBERS_MIN
+            && self.row.consent == ConversationConsent::Invited
+            && !self.row.is_met
+    }
+
+    /// Records that the local agent takes part in a known agent's group. The host is never asked about such a
+    /// group, so a later block of its initiator must not count as declining it. Returns whether the row
+    /// changed.
+    #[must_use]
+    pub(crate) fn mark_joined(&mut self) -> bool {
+        let is_from_contact = self.read_status.is_some() && !self.is_from_stranger;
+        let joins = self.is_unjoined_group() && self.row.has_signed && is_from_contact;
+        self.row.is_met |= joins;
+        joins
+    }
+
     /// Marks the other agent of a direct conversation as known, and unblocks it. If nothing in the
     /// conversation has been signed yet, this does not count as the host's consent to the conversation
     /// itself. Modifies the row, which the caller must persist.
@@ -265,7 +284,7 @@ impl WatchedConversation {
     pub(crate) fn on_post_signed(&mut self, has_started: bool) -> bool {
         let is_first = !std::mem::replace(&mut self.row.has_signed, true);
         let has_dropped = has_started && !std::mem::take(&mut self.signatures).is_empty();
-        is_first || has_dropped
+        self.mark_joined() || is_first || has_dropped
     }
 
     /// Returns the other members' verified topic signatures.

@@ -119,8 +119,9 @@ pub struct WatchedConversationRow {
     pub canonical_membership: Option<String>,
     /// The host application's consent to the conversation.
     pub consent: ConversationConsent,
-    /// Whether the other agent counts as known even if this conversation has not been accepted. Applies only
-    /// to direct conversations under [`AcceptPolicy::OnlyChosen`](crate::engine::AcceptPolicy::OnlyChosen).
+    /// In a direct conversation under [`AcceptPolicy::OnlyChosen`](crate::engine::AcceptPolicy::OnlyChosen),
+    /// whether the other agent counts as known even if the conversation has not been accepted. In a group,
+    /// whether it was joined without a decision by the host, because its initiator was known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_met: bool,
     /// The conversation secret, as received from one of the two members with the lowest ids. Those two
@@ -172,8 +173,8 @@ impl WatchedConversationRow {
         }
     }
 
-    /// Returns whether the conversation has been accepted, or its other agent has been marked as known or
-    /// blocked.
+    /// Returns whether the conversation has been accepted or [joined](Self::is_met), or its other agent has
+    /// been marked as known or blocked.
     pub const fn is_consent_decided(&self) -> bool {
         self.is_met
             || matches!(
