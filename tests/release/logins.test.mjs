@@ -160,15 +160,16 @@ describe("the starter app with a cookie that contains the user and, optionally, 
       await page.reload();
       await starter.app.isReady(page);
       await waitForCertified(page, "Dana is still here");
-      await page.getByRole("textbox", { name: "Message" }).fill("Erin writes as Dana");
-      // One user leaves and the next arrives, so the click follows a pause, after which a tab checks its login.
+      await page.getByRole("textbox", { name: "Message" }).focus();
+      // One user leaves and the next arrives, so the typing follows a pause, after which a tab checks its login.
       await sleep(INPUT_PAUSE_MS);
-      // Wait for in-flight requests to finish, so that none of them detects the user switch before the click.
+      // Wait for in-flight requests to finish, so that none of them detects the user switch before the typing.
       await starter.relay.idle();
     });
     const start = starter.relay.calls.length;
     await signedInAs(ERIN, async () => {
-      await Promise.race([press(page, "Send"), signInForm(page).waitFor()]);
+      await page.keyboard.insertText("Erin writes as Dana");
+      await page.keyboard.press("Enter");
       await signInForm(page).waitFor();
     });
     assert.equal(starter.relay.calls.slice(start).includes("socket Publish"), false);
@@ -281,6 +282,17 @@ describe("the starter app with a cookie that contains the user and, optionally, 
       await logOutOnServer();
       await switchTo(two);
       await assertSignedOut(two, one);
+      await signIn(one, FIRST);
+      await assertUntouched();
+    });
+
+    test("after a logout on the server alone, the next person's Yes is not signed, then or later", async () => {
+      await starter.relay.idle();
+      await logOutOnServer();
+      await sleep(INPUT_PAUSE_MS);
+      // Click without moving the pointer first, so that the reply itself has to wait for the check.
+      await one.evaluate(() => [...document.querySelectorAll("button")].find((b) => b.innerText === "Yes")?.click());
+      await assertSignedOut(one, two);
       await signIn(one, FIRST);
       await assertUntouched();
     });

@@ -1,5 +1,5 @@
-// Tests the browser's record of who is signed out, with a fake page and a fake deployment. browser/sign_out.test.mjs
-// tests what real tabs show.
+// Tests the shells around the login's reducer, with a fake page and a fake deployment. browser/sign_out.test.mjs tests
+// what real tabs show.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,13 +10,16 @@ import { encode } from "../../web-client/ts/backend/transport/wire.ts";
 import { parseLogin } from "../../web-client/ts/deployment/login.ts";
 import { admitLogin } from "../../web-client/ts/endpoint/login/admit_login.ts";
 import { LoginClient } from "../../web-client/ts/endpoint/login/login_client.ts";
-import { LoginRecord } from "../../web-client/ts/endpoint/login/login_record.ts";
+import { LoginNoteStore } from "../../web-client/ts/endpoint/login/login_notes.ts";
 import { LoginWatcher } from "../../web-client/ts/endpoint/login/login_watcher.ts";
 import { createEndpointOpener } from "../../web-client/ts/react/endpoint_opener.ts";
 import { EndpointSession } from "../../web-client/ts/react/endpoint_session.ts";
+import { withContext } from "../../web-client/ts/rules/content/post_context.ts";
 import { until } from "../support/until.mjs";
 
 const ANN = await parseLogin("user:ann");
+const URL_A = "https://example.test/a";
+const URL_B = "https://example.test/b";
 
 /** Installs an empty page. The deployment names `caller` as the logged-in user, and is unreachable without one. */
 function browser() {
@@ -37,9 +40,12 @@ function browser() {
   });
   const world = {
     caller: "ann",
+    items,
     becomeVisible: () => page.dispatchEvent(new Event("visibilitychange")),
     input: (type) => page.dispatchEvent(new Event(type)),
     connection: {
+      url: URL_A,
+      log: { failureHandler: () => assert.ifError },
       treatCredentialAsLogin: () => undefined,
       async unary() {
         if (world.caller === undefined) throw new CallFailure(localStatus("unavailable", "the network is down"));
@@ -50,63 +56,107 @@ function browser() {
   return world;
 }
 
+/** Opens a tab of Ann's at `url`. `sent` lists the calls that reach the engine, as texts if they are posts. */
+function openTab(t, world, url = URL_A) {
+  const watcher = new LoginWatcher({ ...world.connection, url }, { login: ANN, status: "confirmed" }, undefined);
+  t.after(() => watcher.stop());
+  const sent = [];
+  const call = async (operation, [, json]) => void sent.push(json ? JSON.parse(json)[0].text : operation);
+  const client = new LoginClient({ call, closed: new Promise(() => undefined) }, watcher, true);
+  const send = (text, context, signal) => {
+    const content = withContext([{ type: "text", text }], { at: 1, after: null, ...context });
+    return client.call("send", ["agent:shop", JSON.stringify(content)], signal).catch(({ code, name }) => code ?? name);
+  };
+  return { watcher, sent, send };
+}
+
+/** Leaves `draft` in the focused field, and presses a key after a pause. */
+function pressAfterPause(t, world, draft) {
+  document.activeElement = { matches: () => true, value: draft };
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 2_000 });
+  world.input("keydown");
+}
+
 test("a tab tells the engine to doubt its socket's login when another user is found, or at a sign-out", async (t) => {
   for (const end of [
     (world) => ((world.caller = "ben"), world.becomeVisible()),
-    (_, tab) => tab.setState("signed-out"),
+    (_, watcher) => watcher.dispatch({ kind: "left" }),
   ]) {
     const world = browser();
-    const watcher = new LoginWatcher(world.connection, ANN, undefined);
-    t.after(() => watcher.stop());
-    const call = t.mock.fn(async () => undefined);
-    new LoginClient({ call, closed: new Promise(() => undefined) }, watcher, true);
+    const { watcher, sent } = openTab(t, world);
     end(world, watcher);
-    await watcher.checking;
-    assert.deepEqual(
-      call.mock.calls.map(({ arguments: [operation] }) => operation),
-      ["doubtLogin"],
-    );
+    await until("the call", () => sent.length > 0);
+    assert.deepEqual(sent, ["doubtLogin"]);
     watcher.stop();
   }
 });
 
-test("a tab that confirms its login clears another tab's record that it had ended, and then works offline", async (t) => {
+test("a draft is sent before the check that its key press has started is answered", (t) => {
   const world = browser();
-  const watcher = new LoginWatcher(world.connection, ANN, undefined);
-  t.after(() => watcher.stop());
-  const record = new LoginRecord(ANN);
-  record.markEnded();
-  await setImmediate();
-  await watcher.checking;
-  // A tab with another credential would record it again, and the two tabs would call the deployment in a loop.
-  assert.equal(record.entry.state, "ended");
-
-  world.becomeVisible();
-  await watcher.checking;
-  world.caller = undefined;
-  world.becomeVisible();
-  await watcher.checking;
-  assert.equal(watcher.state, "signed-in");
-  assert.deepEqual(await admitLogin(world.connection, { user: ANN.user }), ANN);
+  const { sent, send } = openTab(t, world);
+  pressAfterPause(t, world, "I offer 500");
+  void send("I offer 500");
+  assert.deepEqual(sent, ["I offer 500"]);
 });
 
-for (const type of ["keydown", "pointerdown", "click"]) {
-  test(`a ${type} after a pause checks the login, and continuous input does not`, async (t) => {
-    t.mock.timers.enable({ apis: ["Date"] });
+for (const [what, text, context] of [
+  ["a post that was not in the field", "No", {}],
+  ["a card's reply that equals the draft", "Yes", { replyTo: `pit_${"A".repeat(43)}` }],
+]) {
+  test(`${what} waits for that check, and is refused if it names another user`, async (t) => {
     const world = browser();
-    const watcher = new LoginWatcher(world.connection, ANN, undefined);
-    t.after(() => watcher.stop());
-    const inputAfter = async (ms) => {
-      t.mock.timers.tick(ms);
-      world.input(type);
-      await watcher.checking;
-      return watcher.state;
-    };
+    const { sent, send } = openTab(t, world);
     world.caller = "ben";
-    assert.deepEqual([await inputAfter(1_999), await inputAfter(1_999)], ["signed-in", "signed-in"]);
-    assert.equal(await inputAfter(2_000), "ended");
+    pressAfterPause(t, world, "Yes");
+    assert.equal(await send(text, context), "unauthenticated");
+    assert.deepEqual(sent, ["doubtLogin"]);
   });
 }
+
+test("a draft does not overtake a post that waits, and an aborted post is never sent", async (t) => {
+  const world = browser();
+  const { sent, send } = openTab(t, world);
+  pressAfterPause(t, world, "third");
+  const aborting = new AbortController();
+  const sends = [send("first"), send("second", {}, aborting.signal), send("third")];
+  aborting.abort(new RangeError());
+  assert.deepEqual(await Promise.all(sends), [undefined, "RangeError", undefined]);
+  assert.deepEqual(sent, ["first", "third"]);
+});
+
+test("signing out of one deployment leaves another on the same origin alone", async (t) => {
+  const world = browser();
+  const at = (url) => ({ ...world.connection, url });
+  for (const url of [URL_A, URL_B]) await admitLogin(at(url), {});
+  const tabs = [URL_A, URL_B].map((url) => openTab(t, world, url));
+  tabs[0].watcher.notes.write("logout-failed");
+  await setImmediate();
+  assert.deepEqual(await Promise.all(tabs.map(({ send }) => send("hello"))), ["unauthenticated", undefined]);
+  const logOut = t.mock.fn();
+  assert.equal((await admitLogin(at(URL_B), { logOut })).status, "confirmed");
+  assert.equal(logOut.mock.callCount(), 0);
+});
+
+test("another user's sign-in at one deployment does not end the login at another", async () => {
+  const world = browser();
+  await admitLogin(world.connection, {});
+  world.caller = "ben";
+  await admitLogin({ ...world.connection, url: URL_B }, {});
+  world.caller = undefined;
+  assert.deepEqual(await admitLogin(world.connection, { user: ANN.user }), { login: ANN, status: "doubted" });
+});
+
+test("a logout that failed on 0.9.0 is finished after the upgrade, and its note then gives way", async (t) => {
+  const world = browser();
+  world.items.set("conclave last user", ANN.principalId);
+  world.items.set(`conclave signed out ${ANN.principalId}`, "logout-failed 1000");
+  assert.equal(LoginNoteStore.ofLastUser(URL_A).read().state, "logout-failed");
+  const logOut = t.mock.fn();
+  await assert.rejects(admitLogin(world.connection, { logOut }), { code: "unauthenticated" });
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 1 });
+  assert.equal((await admitLogin(world.connection, { logOut })).status, "confirmed");
+  assert.deepEqual([logOut.mock.callCount(), new LoginNoteStore(URL_A, ANN).read().state], [1, "signed-in"]);
+});
 
 for (const [login, options, outcome] of [
   ["a cookie", {}, "unauthenticated"],
@@ -121,7 +171,7 @@ for (const [login, options, outcome] of [
     world.caller = undefined;
     const openOffline = (user) =>
       admitLogin(world.connection, { ...options, user }).then(
-        (admitted) => admitted.user,
+        (admitted) => admitted.login.user,
         ({ code }) => code,
       );
     assert.deepEqual([await openOffline(ANN.user), await openOffline("user:ben")], [outcome, "user:ben"]);
@@ -134,8 +184,8 @@ for (const [state, isSignedOut] of [
 ]) {
   test(`a page that loads after ${state} is ${isSignedOut ? "signed out" : "opening"} until it has an answer`, async (t) => {
     browser();
-    new LoginRecord(ANN).set(state);
-    const options = { url: "https://example.test", user: ANN.user };
+    new LoginNoteStore(URL_A, ANN).write(state);
+    const options = { url: URL_A, user: ANN.user };
     const open = t.mock.fn(() => new Promise(() => undefined));
     const session = new EndpointSession({ ...createEndpointOpener(options, () => options), open });
     t.after(() => session.stop());

@@ -1,9 +1,10 @@
 /** The public function `signOut`, which signs a user out of every tab of a browser. */
+import type { Connection } from "../backend/transport/connection.js";
 import { OFFLINE_AFTER_MS } from "../deployment/deployment.js";
 import { fetchLogin, parseLogin } from "../deployment/login.js";
 import { Endpoint, type OpenOptions } from "../endpoint/endpoint.js";
 import { createLog } from "../endpoint/log.js";
-import { LoginRecord } from "../endpoint/login/login_record.js";
+import { LoginNoteStore } from "../endpoint/login/login_notes.js";
 import { resolveConnection } from "../endpoint/opening/open_endpoint.js";
 import { checkOpenOptions } from "../endpoint/opening/open_options.js";
 import { cancelPushSubscriptions } from "../endpoint/push/browser_cleanup.js";
@@ -79,38 +80,44 @@ const isEndpoint = (target: Endpoint | OpenOptions): target is Endpoint => "pend
 
 /** Signs out, and keeps the device. */
 async function leave(target: Endpoint | OpenOptions): Promise<void> {
-  if (!isEndpoint(target)) return endSession(await findRecord(target), target.logOut, createLog(target.logger));
+  if (!isEndpoint(target)) {
+    const connection = resolveConnection(target);
+    const notes = await findNotes(connection, target.user);
+    return endSession(connection.url, notes, target.logOut, createLog(target.logger));
+  }
   const { login, log } = target;
-  if (!login?.isSignedOut) login?.setState("leaving");
+  if (login === undefined) return;
+  login.dispatch({ kind: "leaving" });
   const disablePush = async () => target.state.push && target.disablePush();
-  await endSession(login?.record, login?.logOut, log, () => [target.drain(), disablePush()]);
-  login?.setState("signed-out");
+  await endSession(login.notes.url, login.notes, login.logOut, log, () => [target.drain(), disablePush()]);
+  login.dispatch({ kind: "left" });
   await target.close();
 }
 
 /**
- * Records the sign-out, which tells the other tabs, and then ends the app's session. `useSession` starts the work that
+ * Notes the sign-out, which tells the other tabs, and then ends the app's session. `useSession` starts the work that
  * needs the session for the last time.
  */
 async function endSession(
-  record: LoginRecord | undefined,
+  url: string,
+  notes: LoginNoteStore | undefined,
   logOut: (() => unknown) | undefined,
   log: Log,
   useSession: () => unknown[] = () => [],
 ): Promise<void> {
-  record?.set(logOut === undefined ? "signed-out" : "signing-out");
-  const work = Promise.allSettled([...useSession(), cancelPushSubscriptions()]);
+  notes?.write(logOut === undefined ? "signed-out" : "signing-out");
+  const work = Promise.allSettled([...useSession(), cancelPushSubscriptions(url)]);
   await whenSettled(withDeadline({ ms: CLEAN_UP_MS }, undefined, (signal) => abortable(work, signal)));
-  if (logOut !== undefined) await (record?.finishLogout(logOut, log) ?? logOut());
+  if (logOut !== undefined) await (notes?.finishLogout(logOut, log) ?? logOut());
 }
 
-/** Returns the record of the user whom the options select, or `undefined` if no user has ever logged in here. */
-async function findRecord(options: OpenOptions): Promise<LoginRecord | undefined> {
-  if (options.user !== undefined) return new LoginRecord(await parseLogin(options.user));
-  const connection = resolveConnection(options);
+/** Returns the notes of `user` or the logged-in user, or `undefined` if no user has ever logged in here. */
+async function findNotes(connection: Connection, user: OpenOptions["user"]): Promise<LoginNoteStore | undefined> {
+  const { url } = connection;
+  if (user !== undefined) return new LoginNoteStore(url, await parseLogin(user));
   return withDeadline({ ms: OFFLINE_AFTER_MS }, undefined, (signal) => fetchLogin(connection, undefined, signal)).then(
-    (login) => new LoginRecord(login),
+    (login) => new LoginNoteStore(url, login),
     // Expected: the deployment is unreachable, or the session has already ended.
-    () => LoginRecord.ofLastUser(),
+    () => LoginNoteStore.ofLastUser(url),
   );
 }

@@ -5,12 +5,11 @@
 import { Endpoint, type OpenOptions } from "../endpoint/endpoint.js";
 import type { StoreOptions } from "../endpoint/opening/store_maintenance.js";
 import { signOut } from "../app/signing_out.js";
-import { parseLogin } from "../deployment/login.js";
-import { isRecordedSince, LoginRecord } from "../endpoint/login/login_record.js";
 import { signedOutError } from "../rules/errors.js";
 import type { UserAddress } from "../rules/types.js";
 import { linkedController } from "../rules/util/abort.js";
 import type { EndpointOpener } from "./endpoint_session.js";
+import { SessionLogin } from "./session_login.js";
 
 /**
  * Creates an `EndpointOpener` from the provider's props. `latest` returns the props of the most recent render, so that
@@ -33,19 +32,14 @@ export function createEndpointOpener(first: OpenOptions, latest: () => OpenOptio
     }) as OpenOptions;
   let options = toOpenOptions(first);
   const hasLogin = first.name === undefined && !first.readOnly;
-  const readRecord = async () => {
-    const known = user ?? options.user;
-    return known === undefined ? LoginRecord.ofLastUser() : new LoginRecord(await parseLogin(known));
-  };
+  const login = hasLogin ? new SessionLogin(() => toOpenOptions(latest())) : undefined;
   return {
     hasLogin,
-    // Expected: `invalid-options` for a malformed `user`, which `open` reports.
-    readRecord: () => readRecord().catch(() => undefined),
+    login,
     async open(stopped, showEarly, requestedAt) {
       options = toOpenOptions(latest());
       // The app's own logout may still be on its way, so a retry must not take the old session for a new one.
-      const entry = hasLogin ? (await readRecord())?.entry : undefined;
-      if (entry?.state === "signed-out" && isRecordedSince(entry, requestedAt)) throw signedOutError();
+      if (await login?.hasSignedOutSince(requestedAt)) throw signedOutError();
       const onReadable = (endpoint: Endpoint): void => {
         user = endpoint.user;
         showEarly(endpoint);

@@ -5,16 +5,17 @@
  */
 import type { SignOutOptions } from "../app/signing_out.js";
 import { isNoLogin } from "../deployment/login.js";
-import { type LoginRecord, onPossibleLoginChange } from "../endpoint/login/login_record.js";
 import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { startTimer } from "../time/timer.js";
 import { ConclaveError, invalidOptionsError, signedOutError, storageFullError } from "../rules/errors.js";
 import type { ConnectionEvent } from "../rules/events.js";
 import type { AgentAddress } from "../rules/types.js";
+import { linkedController } from "../rules/util/abort.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { isError } from "../rules/util/type_guards.js";
 import { backoffMs } from "../rules/util/time.js";
+import type { SessionLogin } from "./session_login.js";
 
 /** The exponential backoff after a failure to open. */
 const RETRY_MS = { first: 1_000, longest: 30_000 };
@@ -35,8 +36,8 @@ export const OPENING: SessionState = { status: "opening" };
 export interface EndpointOpener {
   /** Whether the endpoint belongs to a logged-in user. */
   readonly hasLogin: boolean;
-  /** Resolves with the browser's record of whether the user is signed out, if the user is known. Never rejects. */
-  readRecord?(): Promise<LoginRecord | undefined>;
+  /** Follows that login while there is no endpoint. Absent if the app owns the endpoint. */
+  readonly login?: SessionLogin | undefined;
   /** Opens the endpoint. `requestedAt` is when the app last asked for that, as opposed to an automatic retry. */
   open(signal: AbortSignal, onReadable: (endpoint: Endpoint) => void, requestedAt: number): Promise<Endpoint>;
   /** Signs out the user of `endpoint` or, if that is `undefined`, of the endpoint that has not opened. */
@@ -67,8 +68,6 @@ export class EndpointSession {
   #deletion: Promise<void> | undefined;
   /** When the session was last started, in milliseconds since the epoch. */
   #startedAt = 0;
-  /** Stops waiting for the login to change. Set only between a failure and the next attempt. */
-  #stopWatchingLogin: (() => void) | undefined;
 
   constructor(opener: EndpointOpener) {
     this.#opener = opener;
@@ -165,38 +164,35 @@ export class EndpointSession {
     }
   }
 
-  #openAfter(delayMs: number): void {
+  /** Replaces the current attempt. Returns a signal that aborts when the new one starts or is cancelled. */
+  #openAfter(delayMs: number): AbortSignal {
     this.#cancel?.();
     const attempt = new AbortController();
-    const cancelTimer = startTimer(() => void this.#run(attempt.signal), delayMs);
+    const waiting = linkedController(attempt.signal);
+    const cancelTimer = startTimer(() => {
+      waiting.abort();
+      void this.#run(attempt.signal);
+    }, delayMs);
     this.#cancel = () => {
       cancelTimer();
-      this.#stopWatchingLogin?.();
       attempt.abort();
     };
+    return waiting.signal;
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    this.#stopWatchingLogin?.();
-    if (this.#opener.hasLogin) {
-      const record = await this.#opener.readRecord?.();
-      if (signal.aborted) return;
-      // The app's session is still valid, so the app would show the user's data until opening has failed.
-      if (record?.isLogoutPending && !this.isSignedOut) this.#setState({ status: "failed", error: signedOutError() });
-    }
+    const { login } = this.#opener;
+    // The app's session is still valid, so the app would show the user's data until opening has failed.
+    const isLogoutPending = login !== undefined && (await login.isLogoutPending());
+    if (signal.aborted) return;
+    if (isLogoutPending && !this.isSignedOut) this.#setState({ status: "failed", error: signedOutError() });
     const failure = await this.#openAndTrack(signal).catch((thrown: unknown) => thrown);
     if (signal.aborted) return;
     this.#setState({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
-    if (this.#opener.deleteStore === undefined) return;
-    if (failure instanceof ConclaveError && failure.retryable) this.#openAfter(backoffMs(RETRY_MS, ++this.#failures));
-    if (this.#opener.hasLogin) this.#stopWatchingLogin = onPossibleLoginChange(() => void this.#followLogin());
-  }
-
-  /** Tries to open again if the user may have signed in or, after any other failure, has signed out. */
-  async #followLogin(): Promise<void> {
-    const failed = this.#state;
-    const isDue = this.isSignedOut || (await this.#opener.readRecord?.())?.entry !== undefined;
-    if (isDue && this.#state === failed) this.#openAfter(0);
+    if (signal.aborted || this.#opener.deleteStore === undefined) return;
+    const isRetryable = failure instanceof ConclaveError && failure.retryable;
+    const waiting = isRetryable ? this.#openAfter(backoffMs(RETRY_MS, ++this.#failures)) : signal;
+    login?.watch(this.isSignedOut, () => this.#openAfter(0), waiting);
   }
 
   /**

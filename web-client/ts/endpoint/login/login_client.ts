@@ -5,14 +5,21 @@
 import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
 import type { EventWatcher } from "../../owner/raw_events.js";
 import { signedOutError } from "../../rules/errors.js";
+import { readContent } from "../../rules/content/read.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import type { Level } from "../../rules/log/logger.js";
-import { abortable } from "../../rules/util/abort.js";
+import type { Content } from "../../rules/types.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { LoginWatcher } from "./login_watcher.js";
 
 /** The operations that sign or decide something for the user. */
 const USER_ACTIONS: readonly Operation[] = ["send", "sendOnce", "choose", "forget", "signHead"];
+
+/** Returns the text of a post that a person could have typed: one text part that does not reply to another post. */
+function typedTextOf(contentJson: string): string | undefined {
+  const { body, text, context } = readContent(JSON.parse(contentJson) as Content);
+  return body.length === 1 && context?.replyTo === undefined ? text : undefined;
+}
 
 export class LoginClient implements EndpointClient {
   readonly log: EndpointClient["log"];
@@ -38,7 +45,7 @@ export class LoginClient implements EndpointClient {
     this.close = () => client.close();
     this.closed = client.closed.then((failure) => {
       // The engine stops with this code when its calls carry another user's login.
-      if (failure?.code === "unauthenticated") login.setState("ended");
+      if (failure?.code === "unauthenticated") login.dispatch({ kind: "rejected" });
       login.stop();
       return login.state === "signed-out" ? signedOutError() : failure;
     });
@@ -47,18 +54,19 @@ export class LoginClient implements EndpointClient {
 
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
     if (!this.#guardsActions || !USER_ACTIONS.includes(operation)) return this.#client.call(operation, args, signal);
-    const callIfSignedIn = () =>
-      this.#login.isSignedOut ? Promise.reject(signedOutError()) : this.#client.call(operation, args, signal);
-    // Whoever has just returned to the tab could otherwise act before the deployment has answered.
-    const { checking, isSignedOut } = this.#login;
-    return checking === undefined || isSignedOut ? callIfSignedIn() : abortable(checking, signal).then(callIfSignedIn);
+    const typedText = operation === "send" ? typedTextOf(args[1] as string) : undefined;
+    return this.#login.guard(() => this.#client.call(operation, args, signal), typedText, signal);
   }
 
   watch(watcher: EventWatcher, logLevels?: readonly Level[]): () => void {
     this.#watchers.add(watcher);
     const stop = this.#client.watch((events) => {
       for (const event of events) {
-        if (event.kind === "connection") this.#login.onConnection((this.#reported = event));
+        if (event.kind !== "connection") continue;
+        this.#reported = event;
+        // Offline for any other reason, the engine's state says nothing about the login.
+        if (event.state === "online" || (event.state === "offline" && !event.isRetired && !event.isStorageFull))
+          this.#login.dispatch({ kind: event.state });
       }
       if (this.#signedOut === undefined) return watcher(events);
       const others = events.filter(({ kind }) => kind !== "connection");

@@ -1,157 +1,156 @@
 /**
- * Tracks whether a device's user is still signed in, for one tab. An open stream does not notice a deleted cookie, so
- * the watcher asks the deployment afresh whenever the login may have changed. Start at `#check`.
+ * Drives `reduceLogin` for one tab: feeds it the page's events and the notes, and runs the checks and timers that its
+ * state calls for. An open stream does not notice a deleted cookie, so each check is a fresh call.
  */
 import type { Connection } from "../../backend/transport/connection.js";
 import { OFFLINE_AFTER_MS } from "../../deployment/deployment.js";
-import { fetchLogin, isNoLogin, type Login } from "../../deployment/login.js";
-import type { ConnectionEvent } from "../../rules/events.js";
+import { fetchLogin, isNoLogin } from "../../deployment/login.js";
+import { signedOutError } from "../../rules/errors.js";
 import type { UserAddress } from "../../rules/types.js";
-import { Deferred } from "../../rules/util/deferred.js";
-import { backoffMs } from "../../rules/util/time.js";
 import { startTimer } from "../../time/timer.js";
-import { isRecordedSince, LoginRecord, onPossibleLoginChange } from "./login_record.js";
-
-/** How often a visible page checks a login that was valid. */
-const SIGNED_IN_CHECK_MS = 60_000;
-
-/** The exponential backoff between checks of a login that has ended. */
-const ENDED_CHECK_MS = { first: 1_000, longest: 30_000 };
-
-/**
- * The login as this tab knows it:
- *
- * - `signed-in`: no answer has shown otherwise;
- * - `ended`: the login has ended or belongs to another user, and the same user may sign in again;
- * - `leaving`: this tab is running `signOut`, which still needs the endpoint;
- * - `signed-out`: the user has signed out, and the endpoint must close. This state is final.
- */
-export type LoginState = "signed-in" | "ended" | "leaving" | "signed-out";
+import type { AdmittedLogin } from "./admit_login.js";
+import { LoginNoteStore, onLoginNoteChange } from "./login_notes.js";
+import { PageEvents } from "./page_events.js";
+import {
+  admitAction,
+  initialLoginState,
+  isSignedOut,
+  type LoginAnswer,
+  type LoginInput,
+  type LoginState,
+  type LoginStatus,
+  reduceLogin,
+  routineDelayMs,
+} from "./rules/login_state.js";
 
 export class LoginWatcher {
-  readonly record: LoginRecord;
+  readonly notes: LoginNoteStore;
   /** The app's function that ends its session. */
   readonly logOut: (() => unknown) | undefined;
   readonly #connection: Connection;
   readonly #user: UserAddress;
   readonly #listeners: (() => void)[] = [];
-  readonly #stopWatching = onPossibleLoginChange((isRecordChange) => this.#check(isRecordChange));
-  #state: LoginState = "signed-in";
-  /** Cancels the check in flight, or the wait for the next one. */
-  #cancel: (() => void) | undefined;
-  #checking: Deferred | undefined;
-  /** The number of checks since the state last changed. */
-  #checks = 0;
+  readonly #page = new PageEvents((input) => this.dispatch(input));
+  readonly #stopWatchingNotes: () => void;
+  #state: LoginState;
+  /** The actions that wait for a check, in call order. Each runs once `admitAction` no longer holds it back. */
+  readonly #waiting: { readonly typedText: string | undefined; readonly run: () => void }[] = [];
+  #request: AbortController | undefined;
+  #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(connection: Connection, login: Login, logOut: (() => unknown) | undefined) {
+  constructor(connection: Connection, { login, status }: AdmittedLogin, logOut: (() => unknown) | undefined) {
     this.#connection = connection;
     this.#user = login.user;
-    this.record = new LoginRecord(login);
     this.logOut = logOut;
-    this.#scheduleCheck();
+    this.notes = new LoginNoteStore(connection.url, login);
+    this.#state = initialLoginState(status, Date.now());
+    const readNote = (): void => this.dispatch({ kind: "note" });
+    this.#stopWatchingNotes = onLoginNoteChange(connection.url, readNote);
+    this.#scheduleTimer();
     // Another tab may have signed out since the login was admitted.
-    if (this.record.entry !== undefined) queueMicrotask(() => this.#check());
+    queueMicrotask(readNote);
   }
 
-  get state(): LoginState {
-    return this.#state;
+  get state(): LoginStatus {
+    return this.#state.status;
   }
 
   /** Whether the user's content must be hidden. */
   get isSignedOut(): boolean {
-    return this.#state === "ended" || this.#state === "signed-out";
+    return isSignedOut(this.#state);
   }
 
-  /** While a check is in flight, a promise that resolves when it has been answered or the tab seems to be offline. */
-  get checking(): Promise<void> | undefined {
-    return this.#checking?.promise;
-  }
-
-  /** Calls `listener` synchronously after each change of state. */
+  /** Calls `listener` synchronously when the user is signed out or in again, and when the sign-out becomes final. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
   }
 
+  /** Checks the login unless that has just been done, because the user may be about to reply to a card. */
+  expectCardReply(): void {
+    this.dispatch({ kind: "card", draft: this.#page.draft });
+  }
+
   /**
-   * Checks the login if the engine's connection contradicts it. The engine's verdict is not enough, because it may run
-   * in a tab with another credential, and reports a `credential` that failed to reach its issuer in the same way.
+   * Runs `action` as soon as the tab may act in the user's name, and after any earlier actions. Rejects with
+   * `unauthenticated` if the user is signed out, or with the signal's reason while it waits. See `admitAction` for
+   * `typedText`.
    */
-  onConnection({ state, detail }: ConnectionEvent): void {
-    if (this.#state === "ended" ? state === "online" : detail?.includes("unauthenticated")) this.#check();
-  }
-
-  /** Changes the state, unless it is final. */
-  setState(state: LoginState): void {
-    if (state === this.#state || this.#state === "signed-out") return;
-    this.#state = state;
-    this.#checks = 0;
-    if (state === "ended" && this.record.entry === undefined) this.record.set("ended");
-    if (state === "leaving" || state === "signed-out") this.stop();
-    for (const listener of this.#listeners) listener();
-  }
-
-  /** Stops checking the login. */
-  stop(): void {
-    this.#isStopped = true;
-    this.#stopWatching();
-    this.#cancel?.();
-    this.#finishWaiting(true);
-  }
-
-  /** Follows a sign-out in another tab, or else asks the deployment. Supersedes a check that is in flight. */
-  #check(isRecordChange = false): void {
-    if (this.#isStopped) return;
-    if ((this.record.entry?.state ?? "ended") !== "ended") return this.setState("signed-out");
-    this.#cancel?.();
-    const attempt = new AbortController();
-    this.#cancel = () => attempt.abort();
-    this.#checking ??= new Deferred();
-    const stopWaiting = startTimer(() => this.#finishWaiting(false), OFFLINE_AFTER_MS);
-    attempt.signal.addEventListener("abort", stopWaiting);
-    void this.#ask(attempt.signal, isRecordChange).then((isConfirmed) => {
-      if (attempt.signal.aborted) return;
-      this.#finishWaiting(isConfirmed);
-      this.#scheduleCheck();
+  guard<T>(action: () => Promise<T>, typedText?: string, signal?: AbortSignal): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const onAbort = (): void => reject(signal?.reason);
+      const run = (): void => {
+        signal?.removeEventListener("abort", onAbort);
+        if (signal?.aborted) onAbort();
+        else if (this.isSignedOut) reject(signedOutError());
+        else resolve(action());
+      };
+      signal?.addEventListener("abort", onAbort);
+      this.#waiting.push({ typedText, run });
+      // A `storage` event may still be on its way.
+      this.dispatch({ kind: "note" });
     });
   }
 
-  /** Releases the calls that wait for a check. Without a confirmation, trusts a tab that has found the login ended. */
-  #finishWaiting(isConfirmed: boolean): void {
-    if (!isConfirmed && this.record.entry !== undefined) this.setState("ended");
-    this.#checking?.resolve();
-    this.#checking = undefined;
+  dispatch(input: LoginInput): void {
+    const before = this.#state;
+    const facts = { now: Date.now(), note: this.notes.read() };
+    // A stopped watcher follows only its own tab's sign-out, which works on a closed endpoint too.
+    const isHeard = !this.#isStopped || input.kind === "left";
+    const state = (this.#state = isHeard ? reduceLogin(before, input, facts) : before);
+    if (isHeard && state.note && state.note !== facts.note) this.notes.write(state.note.state, state.note.at);
+    if (state.check?.number !== before.check?.number) this.#startRequest();
+    if (state.check !== before.check || state.status !== before.status) this.#scheduleTimer();
+    if (state.status !== before.status && (isSignedOut(state) || isSignedOut(before)))
+      for (const listener of this.#listeners) listener();
+    this.#runAdmitted();
   }
 
-  /** Asks the deployment, applies its answer, and returns whether that answer confirms the login. */
-  async #ask(signal: AbortSignal, isRecordChange: boolean): Promise<boolean> {
-    const askedAt = Date.now();
-    try {
-      await fetchLogin(this.#connection, this.#user, signal);
-      const { entry } = this.record;
-      // The answer may predate what another tab has recorded during the call.
-      if (signal.aborted || (entry !== undefined && isRecordedSince(entry, askedAt + 1))) return false;
-      // A tab with another credential records the end again as soon as it is cleared, so a signed-in tab must not
-      // clear it in direct response. Its next check does, or the record would lock the user out while offline.
-      const isOutdated = this.#state === "ended" || (entry !== undefined && !isRecordChange);
-      if (isOutdated && (entry?.state ?? "ended") === "ended") {
-        this.record.markSignedIn();
-        this.setState("signed-in");
-      }
-      return true;
-    } catch (thrown) {
-      if (!signal.aborted && isNoLogin(thrown)) this.setState("ended");
-      return false;
+  /** Stops checking the login. Call it once the endpoint has closed, so that it rejects the actions that still wait. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#page.stop();
+    this.#stopWatchingNotes();
+    this.#request?.abort();
+    this.#cancelTimer?.();
+    this.#runAdmitted();
+  }
+
+  #runAdmitted(): void {
+    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      if (!this.#isStopped && admitAction(this.#state, next.typedText) === "wait") return;
+      this.#waiting.shift();
+      next.run();
     }
   }
 
-  #scheduleCheck(): void {
-    this.#cancel?.();
+  /** Cancels the request in flight, and sends the one for the current check, if there is one. */
+  #startRequest(): void {
+    this.#request?.abort();
+    const check = this.#state.check?.number;
+    if (check === undefined) return;
+    const { signal } = (this.#request = new AbortController());
+    void fetchLogin(this.#connection, this.#user, signal)
+      .then(
+        (): LoginAnswer => "same-user",
+        (thrown: unknown): LoginAnswer => (isNoLogin(thrown) ? "somebody-else" : "unreachable"),
+      )
+      .then((answer) => this.dispatch({ kind: "answer", check, answer }));
+  }
+
+  /** Starts the timer after which the current check is overdue, or else the one for the next routine check. */
+  #scheduleTimer(): void {
+    this.#cancelTimer?.();
+    const { check, status } = this.#state;
     const page = globalThis.document as Document | undefined;
-    const isEnded = this.#state === "ended";
-    if (this.#isStopped || (page === undefined && !isEnded)) return;
+    if (status === "signed-out") return;
+    if (check?.isOverdue === false)
+      this.#cancelTimer = startTimer(() => this.dispatch({ kind: "overdue", check: check.number }), OFFLINE_AFTER_MS);
     // A hidden page stops here, and checks again when it is shown.
-    const delayMs = isEnded ? backoffMs(ENDED_CHECK_MS, ++this.#checks) : SIGNED_IN_CHECK_MS;
-    this.#cancel = startTimer(() => page?.hidden || this.#check(), delayMs);
+    else if (page !== undefined || status === "ended")
+      this.#cancelTimer = startTimer(
+        () => page?.hidden || this.dispatch({ kind: "routine" }),
+        routineDelayMs(this.#state),
+      );
   }
 }

@@ -166,8 +166,8 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   // Preload the wasm module, which is also needed if this tab takes over the store later. A load failure is reported
   // when the module is needed.
   if (startWorker === undefined && isPlatformHost(host)) void whenSettled(loadCore(wasm));
-  const findLogin = () => (options.readOnly ? parseLogin(user) : admitLogin(beforeLogin, options));
-  const login = name === undefined ? await findLogin() : undefined;
+  const admitted = name === undefined && !options.readOnly ? await admitLogin(beforeLogin, options) : undefined;
+  const login = name === undefined ? (admitted?.login ?? (await parseLogin(user))) : undefined;
   log = log.child(login?.user ?? String(name));
   const connection = beforeLogin.withLog(log);
   // The user or named agent that the store belongs to, not to be confused with the owning tab, which runs the engine.
@@ -203,7 +203,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
         startWorker(engineSettingsFor(settings, isTakeover), { pagePort, log, signal })),
     waitsForRoom: host === browser,
   });
-  const watcher = login && !options.readOnly ? new LoginWatcher(connection, login, logOut) : undefined;
+  const watcher = admitted && new LoginWatcher(connection, admitted, logOut);
   watcher?.onChange(() => attempt.abort(signedOutError({ retryable: watcher.state === "ended" })));
   const client: EndpointClient = watcher ? new LoginClient(tab, watcher, host === browser) : tab;
   const opened = tab.waitUntilOpen(signal);

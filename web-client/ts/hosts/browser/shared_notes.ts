@@ -5,7 +5,7 @@
  */
 const PREFIX = "conclave ";
 
-const listeners = new Set<() => void>();
+const listeners = new Set<(name: string) => void>();
 
 /** Runs `use` on the page's storage. Returns `undefined` outside a page, and if the browser refuses. */
 function withStorage<T>(use: (storage: Storage) => T): T | undefined {
@@ -30,19 +30,25 @@ export function writeNote(name: string, text: string | null): boolean {
     return true;
   });
   // A page receives no `storage` event for its own writes.
-  if (isWritten) for (const listener of listeners) queueMicrotask(() => listeners.has(listener) && listener());
+  if (isWritten) for (const listener of listeners) queueMicrotask(() => listeners.has(listener) && listener(name));
   return isWritten === true;
 }
 
-/** Calls `listener` whenever any page changes a note. Returns a function that unregisters it. */
-export function onNoteChange(listener: () => void): () => void {
-  const onStorage = ({ key }: StorageEvent): void => {
-    if (key?.startsWith(PREFIX)) listener();
+/**
+ * Calls `listener` whenever any page changes a note whose name starts with `prefix`. Returns a function that
+ * unregisters it.
+ */
+export function onNoteChange(prefix: string, listener: () => void): () => void {
+  const onName = (name: string): void => {
+    if (name.startsWith(prefix)) listener();
   };
-  listeners.add(listener);
+  const onStorage = ({ key }: StorageEvent): void => {
+    if (key?.startsWith(PREFIX)) onName(key.slice(PREFIX.length));
+  };
+  listeners.add(onName);
   globalThis.addEventListener?.("storage", onStorage);
   return () => {
-    listeners.delete(listener);
+    listeners.delete(onName);
     globalThis.removeEventListener?.("storage", onStorage);
   };
 }

@@ -66,6 +66,8 @@ interface CardsContextValue {
   readonly isOpen: boolean;
   readonly drafts: DraftStore;
   readonly send: (to: Row, body: string | Content) => void;
+  /** Starts the check of the login that a reply waits for, so that it may be over by the time of the click. */
+  readonly expectReply: () => void;
 }
 
 const CardsContext = /* @__PURE__ */ createContext<
@@ -91,13 +93,18 @@ export function CardsProvider(props: CardsProviderProps): ReactNode {
   const drafts = useDraftStore(props.address);
   const render = useGuardedCallback("renderData", renderData);
   const describe = useGuardedText("describeData", describeData);
+  const expectReply = useStableCallback(() => endpoint?.login?.expectCardReply());
   const send = useStableCallback((to: Row, body: string | Content) => {
     const describeOwn = (data: JsonValue) => endpoint && describe(data, endpoint.user ?? endpoint.address);
     const text = typeof body === "string" ? body : excerptWithDescriptions({ content: body }, describeOwn);
+    expectReply();
     drafts.reply({ to, body }, text, props.send, getShown() ?? []);
   });
   const isOpen = acceptsCardReplies(props.writing, view);
-  const host = useMemo(() => ({ render, isOpen, drafts, send }), [render, isOpen, drafts, send]);
+  const host = useMemo(
+    () => ({ render, isOpen, drafts, send, expectReply }),
+    [render, isOpen, drafts, send, expectReply],
+  );
   const rows = (renderData ?? describeData) && view.rows;
   const cards = useMemo(() => rows && { host, threads: buildThreads(rows) }, [host, rows]);
   return (
@@ -156,9 +163,10 @@ const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, pres
 
   const drawn = host.render({ data, row, replies, canReply, reply });
   if (!drawn) return json;
+  const onReach = canReply ? host.expectReply : undefined;
   return (
     <AppErrorBoundary prop="renderData" resetKey={row} fallback={json}>
-      <div className="conclave-card">
+      <div className="conclave-card" onPointerEnter={onReach} onFocus={onReach}>
         <div>{drawn}</div>
         <details>
           <summary ref={summary}>{presenter.labels.signedData}</summary>
