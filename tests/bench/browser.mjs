@@ -1,17 +1,17 @@
 // `cargo xtask bench browser`: measures the client's performance in a Chromium page. tests/bench/README.md explains the
 // result rows.
 
+import { RAISED_LIMITS } from "../support/counting/budget.mjs";
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { WITH_USERS } from "../support/users.mjs";
 import { measureAfterSilence } from "./browser/after_silence.mjs";
 import { measureFirstVisit } from "./browser/first_visit.mjs";
 import { measureMissedPosts } from "./browser/missed.mjs";
-import { measureCallCounts, measureHumanPace, measureBurst, measureTyping } from "./browser/post.mjs";
+import { measureCallCounts, measureHumanPace, measureBurst } from "./browser/post.mjs";
 import { compareStarts, measureLargeStart, measureStart } from "./browser/start.mjs";
 import { measureHostileTexts } from "./browser/texts.mjs";
 import { isComparison } from "./support/builds.mjs";
 import { chosenParts } from "./support/figures.mjs";
-import { RAISED_LIMITS } from "./support/load.mjs";
 
 const WITHOUT_LOGIN = isComparison
   ? { start: compareStarts }
@@ -21,7 +21,7 @@ const WITH_LOGIN = {
   paced: measureHumanPace,
   counts: measureCallCounts,
   visit: measureFirstVisit,
-  ...(!isComparison && { silence: measureAfterSilence, texts: measureHostileTexts, typing: measureTyping }),
+  ...(!isComparison && { silence: measureAfterSilence, texts: measureHostileTexts }),
 };
 const PARTS = { ...WITHOUT_LOGIN, ...WITH_LOGIN };
 

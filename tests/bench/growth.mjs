@@ -9,12 +9,12 @@ import { DatabaseSync } from "node:sqlite";
 import { setTimeout } from "node:timers/promises";
 import { Code } from "@connectrpc/connect";
 import { connect } from "../support/clients.mjs";
+import { median, RAISED_LIMITS } from "../support/counting/budget.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.mjs";
 import { OPERATOR, postCommand, shardReport } from "../support/operator.mjs";
 import { DiskWatch } from "./support/disk.mjs";
 import { chosenParts, isQuick, reportCount, reportTurns, reportValue } from "./support/figures.mjs";
-import { median, RAISED_LIMITS } from "./support/load.mjs";
 
 const SCALE = Number(process.env.CONCLAVE_BENCH_SCALE ?? (isQuick ? 0.02 : 1));
 const SHARDS = 4;

@@ -1,5 +1,6 @@
 // `cargo xtask bench node`: measures the CPU time, bytes and memory that a post costs members running in Node.
 
+import { RAISED_LIMITS } from "../support/counting/budget.mjs";
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { measureBroadcast } from "./node/broadcast.mjs";
 import { measureHistory } from "./node/history.mjs";
@@ -8,7 +9,6 @@ import { measureMissedPosts } from "./node/missed.mjs";
 import { measurePosts } from "./node/posts.mjs";
 import { measureSizes } from "./node/sizes.mjs";
 import { chosenParts } from "./support/figures.mjs";
-import { RAISED_LIMITS } from "./support/load.mjs";
 
 const PARTS = {
   posts: measurePosts,

@@ -1,14 +1,13 @@
 // `cargo xtask bench publish`: compares storing an envelope with storing a row in a minimal Durable Object.
 
+import { RAISED_LIMITS } from "../support/counting/budget.mjs";
+import * as requests from "../support/counting/requests.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
-import { METRICS, compare } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
-import { CountedDeployment } from "./support/counted_deployment.mjs";
-import { RAISED_LIMITS, portAndPid } from "./support/load.mjs";
-import * as requests from "./support/requests.mjs";
-import { reportRequestCosts } from "./support/shard_costs.mjs";
+import { METRICS, compare } from "./support/figures.mjs";
+import { portAndPid } from "./support/load.mjs";
 
 const BODY_BYTES = 1024;
 const BATCH = 100;
@@ -21,25 +20,25 @@ const draw = seededRandom(chooseSeed(1));
 const choose = (list) => list[draw(list.length)];
 
 /** Builds requests with one 1 KiB group message each. */
-function messageRequests(groups = GROUPS) {
-  const ready = requests.groups(groups).map((group) => requests.publish([envelopes.groupMessage(group, text)]));
+function messageRequests() {
+  const ready = requests.groups(GROUPS).map((group) => requests.publish([envelopes.groupMessage(group, text)]));
   return () => choose(ready).take();
 }
 
 /** Builds requests with 100 messages of 1 KiB each, all to the same group. */
-function batchRequests(groups = GROUPS / 16) {
+function batchRequests() {
   const list = (group) => Array.from({ length: BATCH }, () => envelopes.groupMessage(group, text));
-  const ready = requests.groups(groups).map((group) => requests.publish(list(group)));
+  const ready = requests.groups(GROUPS / 16).map((group) => requests.publish(list(group)));
   return () => choose(ready).take();
 }
 
 /** Builds requests with a commit and the Welcomes for the members it adds. */
-function commitRequests(groups = GROUPS) {
+function commitRequests() {
   const make = (group) => {
     const added = Array.from({ length: WELCOMES }, () => envelopes.welcome(envelopes.installationKey(), text));
     return requests.publish([envelopes.commit(group, text), ...added]);
   };
-  const ready = requests.groups(groups).map(make);
+  const ready = requests.groups(GROUPS).map(make);
   return () => choose(ready).take();
 }
 
@@ -83,30 +82,4 @@ try {
   });
 } finally {
   await Promise.all([deployment?.stop(), baseline.stop()]);
-}
-
-const counted = await CountedDeployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
-try {
-  // Each measurement publishes to a single group, because the first envelope in a topic writes two extra rows.
-  const count = (what, load, budgets) => reportRequestCosts(what, counted, load, budgets);
-  await count(
-    "a publish of one envelope",
-    { next: messageRequests(1) },
-    { events: 1, statements: 2, rowsRead: 2, rowsWritten: 3 },
-  );
-  // The runtime decides how many publishes reach the shard in one event loop turn, so the budget for transactions
-  // includes some slack.
-  await count(
-    "64 such publishes at a time",
-    { next: messageRequests(1), inFlight: 64 },
-    { transactions: 4, rowsWritten: 192 },
-  );
-  await count(
-    `adding ${WELCOMES} members to an XMTP group`,
-    { next: commitRequests(1) },
-    { events: 1, rowsWritten: 27 },
-  );
-  await count(`a publish of ${BATCH} envelopes`, { next: batchRequests(1) }, { transactions: 1, statements: 101 });
-} finally {
-  await counted.stop();
 }

@@ -3,12 +3,12 @@
 
 import { setTimeout } from "node:timers/promises";
 import { connect } from "../support/clients.mjs";
+import { RAISED_LIMITS } from "../support/counting/budget.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import { groupId } from "../support/envelopes.mjs";
 import { PushReceiver, pushedMessage, subscribeTo } from "../support/push.mjs";
 import { until } from "../support/until.mjs";
 import { isQuick, repeatNearGoal, report, reportValue } from "./support/figures.mjs";
-import { RAISED_LIMITS } from "./support/load.mjs";
 
 const BROWSERS = isQuick ? 200 : 1_600;
 const RESPONSE_MS = 100;

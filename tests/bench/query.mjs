@@ -1,15 +1,13 @@
 // `cargo xtask bench query`: compares reading pages of envelopes with reading the same number of bytes from a minimal
 // Durable Object.
 
+import { RAISED_LIMITS } from "../support/counting/budget.mjs";
+import { Connection } from "../support/counting/http.mjs";
+import * as requests from "../support/counting/requests.mjs";
 import { Deployment } from "../support/deployment.mjs";
-import * as envelopes from "../support/envelopes.mjs";
-import { METRICS, compare, reportCount } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
-import { CountedDeployment } from "./support/counted_deployment.mjs";
-import { Connection } from "./support/http.mjs";
-import { RAISED_LIMITS, portAndPid } from "./support/load.mjs";
-import * as requests from "./support/requests.mjs";
-import { reportRequestCosts } from "./support/shard_costs.mjs";
+import { METRICS, compare } from "./support/figures.mjs";
+import { portAndPid } from "./support/load.mjs";
 
 const BODY_BYTES = 1024;
 const PAGE = 1000;
@@ -17,31 +15,6 @@ const IN_FLIGHT = 4;
 const TOPICS = 100;
 
 const text = requests.payload(BODY_BYTES);
-
-/** Publishes enough envelopes to fill one page, spread over the groups. */
-async function fill(port, groups) {
-  const connection = await Connection.open(port);
-  const share = PAGE / groups.length;
-  for (const group of groups) {
-    const list = Array.from({ length: share }, () => envelopes.groupMessage(group, text));
-    requests.expectSuccess(await connection.send(requests.publish(list).take()));
-  }
-  connection.close();
-}
-
-/** Returns the size of the response body in bytes. */
-async function responseBytes(port, request) {
-  const connection = await Connection.open(port);
-  const { body } = await connection.send(request);
-  connection.close();
-  return body.reduce((sum, piece) => sum + piece.length, 0);
-}
-
-const pageRequest = (groups, limit) =>
-  requests.query(
-    groups.map((group) => [envelopes.groupTopic(group), 0n]),
-    limit,
-  );
 
 const baseline = await startBaseline();
 let deployment;
@@ -58,48 +31,23 @@ try {
     conclave: { port, pid, inFlight, next: constant(request), expect: requests.expectSuccess },
   });
   const one = requests.groups(1);
-  await fill(port, one);
+  await requests.fill(port, one, PAGE, text);
   // Give the baseline the same number of rows and the same total size as the backend's page.
-  await fillBaseline("page", Math.floor((await responseBytes(port, pageRequest(one, PAGE))) / PAGE));
+  await fillBaseline("page", Math.floor((await requests.responseBytes(port, requests.query(one, PAGE))) / PAGE));
   await compare("reading pages of 1,000 envelopes", {
     measure: METRICS.bytes,
     goal: 0.8,
-    ...sides(pageRequest(one, PAGE), PAGE, IN_FLIGHT),
+    ...sides(requests.query(one, PAGE), PAGE, IN_FLIGHT),
   });
   const many = requests.groups(TOPICS);
-  await fill(port, many);
+  await requests.fill(port, many, PAGE, text);
   await compare(`reading one envelope with a query of ${TOPICS} topics`, {
     measure: METRICS.latency,
     goal: 2.5,
-    ...sides(pageRequest(many, 1), 1, 1),
+    ...sides(requests.query(many, 1), 1, 1),
   });
 } finally {
   await Promise.all([deployment?.stop(), baseline.stop()]);
-}
-
-const counted = await CountedDeployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
-try {
-  const { port } = portAndPid(counted);
-  const count = (what, request, inFlight, budgets) =>
-    reportRequestCosts(what, counted, { next: constant(request), inFlight }, budgets);
-  const one = requests.groups(1);
-  await fill(port, one);
-  const what = "a page of 1,000 envelopes";
-  reportCount(what, (await responseBytes(port, pageRequest(one, PAGE))) / 1_024, "KiB", { budget: 1_136 });
-  await count(what, pageRequest(one, PAGE), 1, { events: 1, statements: 2, rowsRead: 2_003 });
-  await count(`${IN_FLIGHT} such pages at a time`, pageRequest(one, PAGE), IN_FLIGHT, {
-    loads: IN_FLIGHT,
-    events: 2 * IN_FLIGHT,
-  });
-  const many = requests.groups(TOPICS);
-  await fill(port, many);
-  await count(`one envelope with a query of ${TOPICS} topics`, pageRequest(many, 1), 1, {
-    events: 1,
-    statements: 2,
-    rowsRead: 5,
-  });
-} finally {
-  await counted.stop();
 }
 
 function constant(bytes) {

@@ -1,26 +1,21 @@
 // `cargo xtask bench streams`: compares stream delivery with a minimal Durable Object that stores a row and sends it to
 // its WebSockets. Both are read by the same client code.
 
+import { RAISED_LIMITS, WITHOUT_PINGS, median } from "../support/counting/budget.mjs";
+import { CountedDeployment } from "../support/counting/counted_deployment.mjs";
+import { Connection } from "../support/counting/http.mjs";
+import { Listener } from "../support/counting/listener.mjs";
+import * as requests from "../support/counting/requests.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
-import { frame } from "../support/raw_http.mjs";
-import { encode } from "../support/wire.mjs";
-import { TURNS, TURN_MS, WARM_UP_MS, repeatNearGoal, report, reportCount } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
-import { CountedDeployment } from "./support/counted_deployment.mjs";
-import { Connection } from "./support/http.mjs";
-import { Listener } from "./support/listener.mjs";
-import { RAISED_LIMITS, portAndPid, median } from "./support/load.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, repeatNearGoal, report, reportCount } from "./support/figures.mjs";
+import { portAndPid } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
-import * as requests from "./support/requests.mjs";
-import { reportShardCosts } from "./support/shard_costs.mjs";
 
-const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const BODY_BYTES = 1024;
 const FAN_OUT = 1_000;
-/** The number of frames that arrive before the first envelope: Started and Applied. */
-const PREAMBLE = 2;
 const IDLE_STREAMS = 100;
 /**
  * A short keepalive interval, so that an hour's worth of keepalives at the default interval takes 18 seconds. The run
@@ -31,14 +26,7 @@ const IDLE_KEEPALIVES = 120;
 
 const draw = seededRandom(chooseSeed(1));
 const text = requests.payload(BODY_BYTES);
-/** Deployment variables whose long keepalive interval prevents Pings, which would be counted as deliveries. */
-const variables = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: "3600000", CONCLAVE_MAX_PONG_WAIT_MS: "7200000" };
-
-const subscribeRequest = (request) => frame(Buffer.from(encode("xmtp.backend.v1.SubscribeRequest", { request })));
-const updateRequest = (groups) => {
-  const adds = groups.map((group) => ({ topic: envelopes.groupTopic(group) }));
-  return subscribeRequest({ case: "update", value: { id: 1n, adds, removes: [] } });
-};
+const variables = { ...RAISED_LIMITS, ...WITHOUT_PINGS };
 
 /** One publisher and a set of listeners, each of which receives everything that is published. */
 class Scenario {
@@ -109,19 +97,13 @@ async function baselineScenario(baseline, name, count) {
 
 async function conclaveScenario(deployment, groups, count) {
   const { port, pid } = portAndPid(deployment);
-  const update = updateRequest(groups);
   const listeners = [];
-  for (let at = 0; at < count; at += 1) {
-    const listener = await Listener.open(port, SUBSCRIBE);
-    listener.send(update);
-    await listener.reach(PREAMBLE);
-    listeners.push(listener);
-  }
+  while (listeners.length < count) listeners.push(await requests.subscribe(port, groups));
   const ready = groups.map((group) => requests.publish([envelopes.groupMessage(group, text)]));
   return new Scenario({
     pid,
     listeners,
-    preamble: PREAMBLE,
+    preamble: requests.PREAMBLE,
     publisher: await Connection.open(port),
     next: () => ready[draw(ready.length)].take(),
     expect: requests.expectSuccess,
@@ -169,45 +151,24 @@ async function measureDelivery(baseline) {
   }
 }
 
-/** Counts a shard's work per publish, which must not depend on the number of streams that receive it. */
-async function countDeliveries() {
-  const deployment = await CountedDeployment.start({ shards: 1, variables, direct: true });
-  try {
-    for (const [what, count] of [
-      ["delivery to one stream", 1],
-      ["delivery to 1,000 streams", FAN_OUT],
-    ]) {
-      const scene = await conclaveScenario(deployment, [envelopes.groupId()], count);
-      const receivedBytes = () => scene.listeners.reduce((sum, { bytes }) => sum + bytes, 0);
-      const before = receivedBytes();
-      await reportShardCosts(what, deployment, () => scene.round(), { events: 1, statements: 3 });
-      reportCount(what, (receivedBytes() - before) / scene.rounds / count, "bytes a stream", { budget: 1_177 });
-      scene.close();
-    }
-  } finally {
-    await deployment.stop();
-  }
-}
-
 /** Counts the requests, messages and alarms that reach a shard while its streams are idle. */
 async function countIdleEvents() {
   const keepalive = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: String(IDLE_KEEPALIVE_MS) };
   const deployment = await CountedDeployment.start({ shards: 1, variables: keepalive, direct: true });
   try {
     const { port } = portAndPid(deployment);
-    const update = updateRequest([envelopes.groupId()]);
+    const groups = requests.groups(1);
     const listeners = [];
     let nonces = 0;
     const opening = await deployment.count(async () => {
       for (let at = 0; at < IDLE_STREAMS; at += 1) {
-        const listener = await Listener.open(port, SUBSCRIBE);
-        listener.send(update);
-        await listener.reach(PREAMBLE);
+        const listener = await requests.subscribe(port, groups);
         listeners.push(listener);
         // Every later message is a Ping, so answer it with a Pong. Nonces start at 1.
         listener.onMessage = () => {
           nonces += 1;
-          listener.send(subscribeRequest({ case: "pong", value: { nonce: BigInt(listener.count - PREAMBLE) } }));
+          const nonce = BigInt(listener.count - requests.PREAMBLE);
+          listener.send(requests.subscribeFrame({ case: "pong", value: { nonce } }));
         };
       }
     });
@@ -234,5 +195,4 @@ try {
 } finally {
   await baseline.stop();
 }
-await countDeliveries();
 await countIdleEvents();

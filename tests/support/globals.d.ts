@@ -3,6 +3,7 @@
 
 import type Axe from "axe-core";
 import type { Endpoint, EndpointEvent, EndpointOptions, ContactStatus } from "/client/index.js";
+import type { Call } from "./counting/call_counts.mjs";
 import type { storesInPage } from "./stores.mjs";
 
 /** The state that an `EndpointPage` records for one agent. */
@@ -39,5 +40,10 @@ declare global {
     outcomes: Promise<string[]>;
     phases: Parameters<NonNullable<EndpointOptions["onOpening"]>>[0][];
     stores: ReturnType<typeof storesInPage>;
+
+    // Set by the pages in `counting`.
+    Endpoint: typeof Endpoint;
+    endpoints: Record<string, Endpoint>;
+    takeCalls(): Call[];
   }
 }

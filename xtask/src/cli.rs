@@ -262,8 +262,8 @@ pub(crate) enum Family {
     /// Endpoints in Node: CPU time and bytes per post, catching up on missed posts, broadcasts, and startup
     /// with a long history.
     Node,
-    /// Network round trips for posting and opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to
-    /// see every call.
+    /// The time needed for posting and opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see
+    /// every call.
     Trips,
     /// The cost of running an agent in a Durable Object as its conversations grow. Linux only.
     Objects,
@@ -283,8 +283,6 @@ pub(crate) enum Family {
     Peer,
     /// Draining a long queue of push notifications, and the delay that this causes for others.
     Push,
-    /// The calls, rows and connections needed for a post and for an XMTP commit, with 16 shards and with one.
-    Shards,
     /// Publish latency during a reshard. Needs 8 GB of disk space.
     Growth,
 }

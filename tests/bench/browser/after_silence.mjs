@@ -1,107 +1,65 @@
 // Measures how long a post takes from the author's `<Chat>` to the reader's over a slow link, after more than a minute
-// of inactivity.
+// of real inactivity. The author types with real key presses, and pauses before pressing Enter.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { ChatPair, SEND_ACTIONS, TYPED_POST_TRIPS } from "../../support/counting/chat_pair.mjs";
 import { Relay } from "../../support/relay.mjs";
 import { until } from "../../support/until.mjs";
 import { loginToken } from "../../support/users.mjs";
 import { isQuick, reportCount, reportTurns } from "../support/figures.mjs";
-import { Lockstep } from "../support/lockstep.mjs";
-import { waitUntilQuiet } from "../support/quiet.mjs";
 import { waitForSilence } from "../support/silence.mjs";
-import { postText } from "./peers.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
 const TRIP_MS = 500;
 const TURNS = isQuick ? 1 : 3;
 /** The number of unmeasured posts to send first, because WebAssembly code starts out unoptimised. */
 const WARM_UP_POSTS = 10;
-/** The pause between posts when simulating an active chat. */
-const LIVELY_PAUSE_MS = 2_000;
+/** The pause between typing a post and sending it. It is long enough for Enter to start a login check. */
+const REREAD_MS = 2_500;
 /** The latency goal in round trips: one trip, plus processing time in both pages. */
 const GOAL_TRIPS = 1.5;
 
-/** Two users who both have their conversation open and connect to the deployment through the same relay. */
-class ChatPair {
-  #relay;
-  #author;
-  #reader;
-  #posts = 0;
+const pressEnter = SEND_ACTIONS["pressing Enter"];
 
-  static async open(browser, relay) {
-    const pair = new ChatPair();
-    pair.#relay = relay;
-    const openTab = async (user) => {
-      const tab = await browser.newTab({ url: relay.url });
-      await tab.load({ page: "chat", token: await loginToken(user) });
-      return { tab, address: await tab.call("address") };
-    };
-    const author = await openTab("author");
-    const reader = await openTab("reader");
-    pair.#author = author.tab;
-    pair.#reader = reader.tab;
-    await reader.tab.call("accept", author.address);
-    await author.tab.call("begin", reader.address);
-    await until("the author's line", () => author.tab.call("select", reader.address));
-    await until("the reader's line", () => reader.tab.call("select", author.address));
-    return pair;
-  }
+async function openPair(browser, relay) {
+  const openTab = async (user) => {
+    const tab = await browser.newTab({ url: relay.url });
+    await tab.load({ page: "chat", token: await loginToken(user) });
+    return tab;
+  };
+  const pair = new ChatPair(await openTab("author"), await openTab("reader"), [relay]);
+  await pair.begin();
+  return pair;
+}
 
-  /**
-   * Sends a post and returns the milliseconds from the click on "Send" until its row appears in the reader's chat.
-   * Resolves once all work for the post has finished.
-   */
-  async time(tripMs) {
-    const text = await this.#type();
-    this.#relay.tripMs = tripMs;
-    const sentAt = await this.#author.call("send");
-    const shownAt = await until("the post's row", () => this.#reader.call("shownAt"));
-    await this.#settle(text);
-    this.#relay.tripMs = 0;
-    return shownAt - sentAt;
-  }
-
-  /** Sends a post like `time`, but runs the network in lockstep and returns the number of round trips. */
-  async count() {
-    const text = await this.#type();
-    let trips;
-    {
-      using links = new Lockstep(this.#relay);
-      await this.#author.call("send");
-      trips = await links.stepUntil(() => this.#reader.call("shownAt"));
-    }
-    await this.#settle(text);
-    return trips;
-  }
-
-  async #type() {
-    const text = postText((this.#posts += 1));
-    await this.#reader.call("expect", text);
-    await until("the message field", () => this.#author.call("type", text));
-    await waitUntilQuiet();
-    return text;
-  }
-
-  async #settle(text) {
-    await until("the post to be read", () => this.#reader.call("hasRead", text));
-    await this.#relay.idle();
-  }
+/**
+ * Types a post, waits for `pause`, and sends the post over a link whose round trip takes `tripMs`. Returns the
+ * milliseconds from pressing Enter until its row appears in the reader's chat, once all work for the post has finished.
+ */
+async function timePost(pair, relay, tripMs, pause) {
+  const text = await pair.type();
+  await pause?.();
+  relay.tripMs = tripMs;
+  await pressEnter(pair.author);
+  const shownAt = await until("the post's row", () => pair.reader.call("shownAt"));
+  await pair.waitUntilRead(text);
+  await relay.idle();
+  relay.tripMs = 0;
+  return shownAt - (await pair.author.call("pressedAt"));
 }
 
 export async function measureAfterSilence(machine) {
   using stack = new DisposableStack();
   const relay = stack.adopt(await Relay.start(machine.url), (started) => started.stop());
   await using browser = await ReadersBrowser.launch(machine.url);
-  const pair = await ChatPair.open(browser, relay);
-  for (let posts = 0; posts < WARM_UP_POSTS; posts += 1) await pair.time(0);
+  const pair = await openPair(browser, relay);
+  for (let posts = 0; posts < WARM_UP_POSTS; posts += 1) await timePost(pair, relay, 0);
 
   const turns = [];
   while (turns.length < TURNS) {
     console.error(`turn ${turns.length + 1} of ${TURNS}`);
-    await waitForSilence(relay);
-    const afterSilenceMs = await pair.time(TRIP_MS);
-    await sleep(LIVELY_PAUSE_MS);
-    turns.push({ afterSilenceMs, livelyMs: await pair.time(TRIP_MS) });
+    const afterSilenceMs = await timePost(pair, relay, TRIP_MS, () => waitForSilence(relay));
+    turns.push({ afterSilenceMs, livelyMs: await timePost(pair, relay, TRIP_MS, () => sleep(REREAD_MS)) });
   }
   const lively = "until the reader's `<Chat>` shows a post in a lively chat";
   const silent = "until the reader's `<Chat>` shows a post after a minute of silence";
@@ -112,6 +70,9 @@ export async function measureAfterSilence(machine) {
   reportTime(lively, ({ livelyMs }) => livelyMs);
   reportTime(silent, ({ afterSilenceMs }) => afterSilenceMs);
 
+  const text = await pair.type();
   await waitForSilence(relay);
-  reportCount(silent, await pair.count(), "trips", { goal: 1 });
+  const trips = await pair.countTrips(text, pressEnter);
+  console.error(`the trips of a post after a minute of silence:\n${trips.join("\n")}`);
+  reportCount(silent, trips.length, "trips", { goal: 1, budget: TYPED_POST_TRIPS });
 }

@@ -1,9 +1,10 @@
 // Measures how long a returning member waits to see the newest of the posts sent while it was offline.
 
 import assert from "node:assert/strict";
+import { median } from "../../support/counting/budget.mjs";
+import { postText } from "../../support/counting/users.mjs";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
-import { median } from "../support/load.mjs";
-import { Peers, postText } from "./peers.mjs";
+import { Peers } from "./peers.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
 const MISSED_POSTS = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 30 : 300));

@@ -1,10 +1,8 @@
 // The other members of the measured reader's conversation. They run in Node, so that their work does not count towards
 // the browser's.
 
+import { postText } from "../../support/counting/users.mjs";
 import { loginToken } from "../../support/users.mjs";
-
-/** Returns the 100-byte text of the post with this number. Numbers start at 1. */
-export const postText = (number) => `Post ${number} `.padEnd(100, "x");
 
 /** Acknowledges every message in the background. Runs in a member's process. */
 const acknowledgeAll = (endpoint) => {

@@ -3,17 +3,18 @@
 // - `measureBurst` measures CPU time during a burst of posts.
 // - `measureHumanPace` measures CPU time in a long chat at a human pace.
 // - `measureCallCounts` counts browser API calls. It is a separate run, because counting adds overhead.
-// - `measureTyping` counts the transactions that save a draft.
 
 import assert from "node:assert/strict";
+import { countOfKind, formatCallCounts, KINDS } from "../../support/counting/call_counts.mjs";
+import { waitUntilQuiet } from "../../support/counting/quiet.mjs";
+import * as receivedPost from "../../support/counting/received_post.mjs";
+import { openUser, postText, sendAsPerson } from "../../support/counting/users.mjs";
 import { until } from "../../support/until.mjs";
 import { loginToken } from "../../support/users.mjs";
-import { BUILDS, CURRENT, measureAlternately, isComparison, reportBuilds } from "../support/builds.mjs";
-import { isQuick, reportCount, reportTurns } from "../support/figures.mjs";
+import { BUILDS, measureAlternately, isComparison, reportBuilds } from "../support/builds.mjs";
+import { isQuick, reportTurns } from "../support/figures.mjs";
 import { COMPARED_TURNS } from "../support/limits.mjs";
-import { waitUntilQuiet } from "../support/quiet.mjs";
-import { formatCallCounts, KINDS } from "./call_counts.mjs";
-import { Peers, postText } from "./peers.mjs";
+import { Peers } from "./peers.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 import { CONVERSATIONS } from "./start.mjs";
 
@@ -40,23 +41,6 @@ const RESTYLED_MAX = 150;
 const SUMMARIES_MAX = 25;
 
 const COUNTED_POSTS = isQuick ? 4 : 10;
-const COUNTED_CONVERSATIONS = 3;
-
-/**
- * The budgets for browser API calls per post. The number of write transactions can vary by one. Posted messages have no
- * budget, because React and the worker post one whenever they yield, which happens more often on a slow machine.
- */
-const BUDGETS = { chat: { readonly: 0, readwrite: 6, request: 0 }, bare: { readonly: 0, readwrite: 5, request: 0 } };
-
-/**
- * The simulated typing. The page schedules the keystrokes itself, so that they span 7.8 seconds even on a busy machine.
- */
-const TYPING = { characters: 40, pauseMs: 200 };
-/**
- * The budget for commits while typing. A draft is saved at the first keystroke and then every two seconds, which makes
- * five commits, and the budget allows one extra.
- */
-const TYPING_COMMITS_MAX = 6;
 
 /** A new user's page, together with the peer who sends posts to that user. */
 class Reader {
@@ -134,48 +118,14 @@ class Reader {
   #untilRead() {
     return until(`${this.name} to read the post`, () => this.#tab.call("hasRead", postText(this.#peers.posts)));
   }
-
-  /**
-   * Receives `COUNTED_POSTS` posts and returns the browser API calls made for each. Each post is sent after the
-   * previous one has been fully processed, so no two posts share a call.
-   */
-  async count() {
-    await this.receive(2);
-    // Opening the endpoint makes calls of every kind. Checking for them proves that the counter works, so a count of 0
-    // below can be trusted.
-    const kinds = (await this.#tab.takeCalls()).map(({ kind }) => kind);
-    assert.deepEqual(new Set(kinds), new Set(Object.keys(KINDS)));
-    const posts = [];
-    while (posts.length < COUNTED_POSTS) {
-      await this.receive(1);
-      posts.push(await this.#tab.takeCalls());
-    }
-    console.error(`the calls for a post in ${this.name}:\n${formatCallCounts(posts.flat(), COUNTED_POSTS)}`);
-    return posts;
-  }
-
-  /** Types into the message field, and returns the calls that the browser makes until the draft is saved. */
-  async countTyping() {
-    await waitUntilQuiet();
-    await this.#tab.takeCalls();
-    await this.#tab.call("typeAtPace", TYPING);
-    await until("the draft to be saved", () => this.#tab.call("hasSavedDraft"));
-    await waitUntilQuiet();
-    return this.#tab.takeCalls();
-  }
 }
 
 /** Gives each reader a conversation with each of `count` other users. */
 async function fillLists(url, readers, count) {
-  const { Endpoint, withContext } = await import("../../../target/client-package/dist/node.js");
   for (let index = 0; index < count; index += 1) {
-    // Use a unique storage name, because an in-memory store lives as long as the process and each benchmark part uses a
-    // different deployment.
-    const place = { store: ":memory:", storageName: crypto.randomUUID() };
-    const writer = await Endpoint.open({ url, credential: await loginToken(`writer-${index}`), ...place });
-    const content = withContext(postText(0), { at: await writer.checkedNow(), after: null });
+    const writer = await openUser(url, `writer-${index}`);
     await Promise.all(readers.map((reader) => reader.accept(writer.address)));
-    await Promise.all(readers.map((reader) => writer.send(reader.address, content)));
+    await Promise.all(readers.map((reader) => sendAsPerson(writer, reader.address, postText(0))));
     await writer.settled({ quietMs: 0 });
     await writer.close();
   }
@@ -185,16 +135,16 @@ async function fillLists(url, readers, count) {
  * Opens a `{ bare, chat }` pair of readers for each build. Each build gets its own browser, so that it is not charged
  * for another build's timers. Disposing of `stack` closes the browsers.
  */
-async function openReaders(stack, machine, { conversations, isCounted }) {
+async function openReaders(stack, machine) {
   const sides = [];
   for (const build of BUILDS) {
-    const browser = stack.use(await ReadersBrowser.launch(machine.url, { builds: [build], isCounted }));
+    const browser = stack.use(await ReadersBrowser.launch(machine.url, { builds: [build] }));
     const open = (kind) => Reader.open(machine, browser, build, kind);
     sides.push({ bare: await open("bare"), chat: await open("chat") });
   }
   const readers = sides.flatMap(Object.values);
-  await fillLists(machine.url, readers, conversations - 1);
-  await Promise.all(readers.map((reader) => reader.begin(conversations)));
+  await fillLists(machine.url, readers, CONVERSATIONS - 1);
+  await Promise.all(readers.map((reader) => reader.begin(CONVERSATIONS)));
   return sides;
 }
 
@@ -221,14 +171,14 @@ async function reportTimes(sides, pace, { chatRow, bareRow, goal }) {
 
 export async function measureBurst(machine) {
   await using stack = new AsyncDisposableStack();
-  const sides = await openReaders(stack, machine, { conversations: CONVERSATIONS });
+  const sides = await openReaders(stack, machine);
   await Promise.all(sides.flatMap(Object.values).map((reader) => reader.receive(WARM_UP_POSTS)));
   await reportTimes(sides, BURST, { chatRow: chatTitle(CONVERSATIONS), bareRow: BARE_TITLE, goal: 1.25 });
 }
 
 export async function measureHumanPace(machine) {
   await using stack = new AsyncDisposableStack();
-  const sides = await openReaders(stack, machine, { conversations: CONVERSATIONS });
+  const sides = await openReaders(stack, machine);
   await Promise.all(sides.flatMap(Object.values).map((reader) => reader.growTo(LONG_CHAT_ROWS)));
   const chatRow = `a received post at a human pace, with a list of ${CONVERSATIONS} and ${LONG_CHAT_ROWS} rows in \`<Chat>\``;
   await reportTimes(sides, HUMAN_PACE, { chatRow, bareRow: `${BARE_TITLE} at a human pace`, goal: 2 });
@@ -237,27 +187,22 @@ export async function measureHumanPace(machine) {
 }
 
 export async function measureCallCounts(machine) {
-  await using stack = new AsyncDisposableStack();
-  const sides = await openReaders(stack, machine, { conversations: COUNTED_CONVERSATIONS, isCounted: true });
-  for (const [page, what] of Object.entries({ chat: chatTitle(COUNTED_CONVERSATIONS), bare: BARE_TITLE })) {
+  await using browser = await ReadersBrowser.launch(machine.url, { builds: BUILDS, isCounted: true });
+  for (const [page, what] of Object.entries({ chat: chatTitle(receivedPost.CONVERSATIONS), bare: BARE_TITLE })) {
+    const isBare = page === "bare";
     const builds = [];
-    for (const side of sides) builds.push(await side[page].count());
+    for (const build of BUILDS) {
+      const name = `${build.name}-${page}`;
+      await using tab = await browser.newTab();
+      await tab.load({ page: "chat", build, token: await loginToken(name), bare: isBare });
+      const posts = await receivedPost.countReceivedPosts(tab, { url: machine.url, isBare, count: COUNTED_POSTS });
+      console.error(`the calls for a post in ${name}:\n${formatCallCounts(posts.flat(), COUNTED_POSTS)}`);
+      builds.push(posts);
+    }
     const turns = Array.from({ length: COUNTED_POSTS }, (_, index) => builds.map((posts) => posts[index]));
     for (const [kind, unit] of Object.entries(KINDS))
-      reportBuilds(what, turns, (calls) => calls.filter((call) => call.kind === kind).length, unit, {
-        budget: BUDGETS[page][kind],
+      reportBuilds(what, turns, (calls) => countOfKind(calls, kind), unit, {
+        budget: receivedPost.RECEIVED_POST_BUDGETS[page][kind],
       });
   }
-}
-
-export async function measureTyping(machine) {
-  await using browser = await ReadersBrowser.launch(machine.url, { isCounted: true });
-  const reader = await Reader.open(machine, browser, CURRENT, "chat");
-  await reader.begin(1);
-  const calls = await reader.countTyping();
-  console.error(`the calls for typing:\n${formatCallCounts(calls, 1)}`);
-  const commits = calls.filter(({ kind }) => kind === "readwrite").length;
-  reportCount(`typing ${TYPING.characters} characters in \`<Chat>\`, five a second`, commits, KINDS.readwrite, {
-    budget: TYPING_COMMITS_MAX,
-  });
 }

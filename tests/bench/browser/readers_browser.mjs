@@ -3,64 +3,25 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { chromium } from "playwright-core";
 import { LAUNCH_OPTIONS } from "../../support/browser.mjs";
+import { waitUntilQuiet } from "../../support/counting/quiet.mjs";
+import { Tab } from "../../support/counting/tab.mjs";
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { writeLongHistory } from "../../support/long_history.mjs";
 import { countRestyled } from "../../support/restyles.mjs";
 import { CURRENT } from "../support/builds.mjs";
 import { cpuMs } from "../support/cpu.mjs";
-import { waitUntilQuiet } from "../support/quiet.mjs";
 import { withCpuProfile } from "./cpu_profile.mjs";
 import { serveSite } from "./site.mjs";
 
 /** The timeout for loading or calling a page. Fully verifying the largest store takes minutes on a busy machine. */
 const CALL_TIMEOUT_MS = 20 * 60_000;
 
-/** A browser tab that loads one of the pages served by `site.mjs`. */
-class Tab {
-  #page;
-  #site;
-  #url;
-
-  constructor(page, site, url) {
-    this.#page = page;
-    this.#site = site;
-    this.#url = url;
-    page.on("pageerror", (error) => console.error(`uncaught in the page: ${error.stack}`));
-  }
-
-  /**
-   * Loads a build's page for the agent `name`. `options` contains additional options for `Endpoint.open`. The remaining
-   * parameters are documented in the page's script.
-   */
-  async load({ page = "views", build = CURRENT, name, options, ...rest }) {
-    const app = JSON.stringify({ options: { url: this.#url, name, storageName: name, ...options }, ...rest });
-    await this.#page.goto(`${this.#site}/${build.name}/${page}.html?${new URLSearchParams({ app })}`, {
-      timeout: CALL_TIMEOUT_MS,
-    });
-  }
-
-  /** Calls the function `name` of the page's `window.app`. */
-  call(name, argument) {
-    const late = sleep(CALL_TIMEOUT_MS, undefined, { ref: false }).then(() => {
-      throw new Error(`the page has not answered \`${name}\``);
-    });
-    return Promise.race([late, this.#page.evaluate(([own, value]) => window.app[own](value), [name, argument])]);
-  }
-
-  /** Returns and clears the browser API calls that the page and its worker have recorded. */
-  async takeCalls() {
-    const workers = this.#page.workers();
-    if (workers.length === 0) throw new Error("the page has no worker whose calls could be counted");
-    const scopes = [this.#page, ...workers];
-    return (await Promise.all(scopes.map((scope) => scope.evaluate(() => globalThis.takeCalls())))).flat();
-  }
-
-  async [Symbol.asyncDispose]() {
-    await this.call("close");
-    await this.#page.close();
+/** A tab that loads the current build's `views` page by default. */
+class BenchmarkTab extends Tab {
+  load(app) {
+    return super.load({ page: "views", build: CURRENT, ...app });
   }
 }
 
@@ -103,7 +64,7 @@ export class ReadersBrowser {
 
   /** Opens an empty tab. Pass `site` and `url` to reach the site and the deployment through relays. */
   async newTab({ site = this.siteUrl, url = this.#url } = {}) {
-    return new Tab(await this.#context.newPage(), site, url);
+    return new BenchmarkTab(await this.#context.newPage(), { site, url, timeoutMs: CALL_TIMEOUT_MS });
   }
 
   /**

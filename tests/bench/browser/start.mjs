@@ -1,11 +1,11 @@
 // Measures page startup with a long history, compared with a short history or with an earlier build.
 
 import assert from "node:assert/strict";
+import { median } from "../../support/counting/budget.mjs";
 import { POST_TEXT } from "../../support/long_history.mjs";
 import { BUILDS, measureAlternately, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
 import { COMPARED_TURNS } from "../support/limits.mjs";
-import { median } from "../support/load.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
 export const CONVERSATIONS = Number(process.env.CONCLAVE_BENCH_CONVERSATIONS ?? (isQuick ? 10 : 50));

@@ -1,11 +1,11 @@
 // Measures what a stranger's hostile posts cost a page with the conversation list and `<Chat>`. The stranger announces
 // the posts while the reader is offline, and then disconnects.
 
+import { waitUntilQuiet } from "../../support/counting/quiet.mjs";
 import { HOSTILE_POSTS } from "../../support/hostile_texts.mjs";
 import { until } from "../../support/until.mjs";
 import { loginToken } from "../../support/users.mjs";
 import { isQuick, reportValue } from "../support/figures.mjs";
-import { waitUntilQuiet } from "../support/quiet.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
 const POSTS = 40;

@@ -2,11 +2,11 @@
 
 import { Endpoint, withContext } from "../../../target/client-package/dist/node.js";
 import { AgentObjects } from "../../support/agent_objects.mjs";
+import { RAISED_LIMITS } from "../../support/counting/budget.mjs";
+import { waitUntilQuiet } from "../../support/counting/quiet.mjs";
 import { OPERATOR } from "../../support/operator.mjs";
 import { loginToken, WITH_USERS } from "../../support/users.mjs";
 import { cpuMs } from "../support/cpu.mjs";
-import { RAISED_LIMITS } from "../support/load.mjs";
-import { waitUntilQuiet } from "../support/quiet.mjs";
 
 export class App {
   objects = new AgentObjects();

@@ -8,11 +8,11 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { Decrypter } from "age-encryption";
 import { connect } from "../../support/clients.mjs";
+import { RAISED_LIMITS } from "../../support/counting/budget.mjs";
 import { Deployment, temporaryFolder } from "../../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../../support/envelopes.mjs";
 import { BACKUP_KEY, OPERATOR } from "../../support/operator.mjs";
 import { isQuick } from "../support/figures.mjs";
-import { RAISED_LIMITS } from "../support/load.mjs";
 import { measureOperator, PRINT_USAGE, readUsage } from "./command_usage.mjs";
 import { LINEAR, reportPair, TURNS } from "./rows.mjs";
 

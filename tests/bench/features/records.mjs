@@ -1,10 +1,10 @@
 // Measures the record that a witness hands to `onRecord` after a new post, in a short conversation and in a long one.
 
 import assert from "node:assert/strict";
+import { waitUntilQuiet } from "../../support/counting/quiet.mjs";
 import { POST_TEXT } from "../../support/long_history.mjs";
 import { verifyMs } from "../node/baseline.mjs";
 import { isQuick } from "../support/figures.mjs";
-import { waitUntilQuiet } from "../support/quiet.mjs";
 import { App } from "./app.mjs";
 import { FLAT, LINEAR, reportPair, TURNS } from "./rows.mjs";
 

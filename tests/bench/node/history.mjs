@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { launch } from "../../support/browser.mjs";
+import { median } from "../../support/counting/budget.mjs";
 import { writeLongHistory } from "../../support/long_history.mjs";
 import { checkCount, isQuick, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
-import { median } from "../support/load.mjs";
 import { newNames } from "./agents.mjs";
 import { verifyMs } from "./baseline.mjs";
 

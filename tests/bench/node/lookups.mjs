@@ -4,12 +4,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { conversation } from "../../../target/client-package/dist/app.js";
 import { Endpoint } from "../../../target/client-package/dist/node.js";
+import { RAISED_LIMITS } from "../../support/counting/budget.mjs";
 import { Deployment } from "../../support/deployment.mjs";
 import { Relay } from "../../support/relay.mjs";
 import { until } from "../../support/until.mjs";
 import { loginToken, WITH_USERS } from "../../support/users.mjs";
 import { isQuick, reportCount } from "../support/figures.mjs";
-import { RAISED_LIMITS } from "../support/load.mjs";
 import { isLookup, waitForSilence } from "../support/silence.mjs";
 
 const SIZES = isQuick ? [4, 8] : [4, 8, 32];

@@ -3,13 +3,13 @@
 
 import { Endpoint } from "../../../target/client-package/dist/node.js";
 import { AgentObjects } from "../../support/agent_objects.mjs";
+import { RAISED_LIMITS } from "../../support/counting/budget.mjs";
 import { Machine } from "../../support/machine.mjs";
 import { OPERATOR } from "../../support/operator.mjs";
 import { until } from "../../support/until.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "../../support/users.mjs";
 import { cpuMs } from "../support/cpu.mjs";
 import { reportCount } from "../support/figures.mjs";
-import { RAISED_LIMITS } from "../support/load.mjs";
 
 export const MIB = 2 ** 20;
 

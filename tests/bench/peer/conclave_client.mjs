@@ -2,10 +2,10 @@
 // every call, and publishes on its WebSocket if the backend offers that. With a login, it does so only while a recent
 // HTTP call has confirmed the login.
 
+import { expectSuccess } from "../../support/counting/requests.mjs";
 import { groupMessage, groupTopic } from "../../support/envelopes.mjs";
 import { frame, headFrame } from "../../support/raw_http.mjs";
 import { decode, encode } from "../../support/wire.mjs";
-import { expectSuccess } from "../support/requests.mjs";
 import { HttpClient, Socket } from "./connections.mjs";
 
 const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";

@@ -1,7 +1,7 @@
 // The two transports of the benchmark's clients: a WebSocket whose messages are awaited, and a reused HTTP connection.
 
 import { once } from "node:events";
-import { Connection, encodePost } from "../support/http.mjs";
+import { Connection, encodePost } from "../../support/counting/http.mjs";
 
 /** How long an HTTP connection is reused after its last response. The runtime closes an idle one after five seconds. */
 const IDLE_MS_MAX = 3_000;

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import path from "node:path";
-import { expectStatusOk } from "../support/requests.mjs";
+import { expectStatusOk } from "../../support/counting/requests.mjs";
 import { HttpClient, Socket } from "./connections.mjs";
 import { Runtime } from "./runtime.mjs";
 

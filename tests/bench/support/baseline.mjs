@@ -3,8 +3,8 @@
 import { spawn } from "node:child_process";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { encodePost } from "../../support/counting/http.mjs";
 import { temporaryFolder } from "../../support/deployment.mjs";
-import { encodePost } from "./http.mjs";
 import { listeningPort } from "./listening_port.mjs";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));

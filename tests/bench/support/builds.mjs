@@ -4,9 +4,9 @@
 import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
+import { median } from "../../support/counting/budget.mjs";
 import { root } from "../../support/project.mjs";
 import { reportCount, reportSpread } from "./figures.mjs";
-import { median } from "./load.mjs";
 
 const { against } = parseArgs({ options: { against: { type: "string" }, quick: { type: "boolean" } } }).values;
 

@@ -5,8 +5,9 @@
 // Any result may have a goal, but only counts may have a budget (see `limits.mjs`). Both limits apply to the ratio, or
 // to the value itself if there is no baseline.
 
+import { median } from "../../support/counting/budget.mjs";
 import { isSlowdown, evaluateGoal, evaluateBudget, meetsGoal } from "./limits.mjs";
-import { LoadGenerator, median } from "./load.mjs";
+import { LoadGenerator } from "./load.mjs";
 import { profile } from "./profile.mjs";
 
 /** Whether to do a shorter, less precise run. */

@@ -1,15 +1,7 @@
 // Generates load for a fixed time. Each connection sends its next request as soon as it gets a response.
 
-import { Connection } from "./http.mjs";
-
-/** Deployment variables that raise the limits high enough that none is reached, while usage is still tracked. */
-export const RAISED_LIMITS = { CONCLAVE_LIMITS_FACTOR: 10_000 };
-
-export function median(values) {
-  const sorted = [...values].sort((one, other) => one - other);
-  const middle = sorted.length >> 1;
-  return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
-}
+import { median } from "../../support/counting/budget.mjs";
+import { Connection } from "../../support/counting/http.mjs";
 
 /**
  * The load generator for one side of a comparison: a set of connections to a port, and the requests to send on them.

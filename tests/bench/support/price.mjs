@@ -1,9 +1,9 @@
 // Counts the operations that Cloudflare bills for posts between four real endpoints, and computes their price. The
 // entry point is `reportPrice`.
 
-import { CountedDeployment } from "./counted_deployment.mjs";
+import { CountedDeployment } from "../../support/counting/counted_deployment.mjs";
+import { Members } from "../../support/counting/members.mjs";
 import { isQuick, reportValue } from "./figures.mjs";
-import { Members } from "./members.mjs";
 
 const POSTS = isQuick ? 10 : 40;
 
@@ -13,6 +13,12 @@ const POSTS = isQuick ? 10 : 40;
  */
 const PRICES = { workerRequest: 0.3, cpuMs: 0.02, objectRequest: 0.15, objectMessage: 0.15 / 20, row: 1 };
 
+const priceOf = ({ clients, shards }) =>
+  clients.calls.filter((call) => !call.startsWith("socket ")).length * PRICES.workerRequest +
+  (shards.events - shards.messages) * PRICES.objectRequest +
+  shards.messages * PRICES.objectMessage +
+  shards.rowsWritten * PRICES.row;
+
 /**
  * Reports the price of a million posts that each use `cpuMs` of CPU time, on a single-shard deployment configured with
  * `variables`.
@@ -20,12 +26,8 @@ const PRICES = { workerRequest: 0.3, cpuMs: 0.02, objectRequest: 0.15, objectMes
 export async function reportPrice(way, cpuMs, variables) {
   const deployment = await CountedDeployment.start({ shards: 1, direct: true, variables });
   try {
-    const { clients, shards } = await Members.on(deployment, (members) => members.countPosts(POSTS));
-    const dollars =
-      clients.calls.filter((call) => !call.startsWith("socket ")).length * PRICES.workerRequest +
-      (shards.events - shards.messages) * PRICES.objectRequest +
-      shards.messages * PRICES.objectMessage +
-      shards.rowsWritten * PRICES.row;
+    const posts = await Members.on(deployment, (members) => members.countPosts(POSTS));
+    const dollars = posts.reduce((sum, counts) => sum + priceOf(counts), 0);
     reportValue(`the price of a million posts ${way}`, dollars / POSTS + cpuMs * PRICES.cpuMs, "dollars");
   } finally {
     await deployment.stop();

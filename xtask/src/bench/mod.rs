@@ -53,7 +53,6 @@ impl Family {
             Self::Streams => "streams",
             Self::Peer => "peer",
             Self::Push => "push",
-            Self::Shards => "shards",
             Self::Growth => "growth",
         }
     }
@@ -64,7 +63,7 @@ impl Family {
             Self::Publish | Self::Query | Self::Streams | Self::Peer | Self::Push | Self::Growth => {
                 &[Part::Worker]
             }
-            Self::Objects | Self::Features | Self::Sockets | Self::Shards => &[Part::Worker, Part::Client],
+            Self::Objects | Self::Features | Self::Sockets => &[Part::Worker, Part::Client],
             Self::Browser | Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }

@@ -1,5 +1,5 @@
-// A low-overhead HTTP/1.1 client for benchmarks. `Connection` sends prebuilt requests one at a time on a persistent
-// connection. It parses only enough of a response to find its status and its end.
+// A low-overhead HTTP/1.1 client. `Connection` sends prebuilt requests one at a time on a persistent connection.
+// It parses only enough of a response to find its status and its end.
 
 import net from "node:net";
 
@@ -7,6 +7,7 @@ const HEAD_END = Buffer.from("\r\n\r\n");
 const LINE_END = Buffer.from("\r\n");
 const EMPTY = Buffer.alloc(0);
 
+/** @param {string} path @param {Record<string, string>} headers @param {Buffer} body */
 export function encodePost(path, headers, body) {
   const lines = Object.entries({ host: "localhost", "content-length": body.length, ...headers }).map(
     ([name, value]) => `${name}: ${value}\r\n`,
@@ -15,18 +16,21 @@ export function encodePost(path, headers, body) {
 }
 
 /** Parses one response incrementally. */
-class ResponseParser {
+export class ResponseParser {
+  /** @type {Buffer} */
   #rest = EMPTY;
+  /** @type {(bytes: Buffer) => number} Parses the next part, and returns how many bytes it has used. */
   #read = (bytes) => this.#readHead(bytes);
   #skip = 0;
   #isChunked = false;
   isWhole = false;
-  status;
+  status = 0;
   /** The status line and the headers, in lower case. */
-  head;
-  /** The body as a list of buffers, without chunk headers. */
+  head = "";
+  /** @type {Buffer[]} The body as a list of buffers, without chunk headers. */
   body = [];
 
+  /** @param {Buffer} bytes */
   push(bytes) {
     let left = this.#rest.length > 0 ? Buffer.concat([this.#rest, bytes]) : bytes;
     this.#rest = EMPTY;
@@ -40,6 +44,7 @@ class ResponseParser {
     }
   }
 
+  /** @param {Buffer} bytes */
   #readHead(bytes) {
     const end = bytes.indexOf(HEAD_END);
     if (end < 0) return 0;
@@ -57,6 +62,7 @@ class ResponseParser {
     return end + HEAD_END.length;
   }
 
+  /** @param {Buffer} bytes */
   #readChunkHead(bytes) {
     const end = bytes.indexOf(LINE_END);
     if (end < 0) return 0;
@@ -66,6 +72,7 @@ class ResponseParser {
     return end + LINE_END.length;
   }
 
+  /** @param {Buffer} bytes */
   #readContent(bytes) {
     const taken = bytes.subarray(0, this.#skip);
     this.body.push(taken);
@@ -77,6 +84,7 @@ class ResponseParser {
     return taken.length;
   }
 
+  /** @param {Buffer} bytes @param {boolean} isLast */
   #readLineEnd(bytes, isLast) {
     if (bytes.length < LINE_END.length) return 0;
     this.isWhole = isLast;
@@ -88,9 +96,11 @@ class ResponseParser {
 /** A persistent HTTP/1.1 connection that sends one request at a time. */
 export class Connection {
   #socket;
-  #response;
+  #response = new ResponseParser();
+  /** @type {Omit<PromiseWithResolvers<ResponseParser>, "promise"> | undefined} */
   #settle;
 
+  /** @param {number} port @returns {Promise<Connection>} */
   static open(port) {
     return new Promise((resolve, reject) => {
       const socket = net.connect({ port, host: "127.0.0.1", noDelay: true });
@@ -102,22 +112,23 @@ export class Connection {
     });
   }
 
+  /** @param {net.Socket} socket */
   constructor(socket) {
     this.#socket = socket;
-    socket.on("data", (bytes) => this.#onData(bytes));
+    socket.on("data", (/** @type {Buffer} */ bytes) => this.#onData(bytes));
     socket.on("error", (error) => this.#settle?.reject(error));
     socket.on("close", () => this.#settle?.reject(new Error("the connection was closed")));
   }
 
+  /** @param {Buffer} bytes */
   #onData(bytes) {
     this.#response.push(bytes);
     if (!this.#response.isWhole) return;
-    const { resolve } = this.#settle;
+    this.#settle?.resolve(this.#response);
     this.#settle = undefined;
-    resolve(this.#response);
   }
 
-  /** Sends a request and resolves with the response, which has a `status` and a `body` (a list of buffers). */
+  /** @param {Buffer} request @returns {Promise<ResponseParser>} */
   send(request) {
     return new Promise((resolve, reject) => {
       this.#response = new ResponseParser();

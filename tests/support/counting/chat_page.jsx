@@ -1,6 +1,8 @@
-// The benchmark app for a logged-in user, with the conversation list and chat from docs/react.md. With `bare`, the page
-// renders nothing and only acknowledges `messages()`. With `firstPost`, it sends a post to a user as soon as it can.
+// An app for a logged-in user, with the conversation list and chat from docs/react.md. `token` is the user's login,
+// unless the requests carry it. With `bare`, the page renders nothing and only acknowledges `messages()`. With
+// `firstPost`, it sends a post to a user as soon as it can.
 
+/** @import { Address } from "@conclave/client" */
 import { Endpoint } from "@conclave/client";
 import { addressWith, conversation } from "@conclave/client/app";
 import { Chat, ConclaveProvider, ConversationList, useConnection, useEndpoint } from "@conclave/client/react";
@@ -9,10 +11,12 @@ import { createRoot } from "react-dom/client";
 
 const SUMMARY = ".conclave-summary";
 
-const { options, token, bare, firstPost } = JSON.parse(new URLSearchParams(location.search).get("app"));
-const credential = () => token;
+const { options, token, bare, firstPost } = JSON.parse(new URLSearchParams(location.search).get("app") ?? "");
+const credential = token && (() => token);
+/** @type {PromiseWithResolvers<Endpoint>} */
 const opened = Promise.withResolvers();
 
+/** @param {Endpoint} endpoint @param {(address: Address) => void} select */
 async function sendFirstPost(endpoint, select) {
   const address = await addressWith(endpoint, [firstPost.to]);
   select(address);
@@ -20,7 +24,7 @@ async function sendFirstPost(endpoint, select) {
 }
 
 function Inbox() {
-  const [address, setAddress] = useState();
+  const [address, setAddress] = useState(/** @type {Address | undefined} */ (undefined));
   const endpoint = useEndpoint();
   const { error } = useConnection();
   useEffect(() => {
@@ -39,12 +43,14 @@ function Inbox() {
   );
 }
 
+/** @type {string | undefined} */
 let lastAcknowledged;
 
+/** @param {Endpoint} endpoint */
 async function acknowledgeAll(endpoint) {
   for await (const { message, acknowledge } of endpoint.messages()) {
     await acknowledge();
-    lastAcknowledged = message.content[0].text;
+    lastAcknowledged = /** @type {{ text: string }} */ (message.content[0]).text;
   }
 }
 
@@ -59,22 +65,30 @@ if (bare) {
   );
 }
 
-const queryAll = (selector) => [...document.querySelectorAll(selector)];
+/** @param {string} selector */
+const queryAll = (selector) => /** @type {HTMLElement[]} */ ([...document.querySelectorAll(selector)]);
 
+/** @param {string} text */
 function showsAsRead(text) {
   const newest = queryAll(".conclave-post[data-status=certified]").at(-1);
   const [line] = queryAll(`${SUMMARY}[aria-current]`);
   // Match only the start of the text, because the list truncates it.
-  const hasText = (element) => element?.textContent.includes(text.slice(0, 20));
+  const hasText = (/** @type {Element | undefined} */ element) => element?.textContent.includes(text.slice(0, 20));
   return hasText(newest) && hasText(line) && line.querySelector(".conclave-badge") === null;
 }
 
+/** @type {PerformanceEntry[]} */
 const longTasks = [];
 new PerformanceObserver((tasks) => longTasks.push(...tasks.getEntries())).observe({ type: "longtask" });
 
-/** When the row of the expected post was added, in milliseconds since the epoch. */
+/** @type {number | undefined} When a key was last pressed, in milliseconds since the epoch. */
+let pressedAt;
+addEventListener("keydown", () => (pressedAt = Date.now()), true);
+
+/** @type {number | undefined} When the row of the expected post was added, in milliseconds since the epoch. */
 let shownAt;
 
+/** @param {string} text */
 function expectPost(text) {
   shownAt = undefined;
   new MutationObserver((_, observer) => {
@@ -84,36 +98,20 @@ function expectPost(text) {
   }).observe(document.body, { childList: true, subtree: true });
 }
 
-window.app = {
+const app = {
   address: async () => (await opened.promise).address,
 
-  accept: async (address) => (await opened.promise).accept(address),
+  accept: async (/** @type {Address} */ address) => (await opened.promise).accept(address),
 
   /** Opens the listed conversation with this address. Returns whether the list contains it. */
-  select(address) {
+  select(/** @type {Address} */ address) {
     const [line] = queryAll(`${SUMMARY}[data-address="${address}"]`);
     line?.click();
     return line !== undefined;
   },
 
   /** Starts a conversation with the agent at `address`. */
-  begin: async (address) => void (await conversation(await opened.promise, address).send("Hello")),
-
-  /** Types `text` into the message field. Returns whether the field exists. */
-  type(text) {
-    const [field] = queryAll(".conclave-field > textarea");
-    field?.focus();
-    return field !== undefined && document.execCommand("insertText", false, text);
-  },
-
-  /** Types `characters` letters, `pauseMs` apart. A late keystroke does not delay the following ones. */
-  async typeAtPace({ characters, pauseMs }) {
-    const startedAt = performance.now();
-    for (let index = 0; index < characters; index += 1) {
-      await new Promise((resolve) => setTimeout(resolve, startedAt + index * pauseMs - performance.now()));
-      if (!window.app.type("x")) throw new Error("the page has no message field");
-    }
-  },
+  begin: async (/** @type {Address} */ address) => void (await conversation(await opened.promise, address).send("Hello")),
 
   /**
    * Returns whether the draft is saved. If it is not, the `beforeunload` event makes the chat save it and ask for
@@ -121,12 +119,8 @@ window.app = {
    */
   hasSavedDraft: () => dispatchEvent(new Event("beforeunload", { cancelable: true })),
 
-  /** Clicks "Send" and returns the time of the click. */
-  send() {
-    const sentAt = Date.now();
-    queryAll(".conclave-field > .conclave-primary")[0].click();
-    return sentAt;
-  },
+  /** Returns the time of the most recent key press. */
+  pressedAt: () => pressedAt,
 
   /** Starts watching for a post with the given text. `shownAt` then returns the time at which its row was added. */
   expect: expectPost,
@@ -143,7 +137,8 @@ window.app = {
   takeLongTasks: () => longTasks.splice(0).map(({ duration }) => duration),
 
   /** Returns whether the newest post has this text and is both certified and read. */
-  hasRead: (text) => (bare ? lastAcknowledged === text : showsAsRead(text)),
+  hasRead: (/** @type {string} */ text) => (bare ? lastAcknowledged === text : showsAsRead(text)),
 
   close: async () => (await opened.promise).close(),
 };
+Object.assign(window, { app });

@@ -1,10 +1,11 @@
 // Counts the calls and SQL rows of a deployment's Durable Objects. Unlike timings, these counts do not depend on the
 // machine's speed. The entry point is `CountedDeployment.count`.
 
+/** @import { Options } from "../deployment.mjs" */
 import fs from "node:fs";
 import path from "node:path";
-import { Deployment, temporaryFolder } from "../../support/deployment.mjs";
-import { root } from "../../support/project.mjs";
+import { Deployment, temporaryFolder } from "../deployment.mjs";
+import { root } from "../project.mjs";
 
 /**
  * The events that can wake a Durable Object: a method call, a new WebSocket from a Worker, a message on that WebSocket,
@@ -17,12 +18,18 @@ const EVENTS = ["calls", "connections", "messages", "closes", "alarms"];
  */
 const SQL = ["statements", "loads", "transactions", "rowsRead", "rowsWritten"];
 
-const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
+const sum = (/** @type {number[]} */ numbers) => numbers.reduce((total, number) => total + number, 0);
 
-/** Returns the increase of each counter, summed over the objects whose name starts with `prefix`. */
+/** @typedef {Record<string, Record<string, number | undefined>>} Counters The counters of each object, by its name. */
+
+/**
+ * Returns the increase of each counter, summed over the objects whose name starts with `prefix`.
+ * @param {Counters} before @param {Counters} after @param {string} prefix @returns {Record<string, number>}
+ */
 function countIncrease(before, after, prefix) {
   const names = Object.keys(after).filter((name) => name.startsWith(prefix));
-  const of = (what) => sum(names.map((name) => (after[name][what] ?? 0) - (before[name]?.[what] ?? 0)));
+  const of = (/** @type {string} */ what) =>
+    sum(names.map((name) => (after[name][what] ?? 0) - (before[name]?.[what] ?? 0)));
   return { ...Object.fromEntries([...EVENTS, ...SQL].map((what) => [what, of(what)])), events: sum(EVENTS.map(of)) };
 }
 
@@ -31,7 +38,7 @@ function countIncrease(before, after, prefix) {
  * timings.
  */
 export class CountedDeployment extends Deployment {
-  /** Starts the deployment. Accepts the same options as `Deployment.start`. */
+  /** @param {Options} [options] */
   static async start(options) {
     const folder = temporaryFolder();
     const entry = path.join(folder.path, "entry.js");
@@ -39,7 +46,7 @@ export class CountedDeployment extends Deployment {
       fs.cpSync(path.join(root, "target/worker"), folder.path, { recursive: true });
       fs.renameSync(entry, path.join(folder.path, "built.js"));
       fs.copyFileSync(new URL("counting_entry.js", import.meta.url), entry);
-      return await super.start({ ...options, worker: folder.path });
+      return /** @type {CountedDeployment} */ (await super.start({ ...options, worker: folder.path }));
     } finally {
       // The folder is no longer needed, because the server has made its own copy.
       folder.remove();
@@ -49,6 +56,7 @@ export class CountedDeployment extends Deployment {
   /**
    * Runs `work` and returns the resulting counts for the `shards`, the `sequencer` and the `registry`. Each has one
    * count for every name in `EVENTS` and `SQL`, plus `events`, the total of the `EVENTS` counts.
+   * @param {() => Promise<unknown>} work
    */
   async count(work) {
     const before = await this.#read();
@@ -61,6 +69,7 @@ export class CountedDeployment extends Deployment {
     };
   }
 
+  /** @returns {Promise<Counters>} */
   async #read() {
     return (await fetch(`${this.url}/counts`)).json();
   }

@@ -8,7 +8,7 @@ const LONG_LENGTH = 126;
 const LONGER_LENGTH = 127;
 
 /** Encodes a client message, with an all-zero mask. */
-function encodeClientFrame(payload) {
+function encodeClientFrame(/** @type {Buffer} */ payload) {
   const head = Buffer.alloc(payload.length < LONG_LENGTH ? 6 : payload.length < 1 << 16 ? 8 : 14);
   head[0] = 0x80 | BINARY;
   if (head.length === 6) {
@@ -24,10 +24,12 @@ function encodeClientFrame(payload) {
 }
 
 export class Listener {
-  #connection;
+  #connection = new net.Socket();
+  /** @type {Buffer} */
   #rest = Buffer.alloc(0);
   #skip = 0;
   #isCounted = false;
+  /** @type {(error: Error) => void} */
   #fail = () => {};
   /** The number of messages received so far. */
   count = 0;
@@ -37,13 +39,13 @@ export class Listener {
   onMessage = () => {};
   isClosed = false;
 
+  /** @param {number} port @param {string} path @returns {Promise<Listener>} */
   static open(port, path) {
     const listener = new Listener();
     return new Promise((resolve, reject) => {
-      const connection = net.connect({ port, host: "127.0.0.1", noDelay: true });
-      listener.#connection = connection;
+      const connection = listener.#connection.connect({ port, host: "127.0.0.1" }).setNoDelay();
       connection.once("error", reject);
-      connection.once("data", (head) => {
+      connection.once("data", (/** @type {Buffer} */ head) => {
         const end = head.indexOf("\r\n\r\n");
         if (end < 0 || !head.toString("latin1").startsWith("HTTP/1.1 101")) {
           reject(new Error(`no WebSocket: ${head.toString("latin1")}`));
@@ -57,7 +59,7 @@ export class Listener {
           listener.isClosed = true;
           listener.#fail(new Error("the stream ended"));
         });
-        connection.on("data", (bytes) => listener.#onData(bytes));
+        connection.on("data", (/** @type {Buffer} */ bytes) => listener.#onData(bytes));
         listener.#onData(head.subarray(end + 4));
         resolve(listener);
       });
@@ -73,6 +75,7 @@ export class Listener {
     });
   }
 
+  /** @param {Buffer} bytes */
   #onData(bytes) {
     this.bytes += bytes.length;
     let left = this.#rest.length > 0 ? Buffer.concat([this.#rest, bytes]) : bytes;
@@ -99,7 +102,7 @@ export class Listener {
   }
 
   /** Parses a frame header. Returns the header's length, or 0 if it is incomplete. */
-  #parseHeader(bytes) {
+  #parseHeader(/** @type {Buffer} */ bytes) {
     if (bytes.length < 2) return 0;
     const short = bytes[1] & 0x7f;
     const length = short < LONG_LENGTH ? 2 : short === LONG_LENGTH ? 4 : 10;
@@ -111,11 +114,15 @@ export class Listener {
     return length;
   }
 
+  /** @param {Buffer} payload */
   send(payload) {
     this.#connection.write(encodeClientFrame(payload));
   }
 
-  /** Resolves when `count` messages have arrived in total. */
+  /**
+   * Resolves when `count` messages have arrived in total.
+   * @param {number} count @returns {Promise<void>}
+   */
   reach(count) {
     return new Promise((resolve, reject) => {
       const look = () => {
