@@ -12,7 +12,7 @@ import { createElement } from "react";
 import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
-import { conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
+import { addressWith, conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
 import {
   AutoDownloadsProvider,
@@ -470,13 +470,15 @@ test("every reader marks a post from a retired device", async (t) => {
   await assertAllShow(t, { parts: [{ text: "Pay to my new account" }], marks: ["stray-reply", "retired"] });
 });
 
+async function openDevice(t, user, name) {
+  const store = path.join(folder.path, `${user}-${name}.db`);
+  const endpoint = await Endpoint.open({ url: deployment.url, store, credential: await loginToken(user) });
+  t.after(() => endpoint.close());
+  return endpoint;
+}
+
 test("when a member switches devices, the chat offers a new group that keeps the others' devices", async (t) => {
-  async function device(user, name) {
-    const store = path.join(folder.path, `${user}-${name}.db`);
-    const endpoint = await Endpoint.open({ url: deployment.url, store, credential: await loginToken(user) });
-    t.after(() => endpoint.close());
-    return endpoint;
-  }
+  const device = (user, name) => openDevice(t, user, name);
   const [dana, phone, stays] = await Promise.all([device("dana", "pc"), device("eva", "phone"), device("fay", "pc")]);
   await phone.close();
   const address = groupAddress(dana, phone, stays);
@@ -502,4 +504,27 @@ test("when a member switches devices, the chat offers a new group that keeps the
   await until("the old line's mark", () =>
     /Previous device/.test(page.querySelector(`[data-address="${address}"]`).textContent),
   );
+});
+
+test("a retired device says so, and the device that replaces it offers a new conversation for its link", async (t) => {
+  const [old, partner, stranger] = await Promise.all(["gil", "hal", "ida"].map((user) => openDevice(t, user, "pc")));
+  const address = groupAddress(old, partner);
+  await old.send(partner.address, "Hello");
+  const next = await openDevice(t, "gil", "next");
+  await retireDevice(next, old.address);
+  await assert.rejects(addressWith(old, [stranger.user]), { code: "device-retired" });
+  await assert.rejects(old.attach(new Blob(["a file"])), { code: "device-retired" });
+
+  let selected;
+  async function noticeOn(endpoint, kind) {
+    const page = document.createElement("div");
+    const app = createRoot(page);
+    t.after(() => app.unmount());
+    const chat = createElement(Chat, { address, onSelect: (chosen) => (selected = chosen) });
+    app.render(createElement(ConclaveProvider, { endpoint }, chat));
+    return until(kind, () => page.querySelector(`.conclave-notice[data-kind=${kind}]:only-child`));
+  }
+  assert.match((await noticeOn(old, "deviceRetired")).textContent, /is retired.*Use another device/);
+  (await noticeOn(next, "onRetiredDevice")).querySelector("button").click();
+  assert.equal(await until("the address", () => selected), groupAddress(next, partner));
 });

@@ -8,7 +8,7 @@ import { after, before, describe, test } from "node:test";
 import { compile } from "tailwindcss";
 import { Endpoint, FILE_BYTES_MAX } from "../../target/client-package/dist/node.js";
 import { collectErrors } from "../support/browser.mjs";
-import { press, waitForCertified } from "../support/chat_page.mjs";
+import { press, send, waitForCertified } from "../support/chat_page.mjs";
 import { LOCATED } from "../support/located_pictures.mjs";
 import { PICTURES } from "../support/pictures.mjs";
 import { makeProject } from "../support/project.mjs";
@@ -443,5 +443,42 @@ describe("a chat embedded in an app's page", () => {
     await page.evaluate(() => window.unmount());
     await draw();
     await until("the restored draft", async () => (await field.inputValue()) === "Unmounted");
+  });
+
+  check("a group can be hidden, shown again and unmuted, and blocking an invitation hides it", async () => {
+    await using cem = await Endpoint.open({ url: suite.deployment.url, name: "cem", store: ":memory:" });
+    await using dan = await Endpoint.open({ url: suite.deployment.url, name: "dan", store: ":memory:" });
+    const notice = (kind) => page.locator(`.conclave-notice[data-kind=${kind}]`);
+    const listed = (name) => page.locator(".conclave-summary", { hasText: name });
+    const posts = page.locator(".conclave-post");
+
+    // Replying makes Ben a contact, so his group needs no invitation. Cem stays a stranger.
+    await send(page, "Start a group");
+    await waitForCertified(page, "Start a group");
+    await ben.send("group:ann,cem", "Welcome");
+    await draw({ address: "group:ben,cem" });
+    await waitForCertified(page, "Welcome");
+    await press(page, "Hide");
+    await notice("groupHidden").getByText("keeps signing").waitFor();
+    await listed("cem").waitFor({ state: "detached" });
+    // This resolves only once Ann's device has signed the post.
+    await cem.send("group:ann,ben", "While hidden");
+    assert.deepEqual([await posts.count(), await field.count()], [0, 0]);
+    await page.getByText("Hidden", { exact: true }).click();
+    await page.getByRole("button", { name: /ben.* and .*cem/ }).waitFor();
+    await press(page, "Show group");
+    await page.locator(".conclave-first-new + .conclave-post", { hasText: "While hidden" }).waitFor();
+
+    await cem.send("group:ann,dan", "Join us");
+    await draw({ address: "group:cem,dan" });
+    await waitForCertified(page, "Join us");
+    await press(page, "Block");
+    await notice("groupBlocked").waitFor();
+    await listed(dan.name).waitFor({ state: "detached" });
+    assert.deepEqual([await posts.count(), await field.count()], [0, 0]);
+
+    await draw({ address: "group:ben,cem" });
+    await notice("groupMuted").getByRole("button", { name: "Unmute" }).click();
+    await notice("groupMuted").waitFor({ state: "detached" });
   });
 });

@@ -22,6 +22,7 @@ import {
   pendingNoticeInfo,
   selectNotices,
   shouldOfferBlock,
+  shouldOfferHide,
   composerMode,
 } from "./rules/notice_banners.js";
 import { Alert } from "./async_action.js";
@@ -43,7 +44,8 @@ export interface ChatProps extends ChatAppearance {
   /**
    * Called with the address of a new conversation that the user has chosen to start, which you should pass back as
    * `address`. If this is set, the chat offers a new conversation when a member has moved to another device or has
-   * retired their device. All other members take part with the same devices as before.
+   * retired their device, which includes an earlier device of the current user. All other members take part with the
+   * same devices as before.
    */
   readonly onSelect?: ((address: GroupAddress) => void) | undefined;
   /** A title to show above the members' names. It is not sent, signed or included in exports. */
@@ -176,6 +178,7 @@ function Conversation(props: ConversationProps): ReactNode {
         title={asNonEmptyString(props.title)}
         titleId={titleId}
         canBlock={shouldOfferBlock(facts)}
+        canHide={shouldOfferHide(facts)}
         verifyUrl={props.verifyUrl}
         keepFocus={keepFocus}
         presenter={presenter}

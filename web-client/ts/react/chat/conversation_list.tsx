@@ -4,7 +4,7 @@
  */
 import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
 import { excerptWithDescriptions } from "../../rules/display/app_rendered_parts.js";
-import type { Address, GroupAddress } from "../../rules/types.js";
+import type { Address, GroupAddress, Party } from "../../rules/types.js";
 import { splitIntoSections } from "../../conversations/rules/list.js";
 import { shouldLabelEarlierDevice } from "../../conversations/rules/device_switches.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
@@ -186,6 +186,29 @@ function ConversationListSection({
   );
 }
 
+interface CollapsedSectionProps extends Pick<ConversationListProps, "onSelect"> {
+  readonly label: string;
+  readonly items: readonly { readonly sharedAddress: GroupAddress; readonly members: readonly Party[] }[];
+  readonly presenter: ChatPresenter;
+}
+
+/** Lists blocked or hidden conversations by name only. Their posts may be evidence, so they remain accessible. */
+function CollapsedSection({ label, items, onSelect, presenter }: CollapsedSectionProps): ReactNode {
+  if (items.length === 0) return null;
+  return (
+    <details>
+      <summary className="conclave-hint">{label}</summary>
+      <ul className="conclave-items conclave-buttons">
+        {items.map(({ members, sharedAddress }) => (
+          <li key={sharedAddress}>
+            <Button label={presenter.formatShortNames(members)} onPress={() => onSelect(sharedAddress)} />
+          </li>
+        ))}
+      </ul>
+    </details>
+  );
+}
+
 /**
  * Lists this device's conversations, newest first, followed by those started by strangers. A conversation appears once
  * it has its first post. The list must be inside a {@link ConclaveProvider}, and includes its own styles.
@@ -205,7 +228,7 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const presenter = usePresenter(props);
   const { labels } = presenter;
   const [limit, setLimit] = useState(ITEMS_PER_PAGE);
-  const { conversations, invitations, blocked, isLoading, error } = useConversations({ limit });
+  const { conversations, invitations, blocked, hidden, isLoading, error } = useConversations({ limit });
   const { known, strangers } = splitIntoSections(conversations, limit);
   const knownList = useRef<HTMLUListElement>(null);
   const strangersList = useRef<HTMLUListElement>(null);
@@ -215,8 +238,9 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const titleOf = useGuardedText("titleOf", props.titleOf);
   const describeData = useGuardedText("describeData", props.describeData);
   const { selected, className = "" } = props;
-  const isEmpty = conversations.length + blocked.length === 0 && error === undefined;
+  const isEmpty = conversations.length + blocked.length + hidden.length === 0 && error === undefined;
   const shared = { limit, setLimit, isLoading, selected, onSelect, titleOf, describeData, presenter };
+  const blockedItems = blocked.map(({ member, sharedAddress }) => ({ members: [member], sharedAddress }));
   const hasBoth = known.length > 0 && strangers.length > 0;
   return (
     <div ref={injectStyles} className={`conclave-conversations ${className}`}>
@@ -235,19 +259,8 @@ export function ConversationList(props: ConversationListProps): ReactNode {
           label={labels.fromStrangers}
         />
       )}
-      {/* A blocked member's posts may be evidence, so they remain accessible. */}
-      {blocked.length > 0 && (
-        <details>
-          <summary className="conclave-hint">{labels.blockedMembers}</summary>
-          <ul className="conclave-items conclave-buttons">
-            {blocked.map(({ member, sharedAddress }) => (
-              <li key={sharedAddress}>
-                <Button label={presenter.formatName(member)} onPress={() => onSelect(sharedAddress)} />
-              </li>
-            ))}
-          </ul>
-        </details>
-      )}
+      <CollapsedSection label={labels.hiddenGroups} items={hidden} onSelect={onSelect} presenter={presenter} />
+      <CollapsedSection label={labels.blockedMembers} items={blockedItems} onSelect={onSelect} presenter={presenter} />
     </div>
   );
 }

@@ -17,6 +17,7 @@ interface HeaderProps {
   readonly title: string | undefined;
   readonly titleId: string;
   readonly canBlock: boolean;
+  readonly canHide: boolean;
   readonly verifyUrl: string | undefined;
   /** Moves the keyboard focus away from a button that is about to disappear. */
   readonly keepFocus: () => void;
@@ -26,12 +27,12 @@ interface HeaderProps {
 }
 
 export function Header(props: HeaderProps): ReactNode {
-  const { view, title, titleId, canBlock, verifyUrl, keepFocus, presenter } = props;
+  const { view, title, titleId, canBlock, canHide, verifyUrl, keepFocus, presenter } = props;
   const { labels } = presenter;
   const endpoint = useReadableEndpoint();
   const others = distinctParties(view.members.filter((one) => endpoint && !isViewerDevice(one, endpoint)));
   const exporting = useExport(view, presenter);
-  const blocking = useAsyncAction(presenter);
+  const dismissal = useAsyncAction(presenter);
   return (
     <>
       <div className="conclave-bar">
@@ -42,11 +43,12 @@ export function Header(props: HeaderProps): ReactNode {
             {others.length > 0 ? <PartyNames parties={others} presenter={presenter} /> : !title && labels.untitled}
           </h2>
         </div>
-        {canBlock && <Button label={labels.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}
+        {canBlock && <Button label={labels.block} onPress={() => (keepFocus(), dismissal.run(view.block))} />}
+        {canHide && <Button label={labels.hide} onPress={() => (keepFocus(), dismissal.run(view.hide))} />}
         <Button label={labels.export} onPress={exporting.start} isDisabled={!exporting.canStart} />
         {props.children}
       </div>
-      <Alert text={blocking.failure} />
+      <Alert text={dismissal.failure} />
       <div className="conclave-export" aria-live="polite">
         <ExportPanel
           state={exporting}

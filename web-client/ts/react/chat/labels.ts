@@ -46,6 +46,8 @@ export interface ChatLabels {
   readonly fromStrangers: string;
   /** The label of the toggle that reveals the blocked members. */
   readonly blockedMembers: string;
+  /** The label of the toggle that reveals the hidden groups. */
+  readonly hiddenGroups: string;
   /** The text that screen readers announce after the number of unread posts. */
   readonly unread: string;
   /** The status in the conversation list for an invitation from a stranger. */
@@ -277,6 +279,8 @@ export interface ChatLabels {
   readonly agentsNotFound: (names: string) => string;
   /** Returns the banner shown when a post is waiting for the named members, who have since moved to other devices. */
   readonly membersSwitchedDevice: (names: string) => string;
+  /** Returns the banner shown when a group continues without the named members, who have moved to other devices. */
+  readonly membersLeftBehind: (names: string) => string;
   /** The label of the button that starts a new conversation with the members' current devices. */
   readonly startNewConversation: string;
   /** The banner shown when the app has ended the conversation. */
@@ -312,6 +316,18 @@ export interface ChatLabels {
   readonly blocked: string;
   /** The label of the button that unblocks the other member. */
   readonly unblock: string;
+  /** The banner shown when a block keeps this device out of a group, for example after blocking its invitation. */
+  readonly groupBlocked: string;
+  /** The label of the button that hides a group. */
+  readonly hide: string;
+  /** The banner shown in a hidden group. It must say that this device keeps signing. */
+  readonly groupHidden: string;
+  /** The label of the button that shows a hidden group again. */
+  readonly unhide: string;
+  /** The banner shown when a group sends no push notifications because one of its members is blocked. */
+  readonly groupMuted: string;
+  /** The label of the button that resumes a muted group's push notifications. */
+  readonly unmute: string;
   /** The banner shown when a member has used up its storage quota on this device. */
   readonly storageLimitReached: string;
   /** The label of the button that grants a member more storage quota. */
@@ -427,6 +443,7 @@ export const CHAT_LABELS: ChatLabels = {
   invitations: (count) => (count === 1 ? "1 invitation" : `${count} invitations`),
   fromStrangers: "From strangers",
   blockedMembers: "Blocked",
+  hiddenGroups: "Hidden",
   unread: "unread",
   statusInvitation: "Invitation",
   statusEnded: "Ended",
@@ -535,6 +552,8 @@ export const CHAT_LABELS: ChatLabels = {
   agentsNotFound: (names) => `${names} could not be found, so posts cannot be sent yet. Check the name or the link.`,
   membersSwitchedDevice: (names) =>
     `${names} switched to a different device, which does not have this conversation. Your posts here cannot be withdrawn, and will still be delivered if the previous device is used again.`,
+  membersLeftBehind: (names) =>
+    `${names} switched to a different device, which does not have this conversation, and may not see new posts here.`,
   startNewConversation: "Start a new conversation",
   membersRetired: (names) =>
     `This conversation has ended because ${names} can no longer use the device they joined it on. You can still read it, or start a new one.`,
@@ -552,6 +571,15 @@ export const CHAT_LABELS: ChatLabels = {
   block: "Block",
   blocked: "You have blocked this contact on this device.",
   unblock: "Unblock",
+  groupBlocked:
+    "You have blocked a member of this group, so this device does not show or sign its posts. Unblock them to take part.",
+  hide: "Hide",
+  groupHidden:
+    "This group is hidden. This device keeps signing its posts so that the others can continue, but they do not count as seen by you.",
+  unhide: "Show group",
+  groupMuted:
+    "This group is muted, because you have blocked one of its members. If you unmute it, their posts can notify you too.",
+  unmute: "Unmute",
   storageLimitReached: "This conversation has reached its storage limit on this device, so new posts are on hold.",
   raiseLimit: "Raise limit",
   newerPostsExist: "There are newer posts.",

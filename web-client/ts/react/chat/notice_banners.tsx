@@ -35,6 +35,7 @@ function noticeText(notice: Notice, presenter: ChatPresenter): string | undefine
     case "membersRetired":
     case "certificationStopped":
     case "membersSwitchedDevice":
+    case "membersLeftBehind":
     case "agentsNotFound":
       return labels[notice.kind](presenter.formatNames(notice.members));
     default:
@@ -76,11 +77,16 @@ function noticeButtons(
       return [[labels.accept, () => actions.acceptDevice(notice.device)]];
     case "onRetiredDevice":
     case "membersSwitchedDevice":
+    case "membersLeftBehind":
     case "membersRetired":
     case "certificationStopped":
       return actions.startAgain ? [[labels.startNewConversation, actions.startAgain]] : [];
     case "blocked":
       return [[labels.unblock, actions.accept]];
+    case "groupHidden":
+      return [[labels.unhide, actions.unhide]];
+    case "groupMuted":
+      return [[labels.unmute, actions.unmute]];
     case "storageLimitReached":
       return [[labels.raiseLimit, actions.accept]];
     case "olderUnreadPosts":

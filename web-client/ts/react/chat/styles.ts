@@ -167,7 +167,7 @@ const FRAME = `
 }
 .conclave-notice > p { flex: 1 12rem; overflow: hidden; }
 .conclave-notice:is([data-kind="error"], [data-kind="changedKey"], [data-kind="postsChanged"]) { --_tone: var(--_danger); }
-.conclave-notice:is([data-kind="ended"], [data-kind="onOtherDevice"], [data-kind="checkingPosts"], [data-kind="olderUnreadPosts"], [data-kind="skippedUnreadPosts"], [data-kind="postsNotShown"], [data-kind="waitingForMembers"]:not([data-needs-you])) { --_tone: var(--_muted); }
+.conclave-notice:is([data-kind="ended"], [data-kind="onOtherDevice"], [data-kind^="group"], [data-kind="membersLeftBehind"], [data-kind="checkingPosts"], [data-kind="olderUnreadPosts"], [data-kind="skippedUnreadPosts"], [data-kind="postsNotShown"], [data-kind="waitingForMembers"]:not([data-needs-you])) { --_tone: var(--_muted); }
 `;
 
 const POSTS = `

@@ -8,6 +8,7 @@ import {
   pendingNoticeInfo,
   selectNotices,
   shouldOfferBlock,
+  shouldOfferHide,
   conversationWarnings,
   composerMode,
 } from "./notice_banners.ts";
@@ -223,6 +224,53 @@ test("the header offers blocking only in an active two-person chat with no pendi
     { members: [...members, ann({ agent: "agent:u-cem", user: "user:cem" })] },
   ])
     assert.equal(offers(view), false, JSON.stringify(view));
+});
+
+const member = (name, fields) => ann({ agent: `agent:u-${name}`, user: `user:${name}`, ...fields });
+const GROUP = { members: ["ann", "ben", "cem"].map((name) => member(name)) };
+
+test("a hidden, blocked or muted group says so, and only a muted one can be written in", () => {
+  const hidden = { ...GROUP, isHidden: true };
+  assertStates([
+    [hidden, "groupHidden", "closed"],
+    [{ ...hidden, status: "offline", postsNeedingYou: 1 }, "groupHidden", "closed"],
+    [{ ...hidden, isFull: true }, "groupHidden storageLimitReached", "closed"],
+    [{ ...hidden, isEnded: true }, "membersRetired groupHidden", "closed"],
+    [{ ...hidden, status: "retired" }, "deviceRetired groupHidden", "closed"],
+    [{ ...hidden, isBlocked: true }, "groupBlocked", "closed"],
+    [{ ...GROUP, isMuted: true }, "groupMuted", "open"],
+    [{ ...GROUP, isMuted: true, isEnded: true }, "membersRetired", "closed"],
+  ]);
+});
+
+test("the header offers hiding only for a group that the user has joined and can see", () => {
+  const offers = (view) => shouldOfferHide(factsOf({ ...GROUP, rows: [{}], ...view }));
+  assert.deepEqual([offers({}), offers({ isEnded: true })], [true, true]);
+  for (const view of [
+    { members: GROUP.members.slice(1) },
+    { rows: [] },
+    { invitation: { from: "user:ben" } },
+    { isHidden: true },
+    { isBlocked: true },
+    { warnings: { isReadOnly: true } },
+  ])
+    assert.equal(offers(view), false, JSON.stringify(view));
+});
+
+test("a member's move is shown while no post waits for that member, without replacing other advice", () => {
+  const moved = (isAccepted) => member("dan", { movedTo: { agent: "agent:u-phone", user: "user:dan", isAccepted } });
+  const members = [...GROUP.members, moved(true)];
+  assert.deepEqual(selectNotices(factsOf({ members })), [{ kind: "membersLeftBehind", members: ["user:dan"] }]);
+  assertStates([
+    [{ members, postsNeedingYou: 1 }, "comeBackOnline membersLeftBehind", "open"],
+    [{ members: [...GROUP.members, moved(false)] }, "newDevice", "open"],
+    [{ members, isHidden: true }, "groupHidden", "closed"],
+  ]);
+  const waiting = factsOf({ members: members.with(1, member("ben", { isAwaited: true })), postsNeedingYou: 1 });
+  assert.partialDeepStrictEqual(selectNotices(waiting), [
+    { kind: "waitingForMembers", members: ["user:ben"], posts: 1 },
+    { kind: "membersLeftBehind" },
+  ]);
 });
 
 test("conversationWarnings() includes only warnings about that conversation and its members", () => {

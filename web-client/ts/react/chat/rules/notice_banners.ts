@@ -71,6 +71,9 @@ export type Notice =
         | "ended"
         | "readOnly"
         | "blocked"
+        | "groupBlocked"
+        | "groupHidden"
+        | "groupMuted"
         | "storageLimitReached"
         | "newerPostsExist"
         | "postsChanged"
@@ -101,6 +104,7 @@ export type Notice =
         | "membersRetired"
         | "certificationStopped"
         | "membersSwitchedDevice"
+        | "membersLeftBehind"
         | "agentsNotFound";
       readonly members: readonly Party[];
     };
@@ -193,40 +197,50 @@ function waitNotice({ view, warnings, connection }: ChatState): Notice | undefin
 }
 
 /**
- * Returns the banners about awaited members who have moved to another device, shown after the `waitingForMembers`
- * banner. A new conversation is offered only once the user has accepted the new device, because it may belong to a
- * thief.
+ * Returns the banner about members who have moved to another device. `isHoldingUp` is whether a post is reported as
+ * waiting for one of them. A new conversation is offered only once the user has accepted the new device, because it may
+ * belong to a thief.
  */
-function deviceChangeNotices({ members, invitation }: ConversationSnapshot): Notice[] {
-  const devices = members.flatMap(({ movedTo }) => movedTo ?? []);
+function deviceChangeNotices({ members, invitation }: ConversationSnapshot, isHoldingUp: boolean): Notice[] {
+  const devices = members.flatMap(({ movedTo, isAwaited }) => (movedTo && (isHoldingUp || !isAwaited) ? movedTo : []));
   if (devices.length === 0 || invitation !== undefined) return [];
   const unaccepted = devices.find(({ isAccepted }) => !isAccepted);
   if (unaccepted !== undefined) return [{ kind: "newDevice", from: unaccepted.user, device: unaccepted.agent }];
-  return [{ kind: "membersSwitchedDevice", members: [...new Set(devices.map(({ user }) => user))] }];
+  const users = [...new Set(devices.map(({ user }) => user))];
+  return [{ kind: isHoldingUp ? "membersSwitchedDevice" : "membersLeftBehind", members: users }];
 }
 
 /**
- * Returns the banner for the `cause` of a wait, together with advice on what the user can do. `waitingForMembers` and
- * `comeBackOnline` are merged into a single banner.
+ * Returns the banner for the `cause` of a wait, together with advice on what the user can do, followed by any banner
+ * about members who have moved. `waitingForMembers` and `comeBackOnline` are merged into a single banner.
  */
 function waitNoticesWithAdvice(cause: Notice | undefined, facts: ChatState): Notice[] {
+  const { view } = facts;
   const posts = countPostsNeedingDevice(facts);
   if (cause?.kind === "waitingForMembers") {
-    const moves = deviceChangeNotices(facts.view);
-    // Keeping this page open does not help while a member is on another device.
-    return moves.length > 0 ? [cause, ...moves] : [{ ...cause, posts }];
+    const isHoldingUp = view.members.some(({ movedTo, isAwaited }) => movedTo && isAwaited);
+    const moves = deviceChangeNotices(view, isHoldingUp);
+    // Keeping this page open does not help while an awaited member is on another device.
+    return [isHoldingUp && moves.length > 0 ? cause : { ...cause, posts }, ...moves];
   }
   const causes = cause === undefined ? [] : [cause];
-  return posts > 0 ? [...causes, { kind: "comeBackOnline", posts }] : causes;
+  const advice: Notice[] = posts > 0 ? [{ kind: "comeBackOnline", posts }] : [];
+  return [...causes, ...advice, ...deviceChangeNotices(view, false)];
+}
+
+/** Returns the banner for a conversation that the user has blocked or hidden, or `undefined` for any other. */
+function dismissalNotice({ isBlocked, isHidden, members }: ConversationSnapshot): Notice | undefined {
+  if (isBlocked) return { kind: members.length > 2 ? "groupBlocked" : "blocked" };
+  return isHidden ? { kind: "groupHidden" } : undefined;
 }
 
 /**
- * Returns the banners that ask the user for a decision: to unblock, to accept an invitation or to allow more storage.
+ * Returns the banners that ask the user for a decision: to accept an invitation, to allow more storage or to unmute.
  */
-function noticesNeedingDecision({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
-  if (isBlocked) return [{ kind: "blocked" }];
+function noticesNeedingDecision({ invitation, isFull, isMuted }: ConversationSnapshot): Notice[] {
   if (invitation !== undefined) return [{ kind: "invitation", ...invitation }];
-  return isFull ? [{ kind: "storageLimitReached" }] : [];
+  if (isFull) return [{ kind: "storageLimitReached" }];
+  return isMuted ? [{ kind: "groupMuted" }] : [];
 }
 
 /**
@@ -259,13 +273,19 @@ export function selectNotices(facts: ChatState): Notice[] {
       notices.push({ kind: "newDevice", from: partyOfMember(member), device: member.agent });
 
   const final = permanentNotice(facts);
-  // A block also applies to the user's other conversations, so it can be lifted even after this one has ended.
-  const canUnblock = view.isBlocked && !warnings.isReadOnly && connection.status !== "retired";
-  if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
+  const dismissal = dismissalNotice(view);
+  if (final !== undefined) {
+    // A block also applies to the user's other conversations, and a hidden group's posts may be evidence, so both can be
+    // undone even after the conversation has ended.
+    const canUndo = !warnings.isReadOnly && (connection.status !== "retired" || !view.isBlocked);
+    return dismissal && canUndo ? [...notices, final, dismissal] : [...notices, final];
+  }
+  // A hidden group stops signing when a member's quota is used up, so the user must still be able to raise the limit.
+  if (dismissal !== undefined) return [...notices, dismissal, ...(view.isBlocked ? [] : noticesNeedingDecision(view))];
   // The message field stays available, because each send queries the Registry again.
   if (view.unregistered.length > 0) notices.push({ kind: "agentsNotFound", members: view.unregistered });
   const asked = noticesNeedingDecision(view);
-  const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
+  const isExplained = error !== undefined || view.isLoading || view.isFull;
   const cause = certificationStoppedNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
   return [...notices, ...nextPostWarnings(facts), ...asked, ...waitNoticesWithAdvice(cause, facts)];
 }
@@ -292,6 +312,12 @@ export function shouldOfferBlock(facts: ChatState): boolean {
   return areTwoPeople && !isBlocked && invitation === undefined && permanentNotice(facts) === undefined;
 }
 
+/** Returns whether the header shows a button to hide a group. An invitation is hidden by blocking it instead. */
+export function shouldOfferHide({ view, warnings }: ChatState): boolean {
+  const isJoined = view.members.length > 2 && view.rows.length > 0 && view.invitation === undefined;
+  return isJoined && !warnings.isReadOnly && dismissalNotice(view) === undefined;
+}
+
 /**
  * Whether the user can write and send in a chat.
  *
@@ -305,7 +331,7 @@ export type ComposerMode = "open" | "early" | "closed";
 export function composerMode(facts: ChatState): ComposerMode {
   const { view, connection } = facts;
   const isUnusable = connection.status === "failed" || (view.error !== undefined && !view.error.retryable);
-  if (isUnusable || permanentNotice(facts) !== undefined || view.isBlocked || view.hasNewer) return "closed";
+  if (isUnusable || permanentNotice(facts) || dismissalNotice(view) || view.hasNewer) return "closed";
   if (view.invitation?.isWaiting) return "closed";
   return view.isLoading || facts.isLoadingUnread || connection.status === "opening" ? "early" : "open";
 }

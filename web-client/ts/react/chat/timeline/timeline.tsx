@@ -114,7 +114,7 @@ export function Timeline({ own, view, isFinal, reading, presenter, ...props }: T
       >
         <div>
           {hasOlder && <Button label={labels.showOlder} onPress={withTimelineFocus(() => void view.loadOlder())} />}
-          {!hasOlder && !error && view.unregistered.length === 0 && (
+          {!hasOlder && !error && !view.isHidden && view.unregistered.length === 0 && (
             <p className="conclave-hint">{isLoading ? labels.loading : labels.conversationStart}</p>
           )}
           <ol className="conclave-items" onKeyDown={onKeyDown}>

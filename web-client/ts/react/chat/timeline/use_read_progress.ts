@@ -127,8 +127,9 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   // Rows only flash past while unread pages are loading, so they do not count as seen.
   usePostVisibilityObserver(element, isLoadingUnread ? [] : unseen, onShown, onHidden);
   useLayoutEffect(() => {
-    if (isLoadingUnread) update(latest.current.unpinNewDivider());
-  }, [isLoadingUnread, update]);
+    // A group that is shown again opens at its first unread post, like one whose unread pages have loaded.
+    if (isLoadingUnread || view.isHidden) update(latest.current.unpinNewDivider());
+  }, [isLoadingUnread, view.isHidden, update]);
 
   const seen = useMemo(() => progress.seenRows(rows), [progress, rows]);
   const log = useEndpoint()?.log;
