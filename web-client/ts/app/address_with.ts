@@ -36,7 +36,7 @@ import { checkMembership, type StoredMemberInfo } from "../conversations/rules/m
  *
  * @throws {@link client!ConclaveError ConclaveError} `unknown-agent` if a user has no device that can take part,
  *   `invalid-address` if there are more than 32 members or none besides the endpoint's own user, or
- *   `network-unavailable` if a lookup fails. Throws the signal's reason if aborted.
+ *   `network-unavailable` or `device-retired` if a lookup fails. Throws the signal's reason if aborted.
  */
 export async function addressWith(
   endpoint: Endpoint,

@@ -9,12 +9,14 @@ import { type Level, LEVELS, type Logger, type LogRecord } from "./logger.js";
 import { RateLimit } from "./rate_limit.js";
 
 /**
- * Error codes that are not logged as warnings, because the failure is transient or results from the app's own choice.
+ * Error codes that are not logged as warnings, because the failure is transient or results from a choice that the app
+ * or its user has made.
  */
 export const ROUTINE_CODES: readonly ErrorCode[] = [
   "blocked",
   "credential-failed",
   "delivery-pending",
+  "device-retired",
   "forgotten",
   "network-unavailable",
 ];

@@ -275,8 +275,8 @@ export function selectNotices(facts: ChatState): Notice[] {
   const final = permanentNotice(facts);
   const dismissal = dismissalNotice(view);
   if (final !== undefined) {
-    // A block also applies to the user's other conversations, and a hidden group's posts may be evidence, so both can be
-    // undone even after the conversation has ended.
+    // A block also applies to the user's other conversations, and a hidden group's posts may be evidence, so both can
+    // be undone even after the conversation has ended.
     const canUndo = !warnings.isReadOnly && (connection.status !== "retired" || !view.isBlocked);
     return dismissal && canUndo ? [...notices, final, dismissal] : [...notices, final];
   }
