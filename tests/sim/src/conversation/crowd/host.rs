@@ -180,7 +180,10 @@ impl World {
             let topics = subscribed.iter().map(|topic| base64url::encode(topic)).collect();
             self.handle_input(AGENT, Input::Cache(CacheInput::Subscribed(topics)));
         }
-        let topics = self.lazy_engine().push_topics(PushReceiver::Program).into_iter();
+        let topics = self
+            .lazy_engine()
+            .push_topics(PushReceiver::Program, |_| None)
+            .into_iter();
         let topics: Vec<Topic> = topics.map(|wanted| wanted.topic).collect();
         if !self.has_bug(Bug::SubscriptionNotMade) {
             self.members[AGENT].subscribed.extend(topics.clone());
