@@ -6,6 +6,8 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { assertWithinBudgets, median, RAISED_LIMITS, WITHOUT_PINGS } from "../support/counting/budget.mjs";
 import { countOfKind, formatCallCounts, KINDS } from "../support/counting/call_counts.mjs";
+import { ChatPair, SEND_ACTIONS, TYPED_POST_TRIPS } from "../support/counting/chat_pair.mjs";
+import { skipTime } from "../support/counting/clocks.mjs";
 import { countFirstVisit, FIRST_VISIT_TRIPS } from "../support/counting/first_visit.mjs";
 import { waitUntilQuiet } from "../support/counting/quiet.mjs";
 import { countReceivedPosts, RECEIVED_POST_BUDGETS } from "../support/counting/received_post.mjs";
@@ -13,6 +15,7 @@ import { CACHEABLE, PAGES, writePages } from "../support/counting/site.mjs";
 import { Tab } from "../support/counting/tab.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { serve } from "../support/project.mjs";
+import { Relay } from "../support/relay.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 import { loginToken, WITH_USERS } from "../support/users.mjs";
@@ -32,6 +35,42 @@ describe("the costs of a chat", () => {
 
   const newTab = async (urls) =>
     new Tab(await suite.browser.newPage(), { site: site.url, url: suite.deployment.url, ...urls });
+
+  test("a typed post shows in the reader's chat after one round trip, whatever the pause before sending", async (t) => {
+    const relays = [await Relay.start(suite.deployment.url), await Relay.start(suite.deployment.url)];
+    t.after(() => relays.forEach((relay) => relay.stop()));
+    // Over HTTP/2, concurrent calls share a connection. The relay has only HTTP/1.1, so it must not charge for another.
+    for (const relay of relays) relay.connectionTrips = 0;
+    const withToken = await newTab({ url: relays[0].url });
+    await withToken.load({ page: "chat", token: await loginToken("ann") });
+    // The relay adds this user's login to each request, as a browser adds a cookie, so the page has no `credential`.
+    const header = `authorization: Bearer ${await loginToken("ben")}\r\n`;
+    relays[1].editRequest = (text) => text.replace(/ HTTP\/1\.1\r\n/, `$&${header}`);
+    const withCookie = await newTab({ url: relays[1].url });
+    await withCookie.load({ page: "chat" });
+    const pairs = {
+      token: new ChatPair(withToken, withCookie, relays),
+      cookie: new ChatPair(withCookie, withToken, relays),
+    };
+    await pairs.token.begin();
+
+    const counts = {};
+    const calls = {};
+    for (const [login, pauseSeconds, action] of [
+      ["token", 3, "pressing Enter"],
+      ["token", 65, "clicking Send"],
+      ["cookie", 3, "clicking Send"],
+      ["cookie", 65, "pressing Enter"],
+    ]) {
+      const text = await pairs[login].type();
+      for (const { page } of [withToken, withCookie]) await skipTime(page, pauseSeconds * 1_000);
+      const scenario = `${action} after ${pauseSeconds} s, with a ${login}`;
+      calls[scenario] = await pairs[login].countTrips(text, SEND_ACTIONS[action]);
+      counts[scenario] = calls[scenario].length;
+    }
+    const expected = Object.fromEntries(Object.keys(counts).map((scenario) => [scenario, TYPED_POST_TRIPS]));
+    assert.deepEqual(counts, expected, `round trips: ${JSON.stringify(calls, null, 2)}`);
+  });
 
   test("a first visit delivers a post within its budget of round trips, without a CORS preflight", async (t) => {
     const trips = await countFirstVisit({ site: site.url, url: suite.deployment.url }, newTab);
