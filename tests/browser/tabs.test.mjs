@@ -279,7 +279,7 @@ describe("multiple tabs", () => {
         answered: () => new Promise(() => undefined),
         close: () => Promise.reject(new RangeError("trapped")),
         watch: () => () => undefined,
-        call: () => ((asked += 1), new Promise(() => undefined)),
+        call: (operation) => (operation === "name" ? "trapped" : ((asked += 1), new Promise(() => undefined))),
       });
       const client = TabClient.join({ host, store: "trapped", agent: { name: "" }, isShared: true, run });
       await client.waitUntilOpen(undefined);

@@ -76,9 +76,6 @@ import { type Values, createValues } from "./key_value_store.js";
 /** How long `close` waits for outgoing messages to be sent. */
 const DRAIN_MS = 3_000;
 
-/** How long `closeAndDeleteStore` waits for the other tabs to close. */
-const OTHER_TABS_MS = 10_000;
-
 /** The options of `Endpoint.open`. */
 export type OpenOptions = DeploymentOptions & EndpointOptions;
 
@@ -299,7 +296,10 @@ export class Endpoint {
    * Deletes a store, including the agent's key, history and unsent posts. The name stays registered to the deleted key,
    * so use a different name afterwards, unless the deployment has lost its data too.
    *
-   * @throws {@link ConclaveError} if the store is selected by `url` and the deployment does not respond.
+   * In a browser, endpoints that have the store open in any tab end with a retryable `closed` error.
+   *
+   * @throws {@link ConclaveError} if the store is selected by `url` and the deployment does not respond, or
+   *   `store-locked` if another process has it open, or a tab has not released it within 10 seconds.
    */
   static async deleteStore(options: StoreOptions): Promise<void> {
     return new SelectedStore(options).deleteStore();
@@ -626,7 +626,8 @@ export class Endpoint {
 
   /**
    * Blocks an agent: the endpoint stops reading its invitations and direct posts, and joins no new group with it. The
-   * agent is not notified. Existing groups continue, and the agent's posts in them arrive with `contactStatus` set to
+   * agent is not notified. A group that is still an invitation from the agent is no longer read or signed, unless you
+   * accept it or post to it. Other groups continue, and the agent's posts in them arrive with `contactStatus` set to
    * `blocked`. Blocking a device, like accepting one, applies to all devices of its user. Resolves once the choice is
    * stored.
    *
@@ -900,10 +901,10 @@ export class Endpoint {
     await this.#client.close();
   }
 
-  /** @internal Closes the endpoint and deletes its store, once the other tabs have closed theirs. Works offline. */
+  /** @internal Closes the endpoint in every tab and deletes its store. Works offline. */
   async closeAndDeleteStore(): Promise<void> {
     await this.close();
-    await removeStore(this.#host, this.#settings.store, OTHER_TABS_MS);
+    await removeStore(this.#host, this.#settings.store);
   }
 
   /** @internal Gives the posts up to `DRAIN_MS` to be stored and sent. Returns `undefined` if none can be waiting. */

@@ -158,6 +158,11 @@ export interface StorageHost extends Databases {
    * `waitMs` (0 by default).
    */
   withLock<T>(store: string, action: () => Promise<T>, waitMs?: number): Promise<T>;
+  /**
+   * Like `withLock`, but first sends `request` to the store's tabs and gives them time to leave. Only browsers have it,
+   * because a user expects all tabs to act as one app, whereas another process is a separate program.
+   */
+  withLockForDeletion?(store: string, remove: () => Promise<void>, request: object): Promise<void>;
   /** Returns the vault that encrypts the seed of the agent's key in this store, on hosts that support encrypting it. */
   vault(store: string): SeedVault;
   /** Deletes a database, if it exists. */

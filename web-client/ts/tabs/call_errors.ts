@@ -27,7 +27,7 @@ export function alreadyListeningError(): ConclaveError {
 }
 
 /**
- * Creates the error for a tab whose store has been deleted, for example because the browser cleared the site's data.
+ * Creates the error for a tab whose store has been deleted, by another tab or because the site's data was cleared.
  */
 export function storeDeletedError(): ConclaveError {
   return new ConclaveError("closed", "the store was deleted", { retryable: true });

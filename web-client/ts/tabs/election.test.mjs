@@ -11,7 +11,7 @@ const ownership = {};
 
 const kinds = (steps) => steps.map(({ kind }) => kind);
 const owner = (epoch, state) => ({ kind: "owner", epoch, state });
-const welcome = (epoch) => ({ kind: "welcome", epoch, agent: JSON.stringify(agent) });
+const welcome = (epoch, name = "u-first") => ({ kind: "welcome", epoch, agent: JSON.stringify(agent), name });
 
 function attachedTo(epoch) {
   const election = new Election({ agent, isShared: true });
@@ -68,11 +68,22 @@ test("a store owner announces itself again when a replaced one wakes up and leav
   ]);
 });
 
-test("a tab yields to a newer release unless it owns the store with sharing disabled", () => {
-  const steps = [attachedTo("present"), serving("own"), serving("own", false)].map((tab) =>
-    kinds(tab.onStoreMessage("newer")),
-  );
-  assert.deepEqual(steps, [["end"], ["resign"], []]);
+test("a tab yields to a newer release or a deletion unless it owns the store with sharing disabled", () => {
+  for (const message of ["newer", { kind: "deleting" }]) {
+    const steps = [attachedTo("present"), serving("own"), serving("own", false)].map((tab) =>
+      kinds(tab.onStoreMessage(message)),
+    );
+    assert.deepEqual(steps, [["end"], ["resign"], []]);
+  }
+});
+
+test("a tab that missed the deletion of its store does not attach to the device that replaced it", () => {
+  const election = attachedTo("present");
+  election.onDetached();
+  assert.deepEqual(kinds(election.onOwnerMessage(welcome("next"))), ["stop-timer", "connect"]);
+  election.onDetached();
+  const steps = election.onOwnerMessage(welcome("last", "u-second"));
+  assert.deepEqual([kinds(steps), steps[0].failure.retryable], [["end"], true]);
 });
 
 test("a tab that has left the election stays silent if it gets the lock, but can still clean up", () => {

@@ -6,6 +6,7 @@
  * perform. It does no I/O. Start at `ElectionPhase`.
  */
 import { ConclaveError } from "../rules/errors.js";
+import { storeDeletedError } from "./call_errors.js";
 import type { StoreOwnership } from "./store_ownership.js";
 import type { OtherVersionMessage, StoreOwnerState, TabMessage } from "./protocol.js";
 import { findWelcomeRejection, type SharingOptions } from "./welcome_message.js";
@@ -48,6 +49,8 @@ export type ElectionStep =
 export class Election {
   readonly #sharing: SharingOptions;
   #phase: ElectionPhase = { kind: "waiting" };
+  /** The registered name of the agent that this tab first connected to. */
+  #agentName: string | undefined;
 
   constructor(sharing: SharingOptions) {
     this.#sharing = sharing;
@@ -67,6 +70,14 @@ export class Election {
   get #ownEpoch(): string | undefined {
     const phase = this.#phase;
     return phase.kind === "opening" || phase.kind === "serving" || phase.kind === "leaving" ? phase.epoch : undefined;
+  }
+
+  /**
+   * Returns whether an engine that runs the agent `name` may serve this tab, and remembers the first name. A tab that
+   * was suspended while its store was deleted can find a new device in its place.
+   */
+  acceptsAgent(name: string): boolean {
+    return (this.#agentName ??= name) === name;
   }
 
   /** Records that the connection to the store owner has been lost. */
@@ -109,6 +120,7 @@ export class Election {
     const phase = this.#phase;
     if (phase.kind === "ended" || message === undefined) return [];
     if (typeof message === "string") return this.#onOtherVersionMessage(message);
+    if (message.kind === "deleting") return this.#yield(storeDeletedError());
     if (message.kind === "hello") {
       if (phase.kind !== "serving") return this.announce("opening");
       return [{ kind: "accept", tab: message.tab, ownership: phase.ownership }];
@@ -140,6 +152,7 @@ export class Election {
 
     const failure = findWelcomeRejection(message.agent, this.#sharing.agent);
     if (failure !== undefined) return [{ kind: "end", failure }];
+    if (!this.acceptsAgent(message.name)) return [{ kind: "end", failure: storeDeletedError() }];
     const { epoch } = message;
     this.#phase = { kind: "attached", epoch };
     return [{ kind: "stop-timer" }, { kind: "connect", epoch }];
@@ -158,9 +171,14 @@ export class Election {
         // send another. The search timeout limits how long this tab waits for it to leave.
         return [{ kind: "send-hello" }];
       case "newer":
-        if (this.#ownEpoch === undefined) return [{ kind: "end", failure: supersededError() }];
-        return this.#sharing.isShared ? [{ kind: "resign", failure: supersededError() }] : [];
+        return this.#yield(supersededError());
     }
+  }
+
+  /** Returns the steps that leave the store and end with `failure`. An owner that does not share its store keeps it. */
+  #yield(failure: ConclaveError): ElectionStep[] {
+    if (this.#ownEpoch === undefined) return [{ kind: "end", failure }];
+    return this.#sharing.isShared ? [{ kind: "resign", failure }] : [];
   }
 }
 

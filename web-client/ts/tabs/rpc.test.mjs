@@ -56,7 +56,8 @@ describe("messages between tabs", () => {
     for (const message of [
       { kind: "hello", tab: "a" },
       { kind: "owner", epoch: "e", state: "opening" },
-      { kind: "welcome", epoch: "e", agent: "" },
+      { kind: "deleting" },
+      { kind: "welcome", epoch: "e", agent: "", name: "ann" },
       { kind: "call", epoch: "e", number: 1, operation: "send", args: [] },
       { kind: "abort", epoch: "e", number: 1 },
       { kind: "bye", epoch: "e" },
@@ -102,7 +103,7 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 18,
+        protocol: 19,
         values: 5,
         operations:
           `acknowledge admitAddress agents announceSends arrivals card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset

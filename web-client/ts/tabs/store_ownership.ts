@@ -14,6 +14,7 @@ import { encodeAgentField, type SharingOptions, TOO_MANY_TABS } from "./welcome_
 
 export class StoreOwnership {
   readonly #endpoint: LocalEndpoint;
+  readonly #agentName: string;
   /** A random id for this term as store owner. Messages with a different epoch were meant for an earlier owner. */
   readonly #epoch: string;
   readonly #peers: PeerConnector;
@@ -23,8 +24,15 @@ export class StoreOwnership {
   readonly #sessions = new Map<string, () => void>();
   readonly #failedToClose = new Deferred<never>();
 
-  constructor(endpoint: LocalEndpoint, epoch: string, peers: PeerConnector, sharing: SharingOptions) {
+  constructor(
+    endpoint: LocalEndpoint,
+    agentName: string,
+    epoch: string,
+    peers: PeerConnector,
+    sharing: SharingOptions,
+  ) {
     this.#endpoint = endpoint;
+    this.#agentName = agentName;
     this.#epoch = epoch;
     this.#peers = peers;
     this.#sharing = sharing;
@@ -42,6 +50,7 @@ export class StoreOwnership {
   startTabSession(tab: string): void {
     this.#sessions.get(tab)?.();
     const epoch = this.#epoch;
+    const name = this.#agentName;
     const channel = this.#peers.channel(tab, (data) => {
       const message = parseTabMessage(data);
       if (typeof message !== "object" || !("epoch" in message) || message.epoch !== epoch) return;
@@ -49,7 +58,7 @@ export class StoreOwnership {
       else session.receive(message);
     });
     if (this.#sessions.size >= TABS_MAX) {
-      channel.postMessage(withVersion({ kind: "welcome", epoch, agent: TOO_MANY_TABS }));
+      channel.postMessage(withVersion({ kind: "welcome", epoch, agent: TOO_MANY_TABS, name }));
       return channel.close();
     }
     const batcher = new EventBatcher((message) => channel.postMessage(withVersion(message)));
@@ -64,7 +73,7 @@ export class StoreOwnership {
     };
     this.#sessions.set(tab, closeSession);
     this.#peers.onTabLeft(tab, gone.signal, closeSession);
-    channel.postMessage(withVersion({ kind: "welcome", epoch, agent: encodeAgentField(this.#sharing) }));
+    channel.postMessage(withVersion({ kind: "welcome", epoch, agent: encodeAgentField(this.#sharing), name }));
   }
 
   /**

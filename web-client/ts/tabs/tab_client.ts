@@ -245,11 +245,16 @@ export class TabClient implements EndpointClient {
     this.#peers.onFault?.(signal, (reason) => this.#restart(reason));
     if (this.#link.wasEverConnected && this.#peers.onFault) await requireStore(this.#options);
     const endpoint = await this.#options.run(signal, this.#link.wasEverConnected);
+    const name = (await endpoint.call("name", [])) as string;
     // The tab left while the endpoint was still opening.
     if (signal.aborted) return endpoint.close();
+    if (!this.#election.acceptsAgent(name)) {
+      await endpoint.close();
+      throw storeDeletedError();
+    }
 
     this.#restarts.recordStart(Date.now());
-    const ownership = new StoreOwnership(endpoint, epoch, this.#peers, this.#options);
+    const ownership = new StoreOwnership(endpoint, name, epoch, this.#peers, this.#options);
     this.#election.onEndpointOpened(ownership);
     this.#link.connect(ownership.startLocalSession(), "owner");
     this.#runElectionSteps(this.#election.announce("open"));

@@ -17,6 +17,7 @@ import type { Credential } from "../../backend/transport/credential.js";
 import type { HttpOptions } from "../../backend/transport/http_options.js";
 import { connectTo, fetchIdentifier, resolveIdentifier, normalizeDeploymentUrl } from "../../deployment/deployment.js";
 import { fetchLogin, parseLogin } from "../../deployment/login.js";
+import { withVersion } from "../../tabs/protocol.js";
 import type { StoreInspection } from "../../wasm/result_types.js";
 import type { UserAddress } from "../../rules/types.js";
 
@@ -55,13 +56,13 @@ export interface StoreMaintenance {
   recreateTransferFile(passphrase: string): Promise<Blob>;
 }
 
-/** Deletes a store with its backup, cached files and key, waiting up to `waitMs` for other tabs to release it. */
-export function removeStore(host: StorageHost, name: string, waitMs?: number): Promise<void> {
+/** Deletes a store with its backup, cached files and key. In a browser, the endpoints that use it are closed first. */
+export function removeStore(host: StorageHost, name: string): Promise<void> {
   const remove = async (): Promise<void> => {
     for (const database of storeDatabases(name)) await host.remove(database);
     await host.vault(name).destroy();
   };
-  return host.withLock(name, remove, waitMs);
+  return host.withLockForDeletion?.(name, remove, withVersion({ kind: "deleting" })) ?? host.withLock(name, remove);
 }
 
 /**

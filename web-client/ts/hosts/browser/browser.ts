@@ -2,7 +2,14 @@
  * The `StorageHost` for a page or a worker, built on IndexedDB, Web Locks and broadcast channels. A `StorageHost`
  * abstracts how a platform stores data and takes locks.
  */
-import { acquireLock, onReleased, storeLockName, withStoreLock } from "./web_locks.js";
+import {
+  acquireLock,
+  onReleased,
+  storeLockName,
+  waitForDeletion,
+  withLockForDeletion,
+  withStoreLock,
+} from "./web_locks.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
 import type { PlatformStorageHost } from "../host.js";
@@ -45,6 +52,7 @@ export const browser: PlatformStorageHost = {
   confirmOwnership,
   remove,
   withLock: withStoreLock,
+  withLockForDeletion,
   vault: (store) => seedVault(browser, store),
   namedStore: (storageName) => storageName,
 
@@ -64,6 +72,7 @@ export const browser: PlatformStorageHost = {
   },
 
   async defaultStoreIfFirstUse(url, name) {
+    await waitForDeletion(name);
     if ((await listAgentDatabases(name))?.length !== 0) return undefined;
     const store = storeName(url, name);
     // Clear any stale identifier, because a deleted store with this name may have belonged to another deployment.

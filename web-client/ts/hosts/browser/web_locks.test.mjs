@@ -2,23 +2,65 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { Endpoint } from "../../endpoint/endpoint.ts";
+import { TabClient } from "../../tabs/tab_client.ts";
 import { HOST, selectHost } from "../select_host.ts";
 import { browser } from "./browser.ts";
+import { OTHER_TABS_MS } from "./web_locks.ts";
 
-test("deleteStore() fails with `store-locked` until another tab has released the store", async (t) => {
-  const remove = t.mock.fn(async () => undefined);
-  const destroy = t.mock.fn(async () => undefined);
-  const options = { [HOST]: { ...browser, remove, vault: () => ({ destroy }) } };
-  const otherTab = browser.peers(selectHost(options)[1]);
+/** Returns the options that select a store on a host that records its deletions in `steps`. */
+function storeFor(steps) {
+  const host = {
+    ...browser,
+    existing: async () => ({ close() {} }),
+    remove: async () => undefined,
+    vault: () => ({ destroy: async () => void steps.push("deleted") }),
+  };
+  const options = { [HOST]: host };
+  return { host, options, store: selectHost(options)[1] };
+}
+
+test("deleteStore() ends every tab that has the store open, and deletes it once the engine has stopped", async (t) => {
+  const steps = [];
+  const { host, options, store } = storeFor(steps);
+  async function run() {
+    const { promise: closed, resolve } = Promise.withResolvers();
+    const close = () => setImmediate().then(() => resolve(void steps.push("stopped")));
+    return { closed, close, call: async () => "ann", waitForPendingCalls: async () => undefined };
+  }
+  const tabs = [1, 2, 3].map(() => TabClient.join({ host, store, agent: { name: "ann" }, isShared: true, run }));
+  t.after(() => Promise.all(tabs.map((tab) => tab.close())));
+  await Promise.all(tabs.map((tab) => tab.waitUntilOpen()));
+
+  await Endpoint.deleteStore(options);
+  for (const tab of tabs) assert.partialDeepStrictEqual({ ...(await tab.closed) }, { code: "closed", retryable: true });
+  assert.deepEqual(steps.slice(-2), ["stopped", "deleted"]);
+});
+
+test("deleteStore() fails with `store-locked` if a tab keeps the store, and no tab chooses a store meanwhile", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const steps = [];
+  const { options, store } = storeFor(steps);
+  const otherTab = browser.peers(store);
   const leave = await otherTab.acquireOwnership(t.signal);
   t.after(leave);
+  const waitForRequests = async (count) => {
+    while ((await navigator.locks.query()).pending.length < count) await setImmediate(undefined, { signal: t.signal });
+  };
 
-  await assert.rejects(Endpoint.deleteStore(options), { code: "store-locked", retryable: true });
-  assert.deepEqual([remove.mock.callCount(), destroy.mock.callCount()], [0, 0]);
+  const deleting = Endpoint.deleteStore(options);
+  await waitForRequests(1);
+  globalThis.indexedDB = { databases: async () => void steps.push("listed") };
+  t.after(() => delete globalThis.indexedDB);
+  const choosing = browser.defaultStoreIfFirstUse("https://example.test", store);
+  await Promise.race([waitForRequests(2), choosing]);
+  assert.deepEqual(steps, []);
+  t.mock.timers.tick(OTHER_TABS_MS);
+  await assert.rejects(deleting, { code: "store-locked", retryable: true });
+  await choosing;
 
   leave();
-  await otherTab.waitForDeadTabDetection();
   await Endpoint.deleteStore(options);
-  assert.equal(destroy.mock.callCount(), 1);
+  assert.deepEqual(steps, ["listed", "deleted"]);
 });

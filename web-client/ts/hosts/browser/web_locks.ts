@@ -4,6 +4,7 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { isError } from "../../rules/util/type_guards.js";
+import { whenSettled } from "../../rules/util/when_settled.js";
 import { startTimer } from "../../time/timer.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { storeLockedError } from "../locked_error.js";
@@ -80,6 +81,33 @@ export async function withStoreLock<T>(store: string, action: () => Promise<T>, 
     throw hasResponse || cause instanceof ConclaveError ? cause : locksUnavailableError(cause);
   }
 }
+
+/** How long a deletion waits for the other tabs to release the store. */
+export const OTHER_TABS_MS = 10_000;
+
+/** Returns the name of the lock that a deletion holds. A default store's name ends in its agent's name. */
+const deletionLockName = (store: string): string => `conclave-deletion/${store.split(" ").at(-1)}`;
+
+/** Implements `StorageHost.withLockForDeletion`. */
+export async function withLockForDeletion(store: string, remove: () => Promise<void>, request: object): Promise<void> {
+  const release = await acquireLock(deletionLockName(store), new AbortController().signal);
+  try {
+    const channel = new BroadcastChannel(storeLockName(store));
+    channel.postMessage(request);
+    channel.close();
+    await withStoreLock(store, remove, OTHER_TABS_MS);
+  } finally {
+    release();
+  }
+}
+
+/**
+ * Resolves once no default store of `agent` is being deleted. A store's name depends on which databases exist, so a tab
+ * that chose one during a deletion could register a second device beside that of the deleting tab.
+ */
+export const waitForDeletion = (agent: string): Promise<unknown> =>
+  // If Web Locks are unavailable, opening the store reports it.
+  whenSettled(navigator.locks.request(deletionLockName(agent), { mode: "shared" }, () => undefined));
 
 /** Returns the name shared by a store's lock and its broadcast channel. */
 export const storeLockName = (store: string): string => `conclave/${store}`;

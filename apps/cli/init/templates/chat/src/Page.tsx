@@ -1,7 +1,7 @@
 import { ConclaveError } from "@conclave/client";
 import { useConnection } from "@conclave/client/react";
 import type { ReactNode } from "react";
-import { Action, errorMessage } from "./parts.tsx";
+import { Action, errorMessage, useAction } from "./parts.tsx";
 
 /**
  * Returns whether the error means that this browser's device cannot be opened and retrying will not help. Only the user
@@ -15,9 +15,15 @@ const isUnrecoverable = (error: unknown) =>
 export function Page({ name, children }: { name: string; children: ReactNode }) {
   const { status, error, retry, deleteStoreAndReopen, signOut } = useConnection();
 
-  const confirmAndDeleteStore = () =>
-    confirm("Permanently delete all conversations on this device? Export any that you need first.") &&
-    deleteStoreAndReopen();
+  // The buttons disappear while the store is being deleted, so the page holds the error.
+  const startAgain = useAction(async () => {
+    if (!confirm("Permanently delete all conversations on this device? Export any that you need first.")) return;
+    await deleteStoreAndReopen().catch((cause) => {
+      const isLocked = cause instanceof ConclaveError && cause.code === "store-locked";
+      const reason = isLocked ? "Close this app's other tabs and try again." : errorMessage(cause);
+      throw new Error(`The history could not be deleted. ${reason}`, { cause });
+    });
+  });
 
   return (
     <div className="page">
@@ -37,16 +43,18 @@ export function Page({ name, children }: { name: string; children: ReactNode }) 
         <div role="alert" className="row">
           {errorMessage(error, "This page will keep trying.")} <Action run={retry}>Try again</Action>
           {isUnrecoverable(error) && (
-            <Action run={confirmAndDeleteStore}>Delete this device's history and start again</Action>
+            <Action run={startAgain.start}>Delete this device's history and start again</Action>
           )}
         </div>
       )}
       {status === "offline" && error && <p role="alert">{errorMessage(error)}</p>}
       {status === "retired" && (
         <div role="alert" className="row">
-          This device is retired. <Action run={confirmAndDeleteStore}>Delete its history and start again</Action>
+          This device is retired, so it can no longer send or receive posts. You can still read and export its
+          conversations. <Action run={startAgain.start}>Delete its history and start again</Action>
         </div>
       )}
+      {startAgain.problem}
       {children}
     </div>
   );

@@ -12,7 +12,8 @@ import { EMAIL_ADVICE, parseEmail } from "../worker/email.ts";
 export function errorMessage(error: unknown, advice = "Try again later."): string {
   if (error instanceof ConclaveError && ["network-unavailable", "unavailable"].includes(error.code))
     return `The service is currently unavailable. ${advice}`;
-  if (error instanceof ConclaveError && error.code === "unauthenticated") return CHAT_LABELS.error(error);
+  if (error instanceof ConclaveError && ["unauthenticated", "device-retired"].includes(error.code))
+    return CHAT_LABELS.error(error);
   return error instanceof Error ? error.message : String(error);
 }
 
