@@ -82,7 +82,7 @@ describe("sample code in the documentation", () => {
       `import { ConclaveProvider } from "@conclave/client/react";
       import { createRoot } from "react-dom/client";
       import { WriteTo } from "./WriteTo.jsx";
-      const button = <WriteTo user="agent:bob" onOpen={(address) => (window.address = address)} />;
+      const button = <WriteTo user="agent:bob" />;
       const page = <ConclaveProvider url="${suite.deployment.url}" name="writer">{button}</ConclaveProvider>;
       createRoot(document.getElementById("root")).render(page);`,
     );
@@ -355,11 +355,11 @@ describe("sample code in the documentation", () => {
     assert.deepEqual(page.said, []);
   });
 
-  test("the guide's WriteTo button resolves a user to a conversation address", async () => {
+  test("the guide's WriteTo button selects the conversation with a user", async () => {
     await using context = await suite.browser.newContext();
     const page = await visit(context, "write_to.html");
     await page.getByRole("button", { name: "Write to" }).click();
-    assert.equal(await (await page.waitForFunction(() => window.address)).jsonValue(), "group:bob,writer");
+    await page.waitForURL(`**/*#conversation=${encodeURIComponent("group:bob,writer")}`);
   });
 
   test("every React hook reports the error and stops loading when the endpoint fails to open", async () => {

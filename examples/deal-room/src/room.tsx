@@ -40,7 +40,9 @@ export function Room({ deal, agreement, user, endpoint }: Props) {
     const kept = deal.devices[side];
     const device = kept && (await deviceOf(endpoint, kept, { maxAgeMs: 0 }));
     const partner = device?.state === "active" || device?.state === "idle" ? kept : (`user:${other}` as const);
-    choose(await addressWith(endpoint, [partner, ...deal.witnesses]));
+    const address = await addressWith(endpoint, [partner, ...deal.witnesses]);
+    // Keep any conversation that the user has chosen during the lookup.
+    setDraft((latest) => (latest === draft ? { address, movedAt: deal.movedAt } : latest));
   });
   const problem = hasCode(error, "unknown-agent") ? `${other} must sign in once before you can write.` : error?.message;
 

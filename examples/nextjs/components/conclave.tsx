@@ -55,18 +55,19 @@ export function DealChat({ partner, witnesses: [first, second] }: DealChatProps)
   const endpoint = useEndpoint();
   const { error } = useConnection();
   const { conversations } = useConversations();
-  // A new conversation is not listed until it has a post. `witness` identifies its deal, because the props can change.
-  const [started, setStarted] = useState<{ witness: string; address: Address }>();
+  // A new conversation is not listed until it has a post. The key is its deal's witness, as the props can change.
+  const [started, setStarted] = useState<Record<string, Address>>({});
 
   const parties: Party[] = [`user:${partner}`, `agent:${first}`, `agent:${second}`];
   const addresses: Address[] = conversations
     .filter(({ members }) => members.length === parties.length && parties.every((party) => members.includes(party)))
     .map(({ sharedAddress }) => sharedAddress);
-  if (started?.witness === first && !addresses.includes(started.address)) addresses.unshift(started.address);
+  const newest = started[first];
+  if (newest && !addresses.includes(newest)) addresses.unshift(newest);
 
   const names: Record<string, string> = { [`agent:${first}`]: "Witness A", [`agent:${second}`]: "Witness B" };
   const labels = { displayName: (party: Party) => names[party] ?? CHAT_LABELS.displayName(party) };
-  const show = (address: Address) => setStarted({ witness: first, address });
+  const show = (address: Address) => setStarted((all) => ({ ...all, [first]: address }));
   return (
     <section>
       <p>Two witnesses keep every message, and support can read them.</p>

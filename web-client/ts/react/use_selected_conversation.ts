@@ -1,12 +1,13 @@
 /**
- * A hook that keeps the selected conversation in the URL fragment, so that reloading, the Back button and clicking a
- * notification all lead to the right conversation. The format matches the links that `notifications/tray.ts` creates.
+ * A hook for the conversation that is selected in the URL fragment, so that reloading, the Back button and clicking a
+ * notification all lead to the right conversation. `selection.ts` holds the state that its instances share.
  */
 import { useEffect, useState } from "react";
 import type { Address, Party } from "../rules/types.js";
 import { addressWith } from "../app/address_with.js";
 import type { EndpointSession } from "./endpoint_session.js";
 import { useProvidedSession } from "./provider.js";
+import { chooseAfter, select, selectedAddress } from "./selection.js";
 
 /** The result of {@link useSelectedConversation}. Its functions do not use `this`, so they can be destructured. */
 export interface SelectedConversation {
@@ -19,42 +20,59 @@ export interface SelectedConversation {
   /** Selects a conversation, or clears the selection if `address` is `undefined`. */
   select(address: Address | undefined): void;
   /**
-   * Selects the conversation with the given users and agents, which need not exist yet. Waits for the endpoint to open
-   * first.
+   * Selects the conversation with the given users and agents, which need not exist yet. The selection is cleared at
+   * once, so that nothing typed during the lookup goes to the previous conversation, and it stays empty if the lookup
+   * fails. If the user selects something else or navigates first, the call resolves without selecting anything.
    *
-   * @throws any error of {@link app!addressWith addressWith}, or the error that prevented the endpoint from opening.
+   * @param members - if your app must look them up, pass the promise instead of awaiting it, so that its wait is
+   *   covered too.
+   * @throws any error of `members` or {@link app!addressWith addressWith}, or the error that prevented the endpoint
+   *   from opening.
    */
-  selectWith(members: readonly Party[]): Promise<void>;
-}
-
-const addressFromUrl = (): Address | undefined =>
-  (new URLSearchParams(location.hash.slice(1)).get("conversation") || undefined) as Address | undefined;
-
-function select(address: Address | undefined): void {
-  location.hash = address === undefined ? "" : `conversation=${encodeURIComponent(address)}`;
+  selectWith(members: readonly Party[] | Promise<readonly Party[]>): Promise<void>;
 }
 
 /**
- * Records in the current history entry which user selected its conversation, and removes the selection once that user
- * has signed out or another has signed in. Otherwise the Back button would show the next user whom the previous one
- * wrote to. A link that no user has opened yet is kept, so that it survives signing in.
+ * Records in the current history entry which of a user's devices selected its conversation, and removes the selection
+ * once that user has signed out or the page has another device. Otherwise the Back button would show the next user whom
+ * the previous one wrote to. A link that no user has opened yet is kept, so that it survives signing in.
  */
-function restrictSelectionToUser(session: EndpointSession): void {
-  if (addressFromUrl() === undefined) return;
+function restrictSelectionToDevice(session: EndpointSession): void {
+  if (selectedAddress() === undefined) return;
   const state = session.get();
-  const user = (state.status === "opening" ? state.early : state.endpoint)?.user;
+  const endpoint = state.status === "opening" ? state.early : state.endpoint;
+  const device = endpoint?.user && endpoint.address;
   // A router may keep its own fields in the state.
-  const { conclaveUser, ...rest } = history.state ?? {};
-  if (conclaveUser === undefined) {
-    if (user !== undefined) history.replaceState({ ...rest, conclaveUser: user }, "");
-  } else if (session.isSignedOut || (user !== undefined && user !== conclaveUser))
+  const { conclaveDevice, ...rest } = history.state ?? {};
+  if (conclaveDevice === undefined) {
+    if (device !== undefined) history.replaceState({ ...rest, conclaveDevice: device }, "");
+  } else if (session.isSignedOut || (device !== undefined && device !== conclaveDevice))
     history.replaceState(rest, "", location.pathname + location.search);
 }
 
+/** Implements {@link SelectedConversation.selectWith}. */
+function selectWith(session: EndpointSession, members: Parameters<SelectedConversation["selectWith"]>[0]) {
+  // Closing a conversation adds a history entry, which the new one replaces, so that Back skips the empty page.
+  const method = selectedAddress() === undefined ? "pushState" : "replaceState";
+  select(undefined);
+  return chooseAfter(
+    async () => {
+      const [endpoint, parties] = await Promise.all([session.whenOpen(), members]);
+      return { own: endpoint.address, address: await addressWith(endpoint, parties) };
+    },
+    ({ own, address }) => {
+      // Neither a sign-out nor a router's link fires a navigation event.
+      if (session.get().endpoint?.address === own && selectedAddress() === undefined) select(address, method);
+    },
+  );
+}
+
+const selectNow = (address: Address | undefined): void => select(address);
+
 /**
  * Returns the conversation selected in the page's URL, as in `/#conversation=agent%3Ashop`. If your router already uses
- * the fragment, keep the conversation's address in the router instead. The selection is cleared when its user signs
- * out.
+ * the fragment, keep the conversation's address in the router instead. Every instance of the hook shares the
+ * selection, which is cleared when its user signs out or their device is replaced.
  *
  * @example
  * ```tsx
@@ -67,8 +85,8 @@ export function useSelectedConversation(): SelectedConversation {
   const [address, setAddress] = useState<Address | undefined>(undefined);
   useEffect(() => {
     const syncFromUrl = (): void => {
-      restrictSelectionToUser(session);
-      setAddress(addressFromUrl());
+      restrictSelectionToDevice(session);
+      setAddress(selectedAddress());
     };
     syncFromUrl();
     addEventListener("hashchange", syncFromUrl);
@@ -79,9 +97,5 @@ export function useSelectedConversation(): SelectedConversation {
       unsubscribe();
     };
   }, [session]);
-
-  async function selectWith(members: readonly Party[]): Promise<void> {
-    select(await addressWith(await session.whenOpen(), members));
-  }
-  return { address, select, selectWith };
+  return { address, select: selectNow, selectWith: (members) => selectWith(session, members) };
 }

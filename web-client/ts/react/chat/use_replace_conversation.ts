@@ -7,10 +7,11 @@ import { replacementMembers } from "../../conversations/rules/device_switches.js
 import type { ConversationMember } from "../../conversations/rules/types.js";
 import type { GroupAddress } from "../../rules/types.js";
 import { useEndpoint } from "../provider.js";
+import { chooseAfter } from "../selection.js";
 
 /**
  * Returns an action that selects a new conversation with the members' current devices, or `undefined` if none can be
- * offered.
+ * offered. The action selects nothing if the user has made another choice by the time the lookup ends.
  */
 export function useReplaceConversation(
   members: readonly ConversationMember[],
@@ -19,5 +20,5 @@ export function useReplaceConversation(
   const endpoint = useEndpoint();
   const next = replacementMembers(members);
   if (!endpoint || !next || !onSelect || endpoint.state.connection.isReadOnly) return undefined;
-  return async (signal) => onSelect(await addressWith(endpoint, next, { signal }));
+  return (signal) => chooseAfter(() => addressWith(endpoint, next, { signal }), onSelect);
 }
