@@ -77,7 +77,7 @@ function rowsWith(machine, text) {
 const opened = (page, name) => page.getByRole("heading", { name }).waitFor();
 
 async function writeTo(page, user) {
-  await page.getByLabel("Person to chat with").fill(user);
+  await page.getByLabel("People to chat with").fill(user);
   await press(page, "Start chat");
   await opened(page, user);
 }

@@ -168,7 +168,7 @@ describe("the quick start", () => {
     ann = await app.signIn(await app.newDevice(PHONE), ANN);
     const writeTo = (email) =>
       ann
-        .getByLabel("Person to chat with")
+        .getByLabel("People to chat with")
         .fill(email)
         .then(() => press(ann, "Start chat"));
     await writeTo("nobody@example.org");
@@ -289,7 +289,7 @@ describe("the quick start", () => {
     ann = await app.signIn(await app.newDevice(), ANN);
     await press(away, "Notify me on this device");
     await away.getByRole("button", { name: "Stop notifying me" }).waitFor();
-    await away.getByLabel("Person to chat with").fill(ANN);
+    await away.getByLabel("People to chat with").fill(ANN);
     await device.subscribeBy(away, async () => {
       await press(away, "Start chat");
       await send(away, "Tell me when you are back");

@@ -88,7 +88,7 @@ class Device {
   }
 
   async writeTo({ email }, text) {
-    await this.page.getByLabel("Person to chat with").fill(email);
+    await this.page.getByLabel("People to chat with").fill(email);
     await this.begin("Start chat");
     await this.send(text);
   }

@@ -1,60 +1,91 @@
-import { ConclaveError } from "@conclave/client";
-import { useEndpoint, useSelectedConversation } from "@conclave/client/react";
-import { useState } from "react";
-import { parseEmail } from "../worker/email.ts";
-import { Action, EmailInput, useAction } from "./parts.tsx";
+import { ConclaveError, type Endpoint } from "@conclave/client";
+import { addressWith, type Party } from "@conclave/client/app";
+import { useConnection, useEndpoint, useSelectedConversation } from "@conclave/client/react";
+import { useRef, useState, useTransition } from "react";
+import { errorMessage } from "./parts.tsx";
+import { parseRecipients } from "./recipients.ts";
+
+/** Starts the app's agent, and returns the members of a conversation with it. */
+async function startAssistant(): Promise<Party[]> {
+  const response = await fetch("/api/assistant", { method: "POST" });
+  if (!response.ok) throw new Error("The assistant is currently unavailable. Try again later.");
+  return [await response.json()];
+}
+
+const isUnknown = (error: unknown) => error instanceof ConclaveError && error.code === "unknown-agent";
+
+/** Returns the ids of the users who have no device that can join a conversation. */
+async function findUnreachable(endpoint: Endpoint, ids: string[]): Promise<string[]> {
+  const results = await Promise.all(
+    ids.map((id) => addressWith(endpoint, [`user:${id}`]).then(() => false, isUnknown)),
+  );
+  return ids.filter((_, index) => results[index]);
+}
 
 /**
- * A form that starts a conversation with the app's agent or another person. If the two devices already have a
- * conversation, it opens that one. The previous conversation closes at once, so that on a slow connection the user
- * cannot write to the wrong person while waiting.
+ * A form that starts a conversation with the app's agent, another person or a group. If the same devices already have a
+ * conversation, it opens that one.
  */
 export function NewConversation() {
-  const { select, selectWith } = useSelectedConversation();
+  const { selectWith } = useSelectedConversation();
+  const { status, user } = useConnection();
   const endpoint = useEndpoint();
-  const isOpen = endpoint !== undefined;
-  const [email, setEmail] = useState("");
+  const canStart = endpoint !== undefined && status !== "retired";
+  const [text, setText] = useState("");
+  const [problem, setProblem] = useState<string>();
+  const [isStarting, startTransition] = useTransition();
+  const attempts = useRef(0);
 
-  async function writeToAssistant() {
-    select(undefined);
-    const response = await fetch("/api/assistant", { method: "POST" });
-    if (!response.ok) throw new Error("The assistant is currently unavailable. Try again later.");
-    await selectWith([await response.json()]);
+  // The buttons stay enabled while a conversation opens, so that the user can choose another on a slow connection.
+  function start(open: () => Promise<void>) {
+    const attempt = ++attempts.current;
+    setProblem(undefined);
+    startTransition(async () => {
+      const failure = await open().then(() => undefined, errorMessage);
+      if (attempt !== attempts.current) return;
+      setProblem(failure);
+      if (failure === undefined) setText((current) => (current === text ? "" : current));
+    });
   }
 
-  // With the stand-in login, a user's id is their email address. With your own login, look up the id here. List more
-  // users to start a group.
-  const writeToPerson = useAction(async () => {
-    const id = parseEmail(email);
-    if (`user:${id}` === endpoint?.user) throw new Error("That is your own address. Enter someone else's.");
-    select(undefined);
-    await selectWith([`user:${id}`]).catch((error) => {
-      const hasNoDevice = error instanceof ConclaveError && error.code === "unknown-agent";
-      throw hasNoDevice ? new Error(`${id} has no usable device. Ask them to open this app.`) : error;
-    });
-    setEmail("");
-  });
+  // With the stand-in login, a user's id is their email address. With your own login, look up the ids here, and pass
+  // the promise to `selectWith` as the assistant's button does.
+  async function writeToPeople() {
+    const ids = parseRecipients(text, user?.slice("user:".length));
+    try {
+      await selectWith(ids.map((id) => `user:${id}` as const));
+    } catch (error) {
+      const missing = endpoint && isUnknown(error) ? await findUnreachable(endpoint, ids) : [];
+      if (missing.length === 0) throw error;
+      const verb = missing.length === 1 ? "has" : "have";
+      throw new Error(`${missing.join(", ")} ${verb} no usable device. Ask them to open this app.`, { cause: error });
+    }
+  }
 
   return (
-    <fieldset className="begin" aria-label="New conversation" disabled={!isOpen}>
-      <Action className="primary" run={writeToAssistant}>
+    <fieldset className="begin" aria-label="New conversation" aria-busy={isStarting} disabled={!canStart}>
+      <button type="button" className="primary" onClick={() => start(() => selectWith(startAssistant()))}>
         Chat with the assistant
-      </Action>
+      </button>
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          void writeToPerson.start();
+          start(writeToPeople);
         }}
       >
-        <EmailInput
-          aria-label="Person to chat with"
-          placeholder="Someone's email"
-          value={email}
-          onChange={({ target }) => setEmail(target.value)}
+        <input
+          aria-label="People to chat with"
+          placeholder="One or more emails"
+          inputMode="email"
+          autoCapitalize="none"
+          spellCheck={false}
+          required
+          value={text}
+          onChange={({ target }) => setText(target.value)}
         />
-        <button aria-disabled={writeToPerson.isRunning}>Start chat</button>
+        <button>Start chat</button>
       </form>
-      {isOpen && writeToPerson.problem}
+      {canStart && problem && <p role="alert">{problem}</p>}
     </fieldset>
   );
 }
