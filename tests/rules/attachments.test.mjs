@@ -160,13 +160,34 @@ test('`location: "keep"` sends every file unchanged, and an unknown choice is re
   );
 });
 
+test("a text does not overtake a post whose file is still being uploaded", async () => {
+  const { world, endpoint, server, attempt, start, texts } = await annsView();
+  server.beforeUpload = () => endpoint.clock.sleepOrThrow(16_000);
+  await attempt("I offer 500");
+  start("I withdraw my offer");
+  await world.pass(MINUTE);
+  assert.deepEqual(texts(), ["I offer 500", "I withdraw my offer"]);
+});
+
+test("a text that waits behind an upload is sent if that is cancelled, and fails if the network gives out", async () => {
+  const { world, server, attempt, start } = await annsView();
+  server.beforeUpload = () => Promise.reject(networkError());
+  const cancel = new AbortController();
+  const sends = [await attempt("a", { signal: cancel.signal }), start("b"), await attempt("c"), start("d")];
+  cancel.abort();
+  await world.pass(2 * MINUTE);
+  assert.deepEqual(
+    sends.map(({ outcome }) => outcome),
+    ["AbortError", "stored", "network-unavailable", "network-unavailable"],
+  );
+});
+
 test("posts with files that are sent offline are stored once each and in order when the network returns", async () => {
-  const { world, engine, endpoint, uploads, server, attempt, send, texts } = await annsView();
+  const { world, engine, endpoint, uploads, server, attempt, start, texts } = await annsView();
   engine.setNetwork(false);
-  const waiting = [await attempt("slow"), await attempt("fast")];
-  assert.equal((await send("no file")).outcome, "stored");
+  const waiting = [await attempt("slow"), start("no file"), await attempt("fast")];
   await world.pass(600 * MINUTE);
-  assert.deepEqual([waiting.map(({ outcome }) => outcome), server.attempts], [[undefined, undefined], 2]);
+  assert.deepEqual([waiting.filter(({ outcome }) => outcome), server.attempts], [[], 2]);
   server.beforeUpload = ({ name }) => name === "slow" && endpoint.clock.sleepOrThrow(1_000);
   engine.setNetwork(true);
   await world.pass(MINUTE);
@@ -174,7 +195,7 @@ test("posts with files that are sent offline are stored once each and in order w
     [uploads.map(({ name }) => name), texts()],
     [
       ["fast", "slow"],
-      ["no file", "slow", "fast"],
+      ["slow", "no file", "fast"],
     ],
   );
 });
@@ -244,16 +265,21 @@ test("the chat's choice to keep the location applies only to the files for which
   assert.deepEqual(await sendAfter({ files: files.slice(1) }, { location: "keep" }, { files }), [false, false]);
 });
 
-test("a post that was waiting when its endpoint closed is reported by the next chat in the same page", async () => {
-  const { engine, process, endpoint, view, server, passUntil } = await annsView();
+test("posts that were waiting when their endpoint closed are reported by the next chat in the same page", async () => {
+  const { world, engine, process, endpoint, view, server, passUntil } = await annsView();
   globalThis.addEventListener = globalThis.removeEventListener = () => undefined;
   const first = new DraftStore(view.address, () => true);
   first.syncWith(endpoint);
   engine.setNetwork(false);
   first.edit({ text: "the receipt", files: [document("a.pdf")] }, []);
   first.submit(view.send, []);
+  first.edit({ text: "did you get it?" }, []);
+  first.submit(view.send, []);
   await passUntil(() => server.attempts > 0);
   await settle();
+  // A page that is discarded cannot react to the failure of its sends.
+  const [backups] = await Promise.all([endpoint.values.get(UNSENT_PREFIX + view.address), world.pass(SOON_MS)]);
+  assert.equal(backups.length, 2);
   await process.close();
   await settle();
 
@@ -263,7 +289,8 @@ test("a post that was waiting when its endpoint closed is reported by the next c
   second.syncWith(reopened.endpoint);
   await settle();
   const unsent = (store) => store.get().unsent.map(({ text, state }) => [text, state.kind]);
-  assert.deepEqual(unsent(second), [["the receipt", "interrupted"]]);
+  const interrupted = ["the receipt", "did you get it?"].map((text) => [text, "interrupted"]);
+  assert.deepEqual(unsent(second), interrupted);
 
   // A draft that survives its endpoint does not list its own post again.
   await reopened.close();
@@ -271,7 +298,7 @@ test("a post that was waiting when its endpoint closed is reported by the next c
   const last = new Process(engine);
   second.syncWith(last.endpoint);
   await settle();
-  assert.deepEqual(unsent(second), [["the receipt", "interrupted"]]);
+  assert.deepEqual(unsent(second), interrupted);
   // Release the record's lock, whose seeded name the next test uses too.
   await last.close();
   await settle();

@@ -115,18 +115,15 @@ export function sendPost(
     const recalling = loadShownState(lastShown);
     // Expected: the same error is thrown below, where `recalling` is awaited.
     recalling.catch(() => undefined);
-    // Upload before joining the conversation's send queue, because a post without files can be stored offline and must
-    // not wait in memory behind this one. Posts with files stay in call order through a queue of their own.
-    if (files.length > 0) {
-      const uploading = linkedController(signal);
-      const upload = async (): Promise<void> => {
-        await abortable(checkCanPost(), signal);
-        body.push(...(await attachAll(endpoint, files, options, uploading.signal)));
-      };
-      // If one file fails, stop retrying the others.
-      await Promise.all([waitForTurn(`${address} files`, signal), upload()]).finally(() => uploading.abort());
-    }
-    await waitForTurn(address, signal);
+    const uploading = linkedController(signal);
+    const upload = async (): Promise<void> => {
+      if (files.length === 0) return;
+      await abortable(checkCanPost(), signal);
+      body.push(...(await attachAll(endpoint, files, options, uploading.signal)));
+    };
+    // Take a place in the conversation's queue before uploading, so that a later post cannot be certified first. If
+    // one file fails, stop retrying the others.
+    await Promise.all([waitForTurn(address, signal), upload()]).finally(() => uploading.abort());
     await abortable(checkCanPost(), signal);
     if (beforeStoring) await abortable(beforeStoring(), signal);
     const recalled = await abortable(recalling, signal);

@@ -148,12 +148,14 @@ export class DraftStore {
       if (this.#sending.get(id) !== sending) return;
       this.#set(this.#draft.setPostState(id, { kind: "sending", uploaded: bytes / Math.max(total, 1) }));
     };
-    const hasFiles = files.length > 0;
-    if (hasFiles) this.#inBackground(this.#backup.save(id, toSavedPost(post)));
+    // A post also waits for the uploads of earlier posts. A card offers its reply again, so that needs no backup.
+    const awaitsUpload = draft.unsent.some((other) => other.state.kind === "sending" && other.files.length > 0);
+    const isBackedUp = awaitsUpload && reply === undefined;
+    if (isBackedUp) this.#inBackground(this.#backup.save(id, toSavedPost(post)));
     const flushing = this.#sync.flush();
     // Expected: the same error fails the send, which awaits it in `beforeStoring`.
     flushing.catch(() => undefined);
-    const beforeStoring = hasFiles || isRetry ? () => flushing.then(() => this.#backup.delete(id)) : () => flushing;
+    const beforeStoring = isBackedUp || isRetry ? () => flushing.then(() => this.#backup.delete(id)) : () => flushing;
     const options = { files, location, shown, reachedUpTo, beforeStoring, replyTo: reply?.to, onProgress };
     const failure = await send(reply?.body ?? text, { ...options, signal: sending.signal }).then(
       () => undefined,
