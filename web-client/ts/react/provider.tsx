@@ -44,7 +44,8 @@ export interface ConnectionState {
   retry(): void;
   /**
    * Deletes this agent and its history, as `Endpoint.deleteStore` does, and opens a new device. The agent's other tabs
-   * must be closed first.
+   * move to the new device too. If deletion fails, the call rejects and the old device reopens. The status is `opening`
+   * meanwhile, so keep the error in a component that stays mounted.
    */
   deleteStoreAndReopen(): Promise<void>;
 }
