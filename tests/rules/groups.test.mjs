@@ -34,7 +34,20 @@ async function invited() {
     return [Array.from(unseen.posts.keys(), ({ content }) => content[0].text), unseen.hasOthers];
   }
   const view = await watch(conversation(ann, group));
-  return { done, open, watch, newTab, notified, ann, ben, eve, group, view, list: await watch(conversations(ann)) };
+  return {
+    world,
+    done,
+    open,
+    watch,
+    newTab,
+    notified,
+    ann,
+    ben,
+    eve,
+    group,
+    view,
+    list: await watch(conversations(ann)),
+  };
 }
 
 const textsIn = (view) => view.get().rows.map(({ text }) => text);
@@ -82,6 +95,13 @@ test("posts that arrive in a hidden group are neither marked as read nor listed 
   await done(view.send("yes", { shown: rowsWhileHidden }));
   const answer = (await watch(conversation(ben, group))).get().rows.at(-1);
   assert.deepEqual([answer.text, answer.marks.length], ["yes", 1]);
+});
+
+test("a hidden group reports that it has stopped signing because a quota is used up", async () => {
+  const { world, done, ann, group, view } = await invited();
+  await done(view.hide());
+  await done(world.engines.get(ann.address).storedAt(group).forceOverQuota(true));
+  assert.partialDeepStrictEqual(view.get(), { isHidden: true, isFull: true });
 });
 
 test("a hidden invitation is not counted, and only a group that has started can be hidden", async () => {

@@ -246,7 +246,7 @@ export class LiveConversationView implements ConversationView {
     const isRetired = members.some(({ agent, device }) => agent === endpoint.address && device === "retired");
     const canAsk = !isRetired && (options.ending ?? !endpoint.state.connection.isReadOnly);
     // Do not ask a blocked member to confirm, because its response would never be read.
-    const confirm = canAsk && !(await this.#blockStatus(await catalog.get())).isBlocked;
+    const confirm = canAsk && !(await this.#restrictions(await catalog.get())).isBlocked;
     return endpoint.export(this.address, { confirm, ...options });
   }
 
@@ -295,18 +295,23 @@ export class LiveConversationView implements ConversationView {
     await catalog.refresh();
   }
 
-  /** Returns how the user's blocks affect this conversation. */
-  async #blockStatus({
+  /** Returns how the user's blocks and storage quotas affect this conversation. */
+  async #restrictions({
     posts,
     invitations,
     blocked,
     groups,
-  }: CatalogSnapshot): Promise<Pick<ConversationSnapshot, "isBlocked" | "isMuted">> {
+  }: CatalogSnapshot): Promise<Pick<ConversationSnapshot, "isBlocked" | "isMuted" | "isFull">> {
+    const { endpoint, memberCache } = this.#services;
     const { address } = this;
     const state = groups.get(address);
-    const hasBlockedMember = await this.#services.memberCache.hasBlockedMember(address, blocked);
+    const hasBlockedMember = await memberCache.hasBlockedMember(address, blocked);
     const isBlocked = state === "declined" || (hasBlockedMember && !(isGroup(address) && posts.has(address)));
-    return { isBlocked, isMuted: hasBlockedMember && !isBlocked && state === undefined && !invitations.has(address) };
+    return {
+      isBlocked,
+      isMuted: hasBlockedMember && !isBlocked && state === undefined && !invitations.has(address),
+      isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
+    };
   }
 
   /**
@@ -503,8 +508,7 @@ export class LiveConversationView implements ConversationView {
       },
       gap: gapReason(loaded),
       changedRows: this.#shownLog.current.changedRowKeys,
-      isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
-      ...(await this.#blockStatus(listing)),
+      ...(await this.#restrictions(listing)),
       isHidden: false,
       isEnded,
     };
@@ -518,7 +522,7 @@ export class LiveConversationView implements ConversationView {
     const members = await memberCache.membersOf(this.address);
     checkMembership(this.#rawAddress, members, endpoint);
     const isEnded = (await findEndReason(endpoint, this.address, members)) !== undefined;
-    return { ...snapshotWithoutRows(members), ...(await this.#blockStatus(listing)), isHidden: true, isEnded };
+    return { ...snapshotWithoutRows(members), ...(await this.#restrictions(listing)), isHidden: true, isEnded };
   }
 
   /**
