@@ -298,7 +298,7 @@ const SCRIPTS = {
   },
   "docs/react.md": {
     "function App": ["browser/shown_code", "the guide's app works in StrictMode"],
-    "function WriteTo": ["browser/shown_code", "the guide's WriteTo button resolves a user"],
+    "function WriteTo": ["browser/shown_code", "the guide's WriteTo button selects the conversation"],
     "function GermanChat": ["browser/shown_code", "the guide's chat can be translated and restyled"],
     "function Transcript": ["browser/shown_code", "the README's inbox shows posts as unread"],
   },
