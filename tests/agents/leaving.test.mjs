@@ -1,5 +1,5 @@
-// Tests closing and signing out with a pending post. A post can wait indefinitely for offline members, so its author is
-// warned once and can then leave (decision 0088).
+// Tests closing an endpoint and retiring its device with a pending post. A post can wait indefinitely for offline
+// members, so its author is warned once and can then leave (decision 0088).
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -37,7 +37,7 @@ function holdRequest(isHeld) {
   };
 }
 
-/** Asserts that `settled` and a sign-out each warn once about the post to `address`, and succeed after a restart. */
+/** Asserts that `settled` and a retirement each warn once about the post to `address`, and succeed after a restart. */
 async function assertLeavesAfterWarning(deployment, user, address) {
   const warning = { code: "delivery-pending", retryable: false, message: new RegExp(`${address}.*never be sent`) };
   {
@@ -53,9 +53,9 @@ async function assertLeavesAfterWarning(deployment, user, address) {
   await until("the device to be retired", () => author.state.connection.isRetired);
 }
 
-// The tests run concurrently, because a sign-out waits ten seconds before it warns.
-describe("signing out with a pending post", { concurrency: true }, () => {
-  test("sign-out warns once, then succeeds, if only offline members can create a new group's secret", async (t) => {
+// The tests run concurrently, because a retirement waits ten seconds before it warns.
+describe("retiring with a pending post", { concurrency: true }, () => {
+  test("retirement warns once, then succeeds, if only offline members can create a new group's secret", async (t) => {
     const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
     t.after(() => deployment.stop());
     const users = ["ann", "ben", "cem"];
@@ -75,7 +75,7 @@ describe("signing out with a pending post", { concurrency: true }, () => {
     await assertLeavesAfterWarning(deployment, users[index], group);
   });
 
-  test("sign-out sends a post to an offline member and warns once, and the member then sees it as failed", async (t) => {
+  test("retirement sends a post to an offline member and warns once, and the member then sees it as failed", async (t) => {
     const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
     t.after(() => deployment.stop());
     await using author = await device(deployment, "kim");
@@ -96,7 +96,7 @@ describe("signing out with a pending post", { concurrency: true }, () => {
   });
 
   for (const when of ["before", "after"])
-    test(`sign-out warns once, then succeeds, if a post from ${when} a restore waits for an offline member`, async (t) => {
+    test(`retirement warns once, then succeeds, if a post from ${when} a restore waits for an offline member`, async (t) => {
       const options = { shards: 1, state: path.join(folder.path, when) };
       let deployment = await Deployment.start({ ...options, variables: WITH_USERS });
       t.after(() => deployment.stop());
@@ -131,7 +131,7 @@ describe("signing out with a pending post", { concurrency: true }, () => {
     });
     after(() => deployment.stop());
 
-    /** Exhausts the author's storage budget, and asserts that a sign-out warns about the blocked posts. */
+    /** Exhausts the author's storage budget, and asserts that a retirement warns about the blocked posts. */
     async function useUpBudget(author, to) {
       await until("the budget to be used up", async () => {
         if (author.state.limits.length > 0) return true;
@@ -141,7 +141,7 @@ describe("signing out with a pending post", { concurrency: true }, () => {
     }
 
     /**
-     * Asserts that a sign-out fails while `sending` waits for the `held` request, and succeeds once that send has
+     * Asserts that a retirement fails while `sending` waits for the `held` request, and succeeds once that send has
      * failed.
      */
     async function assertWaitsFor(author, sending, held) {
@@ -152,7 +152,7 @@ describe("signing out with a pending post", { concurrency: true }, () => {
       await until("the device to be retired", () => author.state.connection.isRetired);
     }
 
-    test("sign-out keeps failing after its warning while another tab is uploading a file", async () => {
+    test("retirement keeps failing after its warning while another tab is uploading a file", async () => {
       const upload = holdRequest((_, { method }) => method === "PUT");
       await using author = await device(deployment, "gus");
       await using tab = await device(deployment, "gus", { fetch: upload.fetch });
@@ -164,7 +164,7 @@ describe("signing out with a pending post", { concurrency: true }, () => {
       await assertWaitsFor(author, sending, upload);
     });
 
-    test("sign-out keeps failing after its warning while another tab is looking up a recipient", async () => {
+    test("retirement keeps failing after its warning while another tab is looking up a recipient", async () => {
       let isHolding = false;
       const lookup = holdRequest((url) => isHolding && url.endsWith("/Lookup"));
       await using author = await device(deployment, "ida", { fetch: lookup.fetch });

@@ -1,4 +1,4 @@
-// Tests how `settled`, `close` and signing out treat a post that has not been published yet (decision 0088). Two
+// Tests how `settled`, `close` and retiring treat a post that has not been published yet (decision 0088). Two
 // endpoints of the same user simulate two tabs.
 
 import assert from "node:assert/strict";
@@ -67,7 +67,7 @@ for (const [name, leave] of Object.entries({
   });
 }
 
-test("signing out fails if a pending upload is rejected, and succeeds when retried", async () => {
+test("retiring fails if a pending upload is rejected, and succeeds when retried", async () => {
   await using reader = await program("refused-reader");
   await using upload = await uploading("refused", reader.address);
   const retired = retireDevice(upload.tab);
@@ -77,7 +77,7 @@ test("signing out fails if a pending upload is rejected, and succeeds when retri
   await retireDevice(upload.tab);
 });
 
-test("another tab's upload delays or fails a sign-out, but does not delay `settled`", async () => {
+test("another tab's upload delays or fails a retirement, but does not delay `settled`", async () => {
   await using reader = await program("tabs-reader");
   await using leaver = await device("tabs");
   await using upload = await uploading("tabs", reader.address);
@@ -91,7 +91,7 @@ test("another tab's upload delays or fails a sign-out, but does not delay `settl
   await untilRead(reader, leaver.address, "the order");
 });
 
-test("signing out waits for an upload that started before the store's owning tab changed", async () => {
+test("retiring waits for an upload that started before the store's owning tab changed", async () => {
   await using reader = await program("heir-reader");
   await using owner = await device("heir");
   await using leaver = await device("heir");
@@ -100,7 +100,7 @@ test("signing out waits for an upload that started before the store's owning tab
   // These calls ensure that both tabs have connected to the new owning tab.
   for (const tab of [upload.tab, leaver]) await tab.contacts();
   const retired = retireDevice(leaver);
-  // Wait for one round trip, by which time the sign-out would be rejecting new sends if it ignored the pending post.
+  // Wait for one round trip, by which time the retirement would be rejecting new sends if it ignored the pending post.
   await leaver.isRegistered("agent:nobody");
   upload.release();
   await retired;

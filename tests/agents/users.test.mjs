@@ -388,7 +388,7 @@ test("a retired device keeps its history but cannot send, and peers flag its lat
 const rowTexts = async (reader, author) =>
   (await conversation(reader, author.address).load()).rows.map(({ text }) => text);
 
-test("a first post that is only stored locally is still delivered when the device signs out", async () => {
+test("a first post that is only stored locally is still delivered when the device retires itself", async () => {
   await using reader = await program("first-reader");
   await using leaver = await open("yara");
   await leaver.send(reader.address, "goodbye", { until: "stored" });
@@ -397,7 +397,7 @@ test("a first post that is only stored locally is still delivered when the devic
   await until("the post", async () => (await rowTexts(reader, leaver)).includes("goodbye"));
 });
 
-test("signing out waits for another tab's pending send() and rejects a send() that starts too late", async () => {
+test("retiring waits for another tab's pending send() and rejects a send() that starts too late", async () => {
   const network = intercepted();
   await using reader = await program("last-reader");
   await using leaver = await open("zoe", { fetch: network.fetch });
@@ -414,7 +414,7 @@ test("signing out waits for another tab's pending send() and rejects a send() th
   await tab.contacts();
   const retiring = retireDevice(leaver);
   const isRejected = () => tab.send("nobody", "probe").catch(({ code }) => code !== "invalid-address");
-  await until("the sign-out to hold new sends", isRejected).finally(lookup.resolve);
+  await until("the retirement to hold new sends", isRejected).finally(lookup.resolve);
   await Promise.all([sending, retiring]);
   assert.equal(late, "certification-unavailable");
   await Promise.all([tab.close(), leaver.close()]);
@@ -552,7 +552,7 @@ test("an export verifies if timestamped before a device's retirement, but has wa
   const report = await checkExport(await vic.export(laptop.address), { key });
   assert.match(
     formatReport(report),
-    /The device of uma@example.org was retired on .*when its user signs out, but also/,
+    /The device of uma@example.org was retired on .*when its user stops using it, but also/,
   );
   const { retiredAt } = await deviceOf(vic, laptop.address, NOW);
   const { since } = report.result.states.find(({ agent }) => agent === laptop.address);

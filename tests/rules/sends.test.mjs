@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Tests what happens to a send that is cancelled, or whose endpoint closes or signs out. It uses the `World` of the
+// Tests what happens to a send that is cancelled, or whose endpoint closes or is retired. It uses the `World` of the
 // year-long simulation.
 
 import assert from "node:assert/strict";
@@ -145,9 +145,9 @@ test("a device disables push before it retires itself, because its calls are rej
   assert.deepEqual(steps, ["push disabled", "retired"]);
 });
 
-test("an offline sign-out does not consume the one-time warning about an unsent post", async (t) => {
+test("retiring offline does not consume the one-time warning about an unsent post", async (t) => {
   const { world, engine, process, view } = await authorWithView(createIdentity("laptop", "user:ann"));
-  async function signOut() {
+  async function retireSelf() {
     const [outcome] = await Promise.allSettled([retireDevice(process.endpoint), world.pass(SOON_MS)]);
     return outcome.reason;
   }
@@ -155,10 +155,10 @@ test("an offline sign-out does not consume the one-time warning about an unsent 
   t.mock.method(engine.storedAt(view.address), "syncSoon", () => undefined);
   engine.setNetwork(false);
   void view.send("goodbye");
-  const offline = await signOut();
+  const offline = await retireSelf();
   assert.deepEqual([offline.code, offline.retryable], ["delivery-pending", true]);
 
   engine.setNetwork(true);
-  const online = await signOut();
+  const online = await retireSelf();
   assert.deepEqual([online.code, online.retryable], ["delivery-pending", false]);
 });

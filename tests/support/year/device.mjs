@@ -67,7 +67,7 @@ export class Device {
     this.engine.reconnect();
   }
 
-  async signOut() {
-    if (await this.page.signOut()) this.clear();
+  async retireSelf() {
+    if (await this.page.retireSelf()) this.clear();
   }
 }

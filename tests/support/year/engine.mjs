@@ -32,7 +32,7 @@ export class Engine {
   inbox = new Map();
   /** The time at which the engine connected, or `Infinity` while it is not online. */
   onlineSince = Infinity;
-  /** The last time that a sign-out warned that unsent posts would be lost. */
+  /** The last time that a retirement warned that unsent posts would be lost. */
   warnedAt = -Infinity;
   /** The number of calls that the engine has received. */
   calls = 0;
@@ -369,8 +369,8 @@ export const OPERATIONS = {
   load: () => undefined,
   noteActivity: (engine) => engine.reportOpened(),
   clockOffset: () => 0,
-  // These are no-ops because a sign-out has already waited for its own tab's sends by this point, and waiting for other
-  // tabs is not simulated.
+  // These are no-ops because a retirement has already waited for its own tab's sends by this point, and waiting for
+  // other tabs is not simulated.
   announceSends: () => undefined,
   holdSends: () => undefined,
   drain: () => undefined,

@@ -229,7 +229,7 @@ export const EVENTS = {
     },
   ],
 
-  signOut: [1, { which }, (world, { which }) => void pick(openDevices(world), which)?.signOut()],
+  retireSelf: [1, { which }, (world, { which }) => void pick(openDevices(world), which)?.retireSelf()],
 
   retire: [
     1,

@@ -196,11 +196,11 @@ export const MISTAKES = {
     foundBy: "no post is silently lost",
     seed: 5,
   },
-  "sign-out-does-not-wait-for-unsent-posts": {
+  "retirement-does-not-wait-for-unsent-posts": {
     file: "web-client/ts/app/retirement_guard.ts",
     right: "const late = () =>",
     wrong: "return; const late = () =>",
-    foundBy: "signing out strands no post",
+    foundBy: "retiring strands no post",
     seed: 2,
   },
   "quota-event-applies-to-every-conversation": {

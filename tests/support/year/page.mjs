@@ -179,14 +179,14 @@ export class Page {
     return rows ?? [];
   }
 
-  /** Signs out by retiring the device. Resolves with whether that succeeded. */
-  async signOut() {
-    const { time, registry, signOuts } = this.#world;
+  /** Retires this device. Resolves with whether that succeeded. */
+  async retireSelf() {
+    const { time, registry, retirements } = this.#world;
     const calledAt = time.now;
     // A device that someone else has already retired cannot send its remaining posts.
     const canSend = !registry.isRetired(this.engine.address);
-    const { error } = await this.#call("signing out", {}, () => app.retireDevice(this.#endpoint));
-    if (error === undefined && canSend) signOuts.push({ engine: this.engine, calledAt, at: time.now });
+    const { error } = await this.#call("retiring", {}, () => app.retireDevice(this.#endpoint));
+    if (error === undefined && canSend) retirements.push({ engine: this.engine, calledAt, at: time.now });
     if (error?.code === "delivery-pending" && !error.retryable) this.engine.warnedAt = time.now;
     return error === undefined;
   }

@@ -60,12 +60,12 @@ export const TALK_CHECKERS = {
       }
     },
 
-  "signing out strands no post": (world) =>
+  "retiring strands no post": (world) =>
     function* () {
-      for (const { engine, calledAt, at } of world.signOuts.splice(0))
+      for (const { engine, calledAt, at } of world.retirements.splice(0))
         for (const { name, side, hash, at: sentAt } of world.posts.filter((post) => post.at < calledAt)) {
           const hasEnded = side.others.some((member) => world.registry.retiredAt(member) <= at);
-          // Exempt the post if an earlier sign-out warned the user that it would be lost.
+          // Exempt the post if an earlier retirement warned the user that it would be lost.
           const wasReported = sentAt <= engine.warnedAt;
           if (side.engine !== engine || hasEnded || wasReported) continue;
           if (side.unsent.some((post) => post.hash === hash)) yield `"${name}" has not left`;

@@ -146,13 +146,13 @@ export const TALK_EVENTS = {
     ),
   ],
 
-  /** A user sends a post, possibly while offline, and then stays, closes the tab or signs out. */
+  /** A user sends a post, possibly while offline, and then stays, closes the tab or retires the device. */
   writeAndLeave: [
     3,
     {
       ...line,
       offlineMs: fc.constantFrom(0, 5 * SECOND, 5 * SECOND, 2 * MINUTE),
-      next: fc.constantFrom("stay", "close", "signOut"),
+      next: fc.constantFrom("stay", "close", "retireSelf"),
     },
     (world, { line, offlineMs, next, ...who }) => {
       const device = someDevice(world, who);
@@ -160,8 +160,8 @@ export const TALK_EVENTS = {
       void openSummary(world, device, line, Boolean, async (page, address) => {
         await page.write(address);
         await world.time.sleep(1);
-        // Restore the network, so that the sign-out finds a post that can be sent but is still unsent.
-        if (next === "signOut" && offlineMs < MINUTE) device.engine.setNetwork(true);
+        // Restore the network, so that the retirement finds a post that can be sent but is still unsent.
+        if (next === "retireSelf" && offlineMs < MINUTE) device.engine.setNetwork(true);
         if (page.process.isRunning) await device[next]?.();
       });
     },

@@ -49,7 +49,7 @@ export class World {
   readings = [];
   vanishedRows = [];
   glimpses = [];
-  signOuts = [];
+  retirements = [];
   unfairRejections = [];
   /** The names of the published messages, keyed by topic. */
   messages = new Map();

@@ -1,4 +1,4 @@
-/** The public function `retireDevice`, which revokes a device at the Registry when its user signs out or loses it. */
+/** The public function `retireDevice`, which revokes a device at the Registry when its user gives it up or loses it. */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { checkAgentAddress, looksLikeDevice } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";

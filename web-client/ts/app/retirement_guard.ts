@@ -10,7 +10,7 @@ import {
   cannotCertifyError,
   cannotSendError,
   isUnsent,
-  REPORTED_BY_SIGN_OUT,
+  REPORTED_BY_RETIREMENT,
   stillSendingError,
 } from "../rules/unsent_posts.js";
 import { findEndReason } from "../conversations/membership_checker.js";
@@ -21,7 +21,7 @@ import type { DeviceDirectory } from "../users/device_directory.js";
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
-const HOW_TO_CONFIRM = "if you sign out now; sign out again to confirm";
+const HOW_TO_CONFIRM = "if this device is retired now; try again to confirm";
 
 /** Waits until no post needs this device any more before `retireDevice` retires it. Create one for each attempt. */
 export class RetirementGuard {
@@ -135,7 +135,7 @@ export class RetirementGuard {
   }
 
   async #loadReported(): Promise<readonly string[]> {
-    return (this.#reported ??= (await this.#endpoint.exemptValues.get<string[]>(REPORTED_BY_SIGN_OUT)) ?? []);
+    return (this.#reported ??= (await this.#endpoint.exemptValues.get<string[]>(REPORTED_BY_RETIREMENT)) ?? []);
   }
 
   /**
@@ -144,7 +144,7 @@ export class RetirementGuard {
    */
   async #warn(posts: readonly PostEvent[]): Promise<ConclaveError> {
     const { address: own, exemptValues, state } = this.#endpoint;
-    await exemptValues.put(REPORTED_BY_SIGN_OUT, [
+    await exemptValues.put(REPORTED_BY_RETIREMENT, [
       ...this.#neededPosts().map(({ postId }) => postId),
       ...this.#obstacles(),
     ]);

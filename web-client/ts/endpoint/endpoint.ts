@@ -205,7 +205,7 @@ export class Endpoint {
     this.#events = new EventDispatcher(client, this.address, host.lazy !== undefined);
     ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client, this.#events));
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
-    this.pendingSends = new PendingSends(client, { canSignOut: this.user !== undefined });
+    this.pendingSends = new PendingSends(client, { canRetire: this.user !== undefined });
     this.#events.listen((event) => event.kind === "post" && this.pendingSends.onStored(event.postId));
     const unloadPrompt = new UnloadPrompt(() => this.state);
     this.#events.listen((event) => unloadPrompt.onEvent(event));

@@ -1,6 +1,6 @@
 /**
  * The finding that reports each signer's state, as known to the server. It accuses no one, because a file that a thief
- * signed with a retired key looks the same as one whose signer signed out after an honest deal.
+ * signed with a retired key looks the same as one whose signer retired it after an honest deal.
  */
 import type { VerifiedExport } from "./verify.js";
 import { formatTime } from "../rules/content/text.js";
@@ -18,7 +18,7 @@ function signerConcernText({ state, since = "" }: SignerState, who: string): str
     case "active":
       return undefined;
     case "retired":
-      return `The device of ${who} was retired on ${formatTime(since)}. A device is retired when its user signs out, but also when it is lost or stolen. This file does not prove that the device's signatures were made before then. A copy with an earlier timestamp would.`;
+      return `The device of ${who} was retired on ${formatTime(since)}. A device is retired when its user stops using it, but also when it is lost or stolen. This file does not prove that the device's signatures were made before then. A copy with an earlier timestamp would.`;
     case "suspended":
       return `The server's operator had suspended ${who}. This file does not prove that the signatures were made before the suspension.`;
     case "unknown":

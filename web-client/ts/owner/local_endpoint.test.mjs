@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventHub } from "./event_hub.ts";
 import { LocalEndpoint } from "./local_endpoint.ts";
-import { SignOutSendGate } from "./sign_out_send_gate.ts";
+import { RetirementSendGate } from "./retirement_send_gate.ts";
 import { CallFailure, localStatus } from "../backend/transport/status.ts";
 import { createValues } from "../endpoint/key_value_store.ts";
 import { ConclaveError } from "../rules/errors.ts";
@@ -58,7 +58,7 @@ test("a send that overlaps the device's retirement fails, unless it only waits f
     const endpoint = new LocalEndpoint({
       events: new EventHub({}, "a store"),
       handle: { send: () => promise.then(respond) },
-      gate: new SignOutSendGate(),
+      gate: new RetirementSendGate(),
       retired: retirement.signal,
     });
     const sending = endpoint.call("send", ["agent:ben", "[]", "an id", untilStored]);

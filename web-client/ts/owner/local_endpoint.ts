@@ -31,7 +31,7 @@ import { isCurrent, migrateValues, readValuesVersion, findVersionRejection } fro
 import { ActivityReporter } from "./device_activity_reporter.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { PushTarget } from "./push/rules/recipient_state.js";
-import { SignOutSendGate } from "./sign_out_send_gate.js";
+import { RetirementSendGate } from "./retirement_send_gate.js";
 import { waitUntilSettled } from "./wait_until_settled.js";
 import { checkTopicsForMissedEnvelopes } from "./missed_message_sweep.js";
 import { fetchTimestamp } from "./fetch_export_timestamp.js";
@@ -40,7 +40,7 @@ import type { EndpointSettings } from "./settings.js";
 /** The interval at which a closing endpoint polls for whether everything has been sent. */
 const DRAIN_POLL_MS = 10;
 /**
- * How long a sign-out waits for messages that one of the deployment's limits is holding up. It must be well below the
+ * How long a retirement waits for messages that one of the deployment's limits is holding up. It must be well below the
  * timeout in `app/retirement_guard.ts`.
  */
 const LIMIT_WAIT_MS = 5_000;
@@ -53,7 +53,7 @@ interface OperationContext {
   readonly connection: Connection;
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
-  readonly gate: SignOutSendGate;
+  readonly gate: RetirementSendGate;
   /** Reports to the Registry when this device is in use. `undefined` unless the agent is a user's device. */
   readonly reports: ActivityReporter | undefined;
   readonly host: StorageHost;
@@ -263,7 +263,7 @@ export async function openLocalEndpoint(
     handle,
     events,
     push,
-    gate: new SignOutSendGate(),
+    gate: new RetirementSendGate(),
     reports,
     transport,
     connection: transport.connection,
@@ -424,7 +424,7 @@ async function awaitDelivery(
  * Resolves once the engine has sent everything or the agent is retired. When closing (`isClosing`), it also gives up if
  * the endpoint is offline, and otherwise brings the push subscriptions up to date.
  *
- * When signing out, it always waits until every tab's sends are stored. It does not wait for messages held back by a
+ * When retiring, it always waits until every tab's sends are stored. It does not wait for messages held back by a
  * recovery, and waits only `LIMIT_WAIT_MS` for those held up by a limit, because either can last for a day or more.
  * It then resolves with whether any messages are still held back.
  */

@@ -1,7 +1,7 @@
 /**
  * Determines which posts would be stranded if this device closed now. Nobody can read a stored post until its device
- * has sent it, so `Endpoint.settled` and sign-out both report unsent posts. A post can wait indefinitely for an absent
- * member, so each of them reports a given post only once (decision 0088).
+ * has sent it, so `Endpoint.settled` and `retireDevice` both report unsent posts. A post can wait indefinitely for an
+ * absent member, so each of them reports a given post only once (decision 0088).
  */
 import { ConclaveError } from "./errors.js";
 import type { EndpointState, PostEvent } from "./events.js";
@@ -12,10 +12,11 @@ const NAMED_MAX = 3;
 /** The `Endpoint.values` key for the ids of the unsent posts that `Endpoint.settled` has already reported. */
 export const REPORTED_BY_SETTLED = "conversations/unsent/settled";
 /**
- * The `Endpoint.values` key for the ids of the unsent posts that sign-out has already reported. It is separate from
- * `REPORTED_BY_SETTLED` because an app may call `settled` without showing the error to the user.
+ * The `Endpoint.values` key for the ids of the unsent posts that `retireDevice` has already reported. It is separate
+ * from `REPORTED_BY_SETTLED` because an app may call `settled` without showing the error to the user. Its value is
+ * stored, so it must not change.
  */
-export const REPORTED_BY_SIGN_OUT = "conversations/unsent/sign-out";
+export const REPORTED_BY_RETIREMENT = "conversations/unsent/sign-out";
 
 /**
  * Returns whether the post's conversation is in recovery, during which it publishes no posts or signatures until enough
@@ -87,7 +88,7 @@ export function cannotCertifyError(addresses: readonly Address[], consequence: s
 
 /**
  * Creates the one-time warning about a post that cannot be sent at present. It is not retryable, because repeating the
- * call (signing out, for example) would succeed and leave the post unsent.
+ * call (`retireDevice`, for example) would succeed and leave the post unsent.
  */
 export function cannotSendError(addresses: readonly Address[], consequence: string): ConclaveError {
   return new ConclaveError(

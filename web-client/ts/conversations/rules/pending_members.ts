@@ -56,7 +56,7 @@ export class PendingMembersGracePeriod {
 /**
  * Returns the members to show as holding up the conversation. Retired devices are omitted because they never come back,
  * unless only their signatures are missing from a proposed post. Otherwise a user could stall the conversation and hide
- * that by signing out.
+ * that by retiring the device.
  */
 export function pendingMembersToShow(
   wait: PendingMembers,

@@ -6,7 +6,7 @@ import { IN_FLIGHT_MAX } from "../../tabs/protocol.ts";
 import { PendingSends } from "./pending_sends.ts";
 import { waitUntilIdle } from "./wait_until_idle.ts";
 
-const create = () => new PendingSends({}, { canSignOut: false });
+const create = () => new PendingSends({}, { canRetire: false });
 
 /**
  * Starts a fake send, whose `state` is `waiting`, `storing`, `stored` or an error code. The test finishes the storing
@@ -67,7 +67,7 @@ test("waitUntilIdle() also waits for a send that starts during its quiet period"
 test("pending sends share one `announceSends` call, which a later send restarts if it has ended", async () => {
   const calls = [];
   const call = (_operation, _args, signal) => new Promise((_, reject) => calls.push({ signal, reject }));
-  const pending = new PendingSends({ call }, { canSignOut: true });
+  const pending = new PendingSends({ call }, { canRetire: true });
   const sends = [begin(pending, "agent:bob"), begin(pending, "agent:eve")];
   assert.equal(calls.length, 1);
   calls[0].reject(new ConclaveError("quota-exceeded", "the store is full"));

@@ -1,8 +1,8 @@
 /**
  * Tracks the sends whose posts are not stored yet. Such a post exists only in its tab's memory, possibly waiting for an
  * upload, a lookup or the connection, and would be lost if the page closed. Every send is therefore registered here
- * from the moment it starts, and `settled`, `close`, sign-out and the browser's `beforeunload` prompt all consult this
- * list. Start at `runWithPreparation`.
+ * from the moment it starts, and `settled`, `close`, retirement and the browser's `beforeunload` prompt all consult
+ * this list. Start at `runWithPreparation`.
  */
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
@@ -31,16 +31,16 @@ export type SendTurnWaiter = (to: Address, signal: AbortSignal | undefined) => P
 /** @internal */
 export class PendingSends {
   readonly #client: Pick<EndpointClient, "call">;
-  readonly #canSignOut: boolean;
+  readonly #canRetire: boolean;
   readonly #sends = new Set<PendingSend>();
   /** Cancels the open `announceSends` call, if any, which tells the owning tab that this tab has pending sends. */
   #announcement: AbortController | undefined;
   #lastFailure: ConclaveError | undefined;
   readonly #askBeforeLeaving = (event: Event): void => event.preventDefault();
 
-  constructor(client: Pick<EndpointClient, "call">, { canSignOut }: { readonly canSignOut: boolean }) {
+  constructor(client: Pick<EndpointClient, "call">, { canRetire }: { readonly canRetire: boolean }) {
     this.#client = client;
-    this.#canSignOut = canSignOut;
+    this.#canRetire = canRetire;
   }
 
   get isEmpty(): boolean {
@@ -49,7 +49,7 @@ export class PendingSends {
 
   /**
    * The error of the most recent send that failed before its post was stored. Sends that were refused, for example
-   * because of a sign-out or because the conversation has ended, do not count.
+   * because of a retirement or because the conversation has ended, do not count.
    */
   get lastFailure(): ConclaveError | undefined {
     return this.#lastFailure;
@@ -61,7 +61,7 @@ export class PendingSends {
    */
   runWithPreparation<T>(work: (waitForTurn: SendTurnWaiter) => Promise<T>): Promise<T> {
     if (this.#sends.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCallsError("send"));
-    if (this.#canSignOut) this.#announceToOwner();
+    if (this.#canRetire) this.#announceToOwner();
     const send: PendingSend = { ended: new Deferred() };
     return this.#run(send, () => work((to, signal) => this.#waitForTurn(send, to, signal)));
   }
@@ -92,7 +92,7 @@ export class PendingSends {
   }
 
   /**
-   * Prepares for a sign-out. Resolves when the sends of all tabs are stored and the engine has published everything
+   * Prepares for a retirement. Resolves when the sends of all tabs are stored and the engine has published everything
    * that it can, with whether the engine still holds any messages back. New sends are rejected until `hold` aborts.
    */
   async blockAndDrainAllTabs(hold: AbortSignal, signal: AbortSignal): Promise<boolean> {
@@ -129,8 +129,8 @@ export class PendingSends {
   }
 
   /**
-   * Tells the owning tab that this tab has pending sends, by keeping a call open until the list is empty. A sign-out in
-   * another tab cannot see this list, and waits for that call instead.
+   * Tells the owning tab that this tab has pending sends, by keeping a call open until the list is empty. A retirement
+   * in another tab cannot see this list, and waits for that call instead.
    */
   #announceToOwner(): void {
     if (this.#announcement !== undefined) return;

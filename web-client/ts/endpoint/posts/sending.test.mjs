@@ -16,13 +16,13 @@ function sendFailingAt(step, error) {
     return { postId };
   };
   const client = { call, log: new Log({}) };
-  return sendOnce(client, new PendingSends(client, { canSignOut: false }), "agent:bob", "key", "hello", {});
+  return sendOnce(client, new PendingSends(client, { canRetire: false }), "agent:bob", "key", "hello", {});
 }
 
 test("sendOnce() fails with `delivery-pending` if it is interrupted after storing the post", async () => {
   const closed = new EndpointEndReason(undefined).errorFor("sendOnce", false);
-  const signingOut = new ConclaveError("certification-unavailable", "this device is signing out", { retryable: true });
-  for (const cause of [closed, signingOut, tooManyCallsError("sendOnce")]) {
+  const retiring = new ConclaveError("certification-unavailable", "this device is being retired", { retryable: true });
+  for (const cause of [closed, retiring, tooManyCallsError("sendOnce")]) {
     await assert.rejects(sendFailingAt("wait", cause), { code: "delivery-pending", cause });
     await assert.rejects(sendFailingAt("store", cause), (error) => error === cause);
   }

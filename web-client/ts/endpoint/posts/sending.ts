@@ -77,8 +77,8 @@ function withContextFrom(content: Content, other: Content): Content {
 }
 
 /**
- * Rethrows an error from the second call of `sendOnce`, converting it to `delivery-pending` if a `close` or a sign-out
- * happened between the two calls. The original error would wrongly imply that the post was not stored.
+ * Rethrows an error from the second call of `sendOnce`, converting it to `delivery-pending` if a `close` or a
+ * retirement happened between the two calls. The original error would wrongly imply that the post was not stored.
  */
 function rethrowAsDeliveryPending(cause: unknown): never {
   const isTurnedAway = hasCode(cause, "certification-unavailable") && cause.retryable;

@@ -14,9 +14,9 @@ export interface SignerState {
   readonly agent: AgentAddress;
   /**
    * The signer's state. Only `active` proves that the signatures were made while the agent was in use. The other states
-   * do not prove fraud, because an honest user can sign a post and then sign out.
+   * do not prove fraud, because an honest user can sign a post and then retire the device.
    *
-   * - `retired`: the device had been signed out or retired as lost, or its user had been erased.
+   * - `retired`: the device had been retired, possibly as lost, or its user had been erased.
    * - `suspended`: the operator had suspended the agent or its user.
    * - `unknown`: the Registry did not list the agent, because its name was suspended or it was lost in a restore.
    * - `unstated`: the timestamp does not mention the agent.

@@ -130,7 +130,7 @@ function permanentNotice({ own, view, warnings, connection, isEndedByApp }: Chat
  * Returns the banner for a conversation that is stuck behind a post that a retired device proposed but never signed.
  * The message field stays available, because the other members can still read new posts, and a witness (an
  * always-online program that is a member) can record when the backend received them. Otherwise a member could stop the
- * user from cancelling a deal by signing out.
+ * user from cancelling a deal by retiring a device.
  *
  * This uses the member's `isAwaited` flag, which has a grace period. `isStuckOnRetiredAuthor` would trigger too early,
  * because the retired device's signature may still be in flight.

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SignOutSendGate } from "./sign_out_send_gate.ts";
+import { RetirementSendGate } from "./retirement_send_gate.ts";
 
 /**
  * Calls `method` on the gate with a pending promise, and returns a function that resolves the promise and waits for the
@@ -12,8 +12,8 @@ function begin(gate, method) {
   return () => Promise.all([resolve(), ended]);
 }
 
-test("a send in preparation delays closing the sign-out gate, but cannot reopen a closed gate", async () => {
-  const gate = new SignOutSendGate();
+test("a send in preparation delays closing the retirement gate, but cannot reopen a closed gate", async () => {
+  const gate = new RetirementSendGate();
   const endUpload = begin(gate, "delayClosingUntil");
   const failSignOut = begin(gate, "closeUntil");
   gate.check();
@@ -24,5 +24,5 @@ test("a send in preparation delays closing the sign-out gate, but cannot reopen 
   await failSignOut();
   gate.check();
   begin(gate, "closeUntil");
-  assert.ok(gate.isWaitingForTab, "the next sign-out waits for the late send");
+  assert.ok(gate.isWaitingForTab, "the next retirement waits for the late send");
 });
