@@ -45,12 +45,12 @@ async function assertLeavesAfterWarning(deployment, user, address) {
     await assert.rejects(settle(author), warning);
     await settle(author);
     await assert.rejects(retireDevice(author), warning);
-    assert.equal(author.state.connection.isRetired, undefined);
+    assert.notEqual(author.state.connection.reason, "retired");
   }
   await using author = await device(deployment, user);
   await settle(author);
   await retireDevice(author);
-  await until("the device to be retired", () => author.state.connection.isRetired);
+  await until("the device to be retired", () => author.state.connection.reason === "retired");
 }
 
 // The tests run concurrently, because a retirement waits ten seconds before it warns.
@@ -149,7 +149,7 @@ describe("retiring with a pending post", { concurrency: true }, () => {
       held.refuse();
       await assert.rejects(sending);
       await retireDevice(author);
-      await until("the device to be retired", () => author.state.connection.isRetired);
+      await until("the device to be retired", () => author.state.connection.reason === "retired");
     }
 
     test("retirement keeps failing after its warning while another tab is uploading a file", async () => {

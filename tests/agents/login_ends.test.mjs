@@ -64,7 +64,7 @@ test("a `credential` that throws hides nothing, because it may only have failed 
   relay.closeConnections();
   await becomes("offline");
   await until("several attempts", () => failures > 2);
-  assert.equal(endpoint.state.connection.isSignedOut, undefined);
+  assert.equal(endpoint.state.connection.reason, "network");
 });
 
 test("signOut() rejects a named agent and bad options, and keeps a device that it cannot retire", async () => {

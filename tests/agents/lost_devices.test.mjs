@@ -78,7 +78,7 @@ test("an erased user's device stays retired for itself and for its peers, also a
   await operate(deployment.url, "restore", `${folder.path}/erased`, "--replace-registry");
 
   await using reopened = await device("erin", "old");
-  await until("the device to learn it", () => reopened.state.connection.isRetired);
+  await until("the device to learn it", () => reopened.state.connection.reason === "retired");
   await using stranger = await program("stranger");
   assert.deepEqual(await listDevices(stranger, erased.user, NOW), []);
   assert.deepEqual([await checkOf(stranger, erased), await checkOf(stranger, erased, NOW)], ["retired", "retired"]);

@@ -32,7 +32,7 @@ test("a signed-out user can read conversations and files with `readOnly` without
 
   const warnings = [];
   const reader = await read(t, "ann-laptop", { user: ann.user, logger: { warn: (line) => warnings.push(line) } });
-  assert.partialDeepStrictEqual(reader.state.connection, { state: "offline", isReadOnly: true });
+  assert.partialDeepStrictEqual(reader.state.connection, { state: "offline", reason: "read-only" });
   assert.deepEqual(
     (await conversations(reader).load()).conversations.map(({ address }) => address),
     [shop.address],

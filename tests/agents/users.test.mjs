@@ -374,7 +374,7 @@ test("a retired device keeps its history but cannot send, and peers flag its lat
   await assert.rejects(stolen.send(shop.address, "after"), { code: "device-retired" });
   await stolen.close();
   await using reopened = await device("ole", "laptop");
-  await until("the device to learn it", () => reopened.state.connection.isRetired);
+  await until("the device to learn it", () => reopened.state.connection.reason === "retired");
   await assert.rejects(reopened.send(shop.address, "again"), { code: "device-retired", retryable: false });
   await reopened.settled();
   await retireDevice(reopened);
@@ -437,10 +437,10 @@ test("close() waits for a send() that was not awaited", async () => {
   await until("the post", async () => (await rowTexts(reader, script)).includes("last words"));
 });
 
-test("a self-retired device reports `isRetired`, and deleting its store allows a new device", async () => {
+test("a self-retired device reports that it is retired, and deleting its store allows a new device", async () => {
   await using shared = await open("quinn");
   await retireDevice(shared);
-  await until("the device to learn it", () => shared.state.connection.isRetired);
+  await until("the device to learn it", () => shared.state.connection.reason === "retired");
   await shared.close();
   await Endpoint.deleteStore({ url: machine.url, user: shared.user });
   await using next = await open("quinn");

@@ -261,7 +261,7 @@ describe("live state", () => {
     await quota.fill();
     await page.send(name, other.address, "and none again");
     await page.event(name, "that the storage is full", isFull);
-    await page.event(name, "the pause", (event) => event.isStorageFull);
+    await page.event(name, "the pause", (event) => event.reason === "storage-full");
     assert.equal((await page.agent(name)).ended, undefined);
   });
 });

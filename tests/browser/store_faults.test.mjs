@@ -146,7 +146,7 @@ describe("the store of an open endpoint", () => {
             () => "sent",
             (error) => error.code,
           );
-          for await (const event of window.endpoint.events()) if (event.isStorageFull) break;
+          for await (const event of window.endpoint.events()) if (event.reason === "storage-full") break;
           const late = await window.endpoint
             .send(`agent:${to}`, "too late")
             .catch((error) => [error.code, error.retryable]);

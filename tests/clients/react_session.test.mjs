@@ -111,7 +111,7 @@ test("a retired device keeps its endpoint, which is closed before its store is d
   const { session, openings, steps, endpoint, pass } = scene(context);
   session.start();
   await pass(1);
-  openings[0].resolve(endpoint("old", { state: "offline", isRetired: true }));
+  openings[0].resolve(endpoint("old", { state: "offline", reason: "retired" }));
   await pass(1);
   const { status, error, endpoint: old } = session.get();
   assert.deepEqual([status, error.code, old.name], ["retired", "device-retired", "old"]);

@@ -12,9 +12,15 @@ import { admitLogin } from "../../web-client/ts/endpoint/login/admit_login.ts";
 import { LoginClient } from "../../web-client/ts/endpoint/login/login_client.ts";
 import { LoginNoteStore } from "../../web-client/ts/endpoint/login/login_notes.ts";
 import { LoginWatcher } from "../../web-client/ts/endpoint/login/login_watcher.ts";
+import {
+  cancelPushSubscriptions,
+  closeNotifications,
+  notePushScope,
+} from "../../web-client/ts/endpoint/push/browser_cleanup.ts";
 import { createEndpointOpener } from "../../web-client/ts/react/endpoint_opener.ts";
 import { EndpointSession } from "../../web-client/ts/react/endpoint_session.ts";
 import { withContext } from "../../web-client/ts/rules/content/post_context.ts";
+import { NOTIFICATION_TAG } from "../../web-client/ts/rules/push_subscription.ts";
 import { until } from "../support/until.mjs";
 
 const ANN = await parseLogin("user:ann");
@@ -135,6 +141,23 @@ test("signing out of one deployment leaves another on the same origin alone", as
   const logOut = t.mock.fn();
   assert.equal((await admitLogin(at(URL_B), { logOut })).status, "confirmed");
   assert.equal(logOut.mock.callCount(), 0);
+});
+
+test("signing out leaves another deployment's push subscription and notifications alone", async (t) => {
+  browser();
+  const removed = [];
+  const registration = (scope) => ({
+    scope,
+    pushManager: { getSubscription: async () => ({ unsubscribe: () => removed.push(`${scope} subscription`) }) },
+    getNotifications: async () => [{ tag: NOTIFICATION_TAG, close: () => removed.push(`${scope} notification`) }],
+  });
+  navigator.serviceWorker = { getRegistrations: async () => ["/a/", "/b/"].map(registration) };
+  t.after(() => delete navigator.serviceWorker);
+  notePushScope(URL_A, "/a/");
+  notePushScope(URL_B, "/b/");
+  await closeNotifications(URL_A);
+  await cancelPushSubscriptions(URL_A);
+  assert.deepEqual(removed, ["/a/ notification", "/a/ subscription"]);
 });
 
 test("another user's sign-in at one deployment does not end the login at another", async () => {

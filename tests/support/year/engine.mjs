@@ -111,7 +111,7 @@ export class Engine {
   }
 
   #emitConnection(state) {
-    const more = state === "offline" && this.world.registry.isRetired(this.address) && { isRetired: true };
+    const more = state === "offline" && { reason: this.world.registry.isRetired(this.address) ? "retired" : "network" };
     this.emit({ kind: "connection", state, since: this.world.time.now, detail: null, nextAttemptAt: null, ...more });
   }
 
@@ -289,7 +289,8 @@ export class Engine {
 
 function send(engine, to, json, postId, untilStored, key) {
   if (!untilStored) throw new TypeError("the simulated engine cannot wait for a post");
-  if (engine.live.state().connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
+  if (engine.live.state().connection.reason === "retired")
+    throw new ConclaveError("device-retired", "this device is retired");
   return engine.whenReady(to, (side) => {
     const post = side.send(JSON.parse(json), postId, key);
     return { postId: post.postId, hash: post.hash };

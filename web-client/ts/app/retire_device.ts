@@ -20,7 +20,7 @@ import { RetirementGuard } from "./retirement_guard.js";
  *   restart, and it is then never certified.
  * - The call also fails with `delivery-pending`, once, if a send in this tab fails while the call is waiting.
  * - A post sent during the call is either published too, or rejected with `certification-unavailable`.
- * - A retired device can still be opened. Its `state.connection.isRetired` is set, and sending fails with
+ * - A retired device can still be opened. Its `state.connection.reason` is `retired`, and sending fails with
  *   `device-retired`.
  * - The device remains a member of its groups. A group certifies posts only while more than two thirds of its members
  *   remain, so a group of three ends. If a group continues, a modified client on the retired device can still read it.
@@ -44,7 +44,7 @@ export async function retireDevice(
   // before it retires itself.
   const { push, connection } = endpoint.state;
   const retire = () => directory.retire(user, agent, options.signal);
-  if (agent !== endpoint.address || connection.isRetired) return retire();
+  if (agent !== endpoint.address || connection.reason === "retired") return retire();
   await new RetirementGuard(endpoint, directory).run(async () => {
     if (push !== undefined) await endpoint.disablePush();
     await retire();

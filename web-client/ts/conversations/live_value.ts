@@ -228,7 +228,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     try {
       const next = await this.#options.read();
       // A read served entirely from caches can succeed even though the endpoint is paused or has failed.
-      if (this.#endpoint.state.connection.isStorageFull) throw storageFullError();
+      if (this.#endpoint.state.connection.reason === "storage-full") throw storageFullError();
       if (this.#isSignedOut) throw signedOutError();
       if (this.#failure !== undefined) throw this.#failure;
       return this.set(next);
@@ -243,8 +243,8 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     let wasPaused = false;
     for await (const event of this.#endpoint.events({ signal })) {
       if (event.kind !== "connection") continue;
-      const isPaused = event.isStorageFull === true || event.isSignedOut === true;
-      if (event.isSignedOut) this.set(this.#value);
+      const isPaused = event.reason === "storage-full" || event.reason === "signed-out";
+      if (event.reason === "signed-out") this.set(this.#value);
       else if (isPaused || wasPaused) this.refresh();
       wasPaused = isPaused;
     }

@@ -197,7 +197,7 @@ export class MemberCache {
   async #getMember(agent: AgentAddress): Promise<StoredMemberInfo> {
     const endpoint = this.#endpoint;
     if (agent === endpoint.address)
-      return { agent, user: endpoint.user, device: endpoint.state.connection.isRetired ? "retired" : "ok" };
+      return { agent, user: endpoint.user, device: endpoint.state.connection.reason === "retired" ? "retired" : "ok" };
     if (!looksLikeDevice(agent)) return { agent, user: undefined, device: "ok" };
     const member = await this.#cache.get(cacheKey(agent, "member"), () => this.#readMember(agent, Infinity));
     return (

@@ -13,7 +13,7 @@ const ONLINE_DELAYS_MS = [5_000, 90_000];
 
 /** Returns whether the endpoint is offline and can come back, which a retired or read-only one cannot. */
 function isOffline({ state: { connection } }: Endpoint): boolean {
-  return connection.state === "offline" && !connection.isRetired && !connection.isReadOnly;
+  return connection.state === "offline" && connection.reason !== "retired" && connection.reason !== "read-only";
 }
 
 /** Waits until `isDone` holds after a change of the connection, or until `timeoutMs` has passed. */

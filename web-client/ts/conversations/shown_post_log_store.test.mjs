@@ -139,7 +139,7 @@ test("a failed write is logged and is not retried until the view next records it
 
 test("a tab with a read-only store schedules no write but still detects a replaced post", async () => {
   const profile = new Profile();
-  profile.connection.isReadOnly = true;
+  profile.connection.reason = "read-only";
   const show = profile.openTab();
   await show([], [OFFER]);
   assert.deepEqual([await show([OTHER_OFFER]), profile.timers.size], [[`${BEN} offer`], 0]);

@@ -126,7 +126,7 @@ export class ShownPostLogStore {
   }
 
   get #isDirty(): boolean {
-    return this.#current.differsFrom(this.#stored) && !this.#services.endpoint.state.connection.isReadOnly;
+    return this.#current.differsFrom(this.#stored) && this.#services.endpoint.state.connection.reason !== "read-only";
   }
 
   #scheduleWrite(): void {

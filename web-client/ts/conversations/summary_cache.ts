@@ -281,7 +281,7 @@ class SummaryEntry {
     const { endpoint, directory } = this.#services;
     const sortPosition = this.#sortPosition;
     this.#pendingPositionUpdate = undefined;
-    if (directory.belongsToErasedUser(this.address) || endpoint.state.connection.isReadOnly) return;
+    if (directory.belongsToErasedUser(this.address) || endpoint.state.connection.reason === "read-only") return;
     // Apply the update to the stored value, because another tab may have seen the post first.
     const stored = await this.#source
       .storePosition(this.address, after)

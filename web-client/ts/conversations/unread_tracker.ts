@@ -105,7 +105,7 @@ export class UnreadTracker {
     // Acknowledge the deliveries of posts that the user has already read. A failure is retried the next time the read
     // state is loaded. Skipped in a Durable Object (the only host with a `conversationCache`), where only the agent's
     // `MessageServer` acknowledges deliveries.
-    if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
+    if (isDue && state.connection.reason !== "read-only" && conversationCache === undefined)
       this.#writes
         .runCoalesced(address, () => this.#acknowledgeSeen(address))
         .catch(log.failureHandler("acknowledging posts"));

@@ -244,7 +244,7 @@ export class LiveConversationView implements ConversationView {
     const { endpoint, catalog } = this.#services;
     const members = await this.#roster.checkMembership();
     const isRetired = members.some(({ agent, device }) => agent === endpoint.address && device === "retired");
-    const canAsk = !isRetired && (options.ending ?? !endpoint.state.connection.isReadOnly);
+    const canAsk = !isRetired && (options.ending ?? endpoint.state.connection.reason !== "read-only");
     // Do not ask a blocked member to confirm, because its response would never be read.
     const confirm = canAsk && !(await this.#restrictions(await catalog.get())).isBlocked;
     return endpoint.export(this.address, { confirm, ...options });
@@ -321,7 +321,7 @@ export class LiveConversationView implements ConversationView {
    */
   async #checkCanPost(): Promise<void> {
     const { endpoint, catalog } = this.#services;
-    if (endpoint.state.connection.isSignedOut) throw signedOutError();
+    if (endpoint.state.connection.reason === "signed-out") throw signedOutError();
     await this.#roster.checkCanPost();
     if (isGroup(this.address) && isHiddenState((await catalog.get()).groups.get(this.address)))
       throw new ConclaveError("blocked", "the group is hidden: call `unhide`, or unblock the sender of its invitation");

@@ -728,7 +728,7 @@ export class Endpoint {
    */
   async enablePush(target: BrowserTarget | WebhookTarget, options: PushOptions = {}): Promise<void> {
     checkOptions.enablePush(options);
-    return enablePush(this.#client, target, options);
+    return enablePush(this.#client, this.#settings.url, target, options);
   }
 
   /**
@@ -752,8 +752,8 @@ export class Endpoint {
    * @internal
    */
   async syncPushSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void> {
-    const isRetired = this.state.connection.isRetired === true;
-    return new BrowserSubscription(this.#client, registration).sync({ isRetired, isServed });
+    const isRetired = this.state.connection.reason === "retired";
+    return new BrowserSubscription(this.#client, this.#settings.url, registration).sync({ isRetired, isServed });
   }
 
   /**

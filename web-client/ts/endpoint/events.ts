@@ -47,7 +47,8 @@ export class EventDispatcher {
       }
     }, log.levels);
     void client.closed.then((failure) => {
-      const isExpected = failure === undefined || failure.code === "moved" || this.state().connection.isSignedOut;
+      const isExpected =
+        failure === undefined || failure.code === "moved" || this.state().connection.reason === "signed-out";
       if (isExpected) log.info("endpoint closed", { code: failure?.code });
       else log.error("endpoint failed", errorFields(failure));
       stopWatching();

@@ -58,7 +58,7 @@ export async function processPush(
       await showUnseenPosts(getServices(endpoint), (unseen) => tray.update(unseen, describe, endpoint.address));
     };
     await fetchAndShow({});
-    if (endpoint.state.connection.isRetired) {
+    if (endpoint.state.connection.reason === "retired") {
       await tray.unsubscribe();
       throw new ConclaveError("not-found", "this device is retired, so its push subscription was cancelled");
     }

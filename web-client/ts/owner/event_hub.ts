@@ -86,11 +86,11 @@ export class EventHub {
   }
 
   onOffline(detail: string, retryInMs: number): void {
-    this.#emitConnection("offline", detail, retryInMs);
+    this.#emitConnection("offline", { reason: "network", detail }, retryInMs);
   }
 
   onRetired(): void {
-    this.#emitConnection("offline", "this device is retired", undefined, { isRetired: true });
+    this.#emitConnection("offline", { reason: "retired", detail: "this device is retired" });
   }
 
   onDeliveriesAvailable(): void {
@@ -169,16 +169,15 @@ export class EventHub {
 
   #emitConnection(
     state: ConnectionEvent["state"],
-    detail: string | null = null,
+    cause: Pick<ConnectionEvent, "reason" | "detail"> = { detail: null },
     retryInMs?: number,
-    more?: Pick<ConnectionEvent, "isRetired">,
   ): void {
     const now = Date.now();
     const before = this.#connection;
-    if (before?.isRetired) return;
+    if (before?.reason === "retired") return;
     const since = before?.state === state ? before.since : now;
     const nextAttemptAt = retryInMs === undefined ? null : now + retryInMs;
-    this.#connection = { kind: "connection", state, since, detail, nextAttemptAt, ...more };
+    this.#connection = { kind: "connection", state, since, nextAttemptAt, ...cause };
     this.#emit(this.#connection);
   }
 

@@ -116,3 +116,12 @@ describe("the content of an uncertified post", () => {
     assert.equal(event.content, kept.content);
   });
 });
+
+test("full storage replaces the network as the reason for being offline, but not a retirement", () => {
+  const reasonAfter = (first) => {
+    const live = new LiveStateCache();
+    for (const reason of [first, "storage-full"]) live.apply({ kind: "connection", state: "offline", reason });
+    return live.state().connection.reason;
+  };
+  assert.deepEqual(["network", "retired"].map(reasonAfter), ["storage-full", "retired"]);
+});

@@ -107,6 +107,9 @@ export class LiveStateCache<P extends AnyPostEvent = PostEvent> {
       for (const event of role) this.#latest.set(subjectKey(event), event);
       return [...ended, MISSED_EVENT];
     }
+    // A retired device stays retired while its storage is full.
+    if (event.kind === "connection" && event.reason === "storage-full" && this.state().connection.reason === "retired")
+      return [];
     if (isSubjectFinished(event)) this.#latest.delete(subjectKey(event));
     else this.#latest.set(subjectKey(event), event);
     return [event];

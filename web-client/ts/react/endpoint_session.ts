@@ -49,6 +49,16 @@ export interface EndpointOpener {
   deleteStore?(closed: Endpoint | undefined): Promise<void>;
 }
 
+/** Returns the state of a session whose endpoint is open. */
+function stateOf(endpoint: Endpoint): SessionState {
+  const { state, reason } = endpoint.state.connection;
+  // The endpoint stays open, because it resumes by itself, but the app must not show anything from it.
+  if (reason === "signed-out") return { status: "failed", error: signedOutError() };
+  if (reason === "retired")
+    return { status: "retired", endpoint, error: new ConclaveError("device-retired", "this device is retired") };
+  return { status: state, endpoint, error: reason === "storage-full" ? storageFullError() : undefined };
+}
+
 export class EndpointSession {
   readonly #opener: EndpointOpener;
   readonly #listeners = new Set<() => void>();
@@ -211,22 +221,13 @@ export class EndpointSession {
     if (!signal.aborted) this.#opened = endpoint;
     this.#failures = 0;
     for await (const _ of endpoint.events({ signal })) {
-      const { state, isRetired, isStorageFull, isSignedOut } = endpoint.state.connection;
-      if (isSignedOut) {
-        // The endpoint stays open, because it resumes by itself, but the app must not show anything from it.
-        if (!signal.aborted && !this.isSignedOut) this.#setState({ status: "failed", error: signedOutError() });
-        continue;
-      }
-      const hasError = isRetired === true || isStorageFull === true;
+      const next = stateOf(endpoint);
+      const { status, error } = this.#state;
       const isShown =
-        (isRetired ? "retired" : state) === this.#state.status && hasError === (this.#state.error !== undefined);
-      if (signal.aborted || isShown) continue;
-      const error = isRetired && new ConclaveError("device-retired", "this device is retired");
-      this.#setState(
-        error
-          ? { status: "retired", endpoint, error }
-          : { status: state, endpoint, error: isStorageFull && storageFullError() },
-      );
+        next.status === "failed"
+          ? this.isSignedOut
+          : next.status === status && (next.error === undefined) === (error === undefined);
+      if (!signal.aborted && !isShown) this.#setState(next);
     }
     if (signal.aborted) return this.#opener.deleteStore && endpoint.close();
     return waitForCloseError(endpoint);

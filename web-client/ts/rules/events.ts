@@ -35,7 +35,7 @@ export interface ConnectionEvent {
   readonly state: "connecting" | "online" | "offline";
   /** When the connection entered this state, in milliseconds since the epoch. */
   readonly since: number;
-  /** A human-readable reason for being offline, or `null` in the other states. */
+  /** A human-readable description of why the endpoint is offline, or `null` in the other states. */
   readonly detail: string | null;
   /**
    * The time of the next automatic retry, in milliseconds since the epoch, or `null` if the endpoint is not offline or
@@ -44,22 +44,17 @@ export interface ConnectionEvent {
    */
   readonly nextAttemptAt: number | null;
   /**
-   * Present if the agent is a retired device. The endpoint is then permanently offline, but its history stays readable.
+   * Why the endpoint is offline. Absent in the other states. If several reasons apply, this is the first of:
+   *
+   * - `signed-out`: this device's user is known to be signed out. Views hide their content and reject new posts, as
+   *   does a browser's endpoint. It resumes when the same user has signed in again, unless `signOut` has closed it.
+   * - `retired`: the agent is a retired device. This is permanent, but its history stays readable.
+   * - `read-only`: the endpoint was opened with `readOnly`, so it never connects and learns of no other reason.
+   * - `storage-full`: the browser's storage is too full for the endpoint to work, so calls fail with `quota-exceeded`.
+   *   It retries at `nextAttemptAt`, and resumes once there is space.
+   * - `network`: the deployment is unreachable or has rejected the connection.
    */
-  readonly isRetired?: true;
-  /** Present if the endpoint was opened with `readOnly`, in which case it is permanently offline. */
-  readonly isReadOnly?: true;
-  /**
-   * Present while the browser's storage is too full for the endpoint to work. The endpoint is then offline, and calls
-   * fail with `quota-exceeded`. It retries at `nextAttemptAt` and resumes automatically once there is space.
-   */
-  readonly isStorageFull?: true;
-  /**
-   * Present while this device's user is known to be signed out. The endpoint is then offline, and views hide their
-   * content and reject new posts, as does a browser's endpoint. It resumes when the same user has signed in again,
-   * unless `signOut` has closed it.
-   */
-  readonly isSignedOut?: true;
+  readonly reason?: "signed-out" | "retired" | "read-only" | "storage-full" | "network";
 }
 
 /** Reports that the endpoint has learned of a conversation, or that a conversation's state has changed. */
@@ -356,7 +351,7 @@ export interface StorageUseEvent {
   /**
    * How close the storage is to its quota. `high` means 80% or more. `full` means that a write was rejected and its
    * operation failed with `quota-exceeded`. If the engine made that write, an endpoint in a browser pauses
-   * ({@link ConnectionEvent.isStorageFull}) and any other endpoint stops. Existing data is safe, and nothing has been
+   * (see {@link ConnectionEvent.reason}) and any other endpoint stops. Existing data is safe, and nothing has been
    * sent without being stored.
    */
   readonly pressure: "none" | "high" | "full";

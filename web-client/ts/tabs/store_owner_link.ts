@@ -90,7 +90,7 @@ export class StoreOwnerLink {
     const times = { since, nextAttemptAt: since + delayMs };
     const detail = String(full.failure?.message);
     for (const watcher of this.#watches.keys())
-      watcher([{ kind: "connection", state: "offline", detail, ...times, isStorageFull: true }]);
+      watcher([{ kind: "connection", state: "offline", detail, ...times, reason: "storage-full" }]);
   }
 
   /** Disconnects, and rejects all pending and future calls. */

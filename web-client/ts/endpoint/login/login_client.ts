@@ -1,6 +1,6 @@
 /**
  * Applies the state of the login to an endpoint's calls and events. While the user is signed out, the endpoint reports
- * itself as offline with `isSignedOut`, and a browser rejects what the next person might do in the user's name.
+ * itself as offline for that reason, and a browser rejects what the next person might do in the user's name.
  */
 import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
 import type { EventWatcher } from "../../owner/raw_events.js";
@@ -64,9 +64,8 @@ export class LoginClient implements EndpointClient {
       for (const event of events) {
         if (event.kind !== "connection") continue;
         this.#reported = event;
-        // Offline for any other reason, the engine's state says nothing about the login.
-        if (event.state === "online" || (event.state === "offline" && !event.isRetired && !event.isStorageFull))
-          this.#login.dispatch({ kind: event.state });
+        if (event.state === "online") this.#login.dispatch({ kind: "online" });
+        else if (event.reason === "network") this.#login.dispatch({ kind: "offline" });
       }
       if (this.#signedOut === undefined) return watcher(events);
       const others = events.filter(({ kind }) => kind !== "connection");
@@ -83,7 +82,7 @@ export class LoginClient implements EndpointClient {
     if (isSignedOut === (this.#signedOut !== undefined)) return;
     const detail = "unauthenticated: the user is signed out";
     this.#signedOut = isSignedOut
-      ? { kind: "connection", state: "offline", since: Date.now(), detail, nextAttemptAt: null, isSignedOut }
+      ? { kind: "connection", state: "offline", since: Date.now(), detail, nextAttemptAt: null, reason: "signed-out" }
       : undefined;
     for (const watcher of this.#watchers) watcher([this.#signedOut ?? this.#reported]);
     // The engine may run in another tab or a worker, whose WebSocket still has the login that has just ended.

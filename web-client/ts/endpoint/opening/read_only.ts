@@ -144,7 +144,7 @@ export class ReadOnlyClient implements EndpointClient {
     since: Date.now(),
     detail: REASON,
     nextAttemptAt: null,
-    isReadOnly: true,
+    reason: "read-only",
   };
 
   constructor(client: EndpointClient) {

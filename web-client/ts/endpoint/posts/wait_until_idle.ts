@@ -49,7 +49,7 @@ export async function waitUntilIdle(
  */
 export async function throwIfNewlyUnsent(state: EndpointState, own: AgentAddress, values: Values): Promise<void> {
   const unsent = newestUnsentPostIds(state, own);
-  if (unsent.size === 0 || state.connection.isRetired) return;
+  if (unsent.size === 0 || state.connection.reason === "retired") return;
   const addresses = conversationsWithUnsent(state, own, await values.get<string[]>(REPORTED_BY_SETTLED));
   if (addresses.length === 0) return;
   await values.put(REPORTED_BY_SETTLED, [...unsent.values()]);

@@ -16,8 +16,9 @@ const PUSH_SCOPE = "push ";
 /** What release 0.9.0 noted instead of the URL. The agent replaces it when it next opens. */
 const ANY_DEPLOYMENT = "on";
 
-/** Notes that the push subscription of the service worker with this scope belongs to an agent. */
-export const notePushScope = (scope: string): void => void writeNote(PUSH_SCOPE + scope, ANY_DEPLOYMENT);
+/** Notes that the push subscription of the service worker with this scope belongs to an agent at `url`. */
+export const notePushScope = (url: string, scope: string): void =>
+  void writeNote(PUSH_SCOPE + scope, normalizeDeploymentUrl(url));
 
 /** Closes the notifications that `handlePush` has shown for the deployment. Never rejects. */
 export const closeNotifications = (url: string): Promise<unknown> =>

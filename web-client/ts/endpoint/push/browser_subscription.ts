@@ -22,10 +22,13 @@ type AgentPushStatus = Pick<PushSubscriptionState, "isRetired" | "isServed">;
 
 export class BrowserSubscription {
   readonly #client: EndpointClient;
+  /** The deployment's URL. */
+  readonly #url: string;
   readonly #registration: ServiceWorkerRegistration;
 
-  constructor(client: EndpointClient, registration: ServiceWorkerRegistration) {
+  constructor(client: EndpointClient, url: string, registration: ServiceWorkerRegistration) {
     this.#client = client;
+    this.#url = url;
     this.#registration = registration;
   }
 
@@ -65,7 +68,7 @@ export class BrowserSubscription {
   async #compareWithStore(facts: AgentPushStatus) {
     const { target: any, isGone } = await this.#client.call("pushTarget", []);
     const target = any?.kind === "browser" && any.scope === this.#registration.scope ? any : undefined;
-    if (target !== undefined) notePushScope(target.scope);
+    if (target !== undefined) notePushScope(this.#url, target.scope);
     const current = await this.#registration.pushManager.getSubscription().catch(throwSubscribeError);
     const step = decideSubscriptionAction({ ...facts, stored: target?.url, current: current?.endpoint, isGone });
     return { step, target, current };
@@ -87,7 +90,7 @@ export class BrowserSubscription {
     const p256dh = encodeKey(made.getKey("p256dh"));
     const auth = encodeKey(made.getKey("auth"));
     const target: PushTarget = { kind: "browser", scope, url, p256dh, auth, title, navigate, requests };
-    notePushScope(scope);
+    notePushScope(this.#url, scope);
     await this.#client.call("choosePush", [JSON.stringify(target)]);
   }
 }

@@ -43,7 +43,7 @@ export async function runServiceWorkerBridge(endpoint: PageEndpoint): Promise<vo
     await syncSubscription();
     for await (const event of endpoint.events()) {
       const isGone = event.kind === "push" && event.code === "target-gone";
-      if (isGone || (event.kind === "connection" && event.isRetired)) await syncSubscription();
+      if (isGone || (event.kind === "connection" && event.reason === "retired")) await syncSubscription();
     }
   } finally {
     workers.removeEventListener("message", onWorkerMessage);

@@ -63,6 +63,7 @@ const checkWebhookTarget = createOptionCheck<WebhookTarget>({ url: true, signing
  */
 export async function enablePush(
   client: EndpointClient,
+  url: string,
   target: BrowserTarget | WebhookTarget,
   { invitations = false }: PushOptions,
 ): Promise<void> {
@@ -82,7 +83,7 @@ export async function enablePush(
       "unimplemented",
       "Web Push is not available in this browser context. On iOS, add the app to the Home Screen",
     );
-  return new BrowserSubscription(client, registration).enable({ title, navigate, requests: invitations });
+  return new BrowserSubscription(client, url, registration).enable({ title, navigate, requests: invitations });
 }
 
 function parseWebhookTarget(target: WebhookTarget): PushTarget {

@@ -19,6 +19,6 @@ export function useReplaceConversation(
 ): ((signal: AbortSignal) => Promise<void>) | undefined {
   const endpoint = useEndpoint();
   const next = replacementMembers(members);
-  if (!endpoint || !next || !onSelect || endpoint.state.connection.isReadOnly) return undefined;
+  if (!endpoint || !next || !onSelect || endpoint.state.connection.reason === "read-only") return undefined;
   return (signal) => chooseAfter(() => addressWith(endpoint, next, { signal }), onSelect);
 }

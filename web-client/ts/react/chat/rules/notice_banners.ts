@@ -30,7 +30,7 @@ export function conversationWarnings(state: EndpointState, address: Address, own
       one.kind === "member-full" && one.address === address ? one.member : [],
     ),
     isPaused: state.conversations.some((one) => one.address === address),
-    isReadOnly: state.connection.isReadOnly === true,
+    isReadOnly: state.connection.reason === "read-only",
   };
 }
 
