@@ -124,6 +124,7 @@ describe("choosing a conversation or a new device", () => {
       const request = Promise.withResolvers();
       await ann.route("**/api/assistant", request.resolve, { times: 1 });
       await press(ann, "Chat with the assistant");
+      assert.equal(await field(ann).count(), 0, "the conversation closes although the starter uses a transition");
       await choose();
       await field(ann).waitFor();
       const route = await request.promise;

@@ -2,7 +2,7 @@
  * A hook for the conversation that is selected in the URL fragment, so that reloading, the Back button and clicking a
  * notification all lead to the right conversation. `selection.ts` holds the state that its instances share.
  */
-import { useEffect, useState } from "react";
+import { useMemo, useSyncExternalStore } from "react";
 import type { Address, Party } from "../rules/types.js";
 import { addressWith } from "../app/address_with.js";
 import type { EndpointSession } from "./endpoint_session.js";
@@ -67,6 +67,27 @@ function selectWith(session: EndpointSession, members: Parameters<SelectedConver
   );
 }
 
+/** Creates one hook's view of the selection. It is empty until the selection has been checked against the device. */
+function createSelectionStore(session: EndpointSession) {
+  let address: Address | undefined;
+  const subscribe = (onChange: () => void): (() => void) => {
+    const syncFromUrl = (): void => {
+      restrictSelectionToDevice(session);
+      address = selectedAddress();
+      onChange();
+    };
+    syncFromUrl();
+    addEventListener("hashchange", syncFromUrl);
+    // Subscribe directly, because an app may unmount this hook in the render that follows a sign-out.
+    const unsubscribe = session.subscribe(syncFromUrl);
+    return () => {
+      removeEventListener("hashchange", syncFromUrl);
+      unsubscribe();
+    };
+  };
+  return { subscribe, get: () => address };
+}
+
 const selectNow = (address: Address | undefined): void => select(address);
 
 /**
@@ -82,20 +103,9 @@ const selectNow = (address: Address | undefined): void => select(address);
  */
 export function useSelectedConversation(): SelectedConversation {
   const session = useProvidedSession();
-  const [address, setAddress] = useState<Address | undefined>(undefined);
-  useEffect(() => {
-    const syncFromUrl = (): void => {
-      restrictSelectionToDevice(session);
-      setAddress(selectedAddress());
-    };
-    syncFromUrl();
-    addEventListener("hashchange", syncFromUrl);
-    // Subscribe directly, because an app may unmount this hook in the render that follows a sign-out.
-    const unsubscribe = session.subscribe(syncFromUrl);
-    return () => {
-      removeEventListener("hashchange", syncFromUrl);
-      unsubscribe();
-    };
-  }, [session]);
+  const { subscribe, get } = useMemo(() => createSelectionStore(session), [session]);
+  // React would defer a state update that is made in a transition or a form's action until the lookup has finished,
+  // which would leave the previous conversation open. It never defers an external store's.
+  const address = useSyncExternalStore(subscribe, get, get);
   return { address, select: selectNow, selectWith: (members) => selectWith(session, members) };
 }
