@@ -30,7 +30,7 @@ function affectedConversations(event: EndpointEvent): AddressFilter | undefined 
     case "stall":
       return matchAddress(event.address);
     case "connection":
-      return event.reason === "retired" && MATCH_ALL;
+      return event.reason === "retired" ? MATCH_ALL : undefined;
     case "missed":
       return MATCH_ALL;
     default:

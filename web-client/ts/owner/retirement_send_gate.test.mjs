@@ -15,13 +15,13 @@ function begin(gate, method) {
 test("a send in preparation delays closing the retirement gate, but cannot reopen a closed gate", async () => {
   const gate = new RetirementSendGate();
   const endUpload = begin(gate, "delayClosingUntil");
-  const failSignOut = begin(gate, "closeUntil");
+  const failRetirement = begin(gate, "closeUntil");
   gate.check();
   await endUpload();
   begin(gate, "delayClosingUntil");
   assert.throws(() => gate.check(), { code: "certification-unavailable" });
 
-  await failSignOut();
+  await failRetirement();
   gate.check();
   begin(gate, "closeUntil");
   assert.ok(gate.isWaitingForTab, "the next retirement waits for the late send");
