@@ -6,7 +6,6 @@
 //! - `rows`: the number of those test rows that were stored.
 //! - `memory`: the size of the isolate's WebAssembly memory, in bytes. It never shrinks.
 //! - `sockets`: the number of open message streams.
-//! - `rows-written`: the rows written since the shard started, including index rows.
 //! - `hold` and `release`: block and unblock every wait for durability. `held` responds once such a wait is
 //!   blocked.
 //!
@@ -125,7 +124,6 @@ pub(crate) async fn inject_in_object(platform: &DurableObject, method: &str) -> 
     };
     match how {
         "rows" => return rows().map(|count| count.to_string().into_bytes()),
-        "rows-written" => return Some(sql.rows_written().to_string().into_bytes()),
         "sockets" => return Some(platform.sockets().len().to_string().into_bytes()),
         "hold" => IS_HELD.set(true),
         "release" => IS_HELD.set(false),
