@@ -84,8 +84,11 @@ describe("the costs of a chat", () => {
     const tab = await newTab();
     await tab.load({ page: "chat", token: await loginToken(`${page}-reader`), bare: isBare });
     const posts = await countReceivedPosts(tab, { url: suite.deployment.url, isBare, count: 5 });
-    const medianOf = (kind) => median(posts.map((calls) => countOfKind(calls, kind)));
-    const counts = Object.fromEntries(Object.keys(KINDS).map((kind) => [kind, medianOf(kind)]));
+    const countOf = (kind) => {
+      const perPost = posts.map((calls) => countOfKind(calls, kind));
+      return RECEIVED_POST_BUDGETS[page][kind] === 0 ? Math.max(...perPost) : median(perPost);
+    };
+    const counts = Object.fromEntries(Object.keys(KINDS).map((kind) => [kind, countOf(kind)]));
     assertWithinBudgets(t, counts, RECEIVED_POST_BUDGETS[page], formatCallCounts(posts.flat(), posts.length));
     return tab;
   }

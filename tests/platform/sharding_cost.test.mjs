@@ -4,13 +4,13 @@
 import { createHash } from "node:crypto";
 import { before, describe, test } from "node:test";
 import { connect } from "../support/clients.mjs";
-import { assertWithinBudgets, median, RAISED_LIMITS, WITHOUT_PINGS } from "../support/counting/budget.mjs";
+import { assertWithinBudgets, RAISED_LIMITS, WITHOUT_PINGS } from "../support/counting/budget.mjs";
 import { CountedDeployment } from "../support/counting/counted_deployment.mjs";
 import { FOUR, Members } from "../support/counting/members.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { Relay } from "../support/relay.mjs";
 
-const POSTS = 5;
+const POSTS = 6;
 const COMMITS = 40;
 const WELCOMES = 8;
 
@@ -83,7 +83,7 @@ describe("the cost of sharding", () => {
   const ONLY_ONE = { oneShard: 1, ratio: 1 };
 
   test("a post among four uses one shard, and one connection for each member", (t) => {
-    const perPost = (count) => (run) => median(run.posts.map(count));
+    const perPost = (count) => (run) => run.posts.reduce((sum, post) => sum + count(post), 0) / POSTS;
     compare(t, "rows written", perPost(rows), { oneShard: 32, ratio: 1.05 });
     compare(t, "calls to shards", perPost(shardCalls), { oneShard: 9.9, ratio: 1.1 });
     // The number of publishes that share a batch depends on timing, so the budget allows one batch per publish.

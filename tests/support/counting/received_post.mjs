@@ -11,8 +11,8 @@ import { openUser, postText, sendAsPerson } from "./users.mjs";
 export const CONVERSATIONS = 3;
 
 /**
- * The budgets for the median post, in the page with `<Chat>` and a conversation list and in the bare endpoint. The
- * number of write transactions can vary by one.
+ * The budgets for the median post, in the page with `<Chat>` and a conversation list and in the bare endpoint. A
+ * budget of 0 applies to every post. The number of write transactions can vary by one.
  * @type {Record<"chat" | "bare", Record<keyof typeof KINDS, number>>}
  */
 export const RECEIVED_POST_BUDGETS = {
