@@ -42,3 +42,9 @@ test("a choice is cancelled by going back and forward again, but not by a link t
   assert.equal(await isShownDespite(() => [`${PAGE}other`, PAGE].forEach(globalThis.navigateTo)), false);
   assert.equal(await isShownDespite(() => globalThis.navigateTo(`${PAGE}#`)), true);
 });
+
+test("a choice is cancelled by a router's navigation, unless the same click caused both", async () => {
+  const route = (path) => (location.pathname = path);
+  assert.equal(await isShownDespite(() => route("/messages")), true);
+  assert.equal(await isShownDespite(() => Promise.resolve("/settings").then(route)), false);
+});

@@ -38,19 +38,23 @@ const currentUrl = (): string | undefined => globalThis.location?.href.replace(/
 export async function chooseAfter<T>(find: () => Promise<T>, show: (found: T) => void): Promise<void> {
   pending?.abort();
   const choice = (pending = new AbortController());
-  const startUrl = currentUrl();
-  const onNavigation = (): void => {
+  let startUrl = currentUrl();
+  // The click that makes the choice may also take the router to the page that shows the chat.
+  queueMicrotask(() => (startUrl = currentUrl()));
+  // A router navigates without an event, so this is also checked when the lookup ends.
+  const isCancelled = (): boolean => {
     if (currentUrl() !== startUrl) choice.abort();
+    return choice.signal.aborted;
   };
-  for (const type of NAVIGATION_EVENTS) addEventListener(type, onNavigation);
+  for (const type of NAVIGATION_EVENTS) addEventListener(type, isCancelled);
   try {
     const found = await abortable(find(), choice.signal);
-    if (choice.signal.aborted) return;
+    if (isCancelled()) return;
     pending = undefined;
     show(found);
   } catch (thrown) {
-    if (!choice.signal.aborted) throw thrown;
+    if (!isCancelled()) throw thrown;
   } finally {
-    for (const type of NAVIGATION_EVENTS) removeEventListener(type, onNavigation);
+    for (const type of NAVIGATION_EVENTS) removeEventListener(type, isCancelled);
   }
 }

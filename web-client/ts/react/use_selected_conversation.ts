@@ -42,11 +42,11 @@ function restrictSelectionToDevice(session: EndpointSession): void {
   const state = session.get();
   const endpoint = state.status === "opening" ? state.early : state.endpoint;
   const device = endpoint?.user && endpoint.address;
-  // A router may keep its own fields in the state.
-  const { conclaveDevice, ...rest } = history.state ?? {};
-  if (conclaveDevice === undefined) {
-    if (device !== undefined) history.replaceState({ ...rest, conclaveDevice: device }, "");
-  } else if (session.isSignedOut || (device !== undefined && device !== conclaveDevice))
+  // `conclaveUser` identifies the user by their device's address. A router may keep its own fields in the state.
+  const { conclaveUser, ...rest } = history.state ?? {};
+  if (conclaveUser === undefined) {
+    if (device !== undefined) history.replaceState({ ...rest, conclaveUser: device }, "");
+  } else if (session.isSignedOut || (device !== undefined && device !== conclaveUser))
     history.replaceState(rest, "", location.pathname + location.search);
 }
 
@@ -61,8 +61,8 @@ function selectWith(session: EndpointSession, members: Parameters<SelectedConver
       return { own: endpoint.address, address: await addressWith(endpoint, parties) };
     },
     ({ own, address }) => {
-      // Neither a sign-out nor a router's link fires a navigation event.
-      if (session.get().endpoint?.address === own && selectedAddress() === undefined) select(address, method);
+      // The user may have signed out, or replaced the device, during the lookup.
+      if (session.get().endpoint?.address === own) select(address, method);
     },
   );
 }
