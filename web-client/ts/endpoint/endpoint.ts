@@ -296,10 +296,8 @@ export class Endpoint {
    * Deletes a store, including the agent's key, history and unsent posts. The name stays registered to the deleted key,
    * so use a different name afterwards, unless the deployment has lost its data too.
    *
-   * In a browser, endpoints that have the store open in any tab end with a retryable `closed` error.
-   *
    * @throws {@link ConclaveError} if the store is selected by `url` and the deployment does not respond, or
-   *   `store-locked` if another process has it open, or a tab has not released it within 10 seconds.
+   *   `store-locked` if an endpoint has it open.
    */
   static async deleteStore(options: StoreOptions): Promise<void> {
     return new SelectedStore(options).deleteStore();
@@ -904,7 +902,7 @@ export class Endpoint {
   /** @internal Closes the endpoint in every tab and deletes its store. Works offline. */
   async closeAndDeleteStore(): Promise<void> {
     await this.close();
-    await removeStore(this.#host, this.#settings.store);
+    await removeStore(this.#host, this.#settings.store, this.name);
   }
 
   /** @internal Gives the posts up to `DRAIN_MS` to be stored and sent. Returns `undefined` if none can be waiting. */

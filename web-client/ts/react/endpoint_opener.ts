@@ -3,7 +3,7 @@
  * and deletes its store. This keeps `EndpointSession` independent of both React and the options of `Endpoint.open`.
  */
 import { Endpoint, type OpenOptions } from "../endpoint/endpoint.js";
-import type { StoreOptions } from "../endpoint/opening/store_maintenance.js";
+import { SelectedStore, type StoreOptions } from "../endpoint/opening/store_maintenance.js";
 import { signOut } from "../app/signing_out.js";
 import { signedOutError } from "../rules/errors.js";
 import type { UserAddress } from "../rules/types.js";
@@ -53,7 +53,10 @@ export function createEndpointOpener(first: OpenOptions, latest: () => OpenOptio
     signOut: (endpoint, how) => signOut(endpoint ?? toOpenOptions(latest()), how),
     // Use the options and user from the time of opening. The props and the login may have changed since, and must not
     // select another agent's store.
-    deleteStore: (closed) =>
-      Endpoint.deleteStore({ ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions),
+    async deleteStore(closed) {
+      const store = { ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions;
+      // Without an endpoint, the device is unknown, and other tabs may be using a healthy one that has replaced it.
+      await (closed ? new SelectedStore(store).deleteStore(closed.name) : Endpoint.deleteStore(store));
+    },
   };
 }

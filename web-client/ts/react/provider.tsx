@@ -43,9 +43,10 @@ export interface ConnectionState {
   /** Reopens the endpoint after a failure. */
   retry(): void;
   /**
-   * Deletes this agent and its history, as `Endpoint.deleteStore` does, and opens a new device. The agent's other tabs
-   * move to the new device too. If deletion fails, the call rejects and the old device reopens. The status is `opening`
-   * meanwhile, so keep the error in a component that stays mounted.
+   * Deletes this agent and its history, as `Endpoint.deleteStore` does, and opens a new device. Other tabs that have
+   * the same device open move to the new one too. If any other endpoint is using the store, or this one never opened
+   * and the store is in use, the call rejects with `store-locked`. After any failure, the existing store reopens. The
+   * status is `opening` meanwhile, so keep the error in a component that stays mounted.
    */
   deleteStoreAndReopen(): Promise<void>;
 }

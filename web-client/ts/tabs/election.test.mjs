@@ -22,6 +22,7 @@ function attachedTo(epoch) {
 function serving(epoch, isShared = true) {
   const election = new Election({ agent, isShared });
   election.onLockAcquired(epoch);
+  election.acceptsAgent("u-first");
   election.onEndpointOpened(ownership);
   return election;
 }
@@ -69,12 +70,17 @@ test("a store owner announces itself again when a replaced one wakes up and leav
 });
 
 test("a tab yields to a newer release or a deletion unless it owns the store with sharing disabled", () => {
-  for (const message of ["newer", { kind: "deleting" }]) {
+  for (const message of ["newer", { kind: "deleting", name: "u-first" }]) {
     const steps = [attachedTo("present"), serving("own"), serving("own", false)].map((tab) =>
       kinds(tab.onStoreMessage(message)),
     );
     assert.deepEqual(steps, [["end"], ["resign"], []]);
   }
+});
+
+test("a tab ignores the deletion of another device, or of any device while it does not know its own", () => {
+  for (const tab of [attachedTo("present"), serving("own"), new Election({ agent, isShared: true })])
+    assert.deepEqual(tab.onStoreMessage({ kind: "deleting", name: "u-earlier" }), []);
 });
 
 test("a tab that missed the deletion of its store does not attach to the device that replaced it", () => {

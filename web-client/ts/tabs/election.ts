@@ -120,7 +120,8 @@ export class Election {
     const phase = this.#phase;
     if (phase.kind === "ended" || message === undefined) return [];
     if (typeof message === "string") return this.#onOtherVersionMessage(message);
-    if (message.kind === "deleting") return this.#yield(storeDeletedError());
+    // The deleting tab may be out of date, and must not evict the device that has already replaced its own.
+    if (message.kind === "deleting") return message.name === this.#agentName ? this.#yield(storeDeletedError()) : [];
     if (message.kind === "hello") {
       if (phase.kind !== "serving") return this.announce("opening");
       return [{ kind: "accept", tab: message.tab, ownership: phase.ownership }];

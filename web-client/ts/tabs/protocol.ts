@@ -3,7 +3,7 @@
  * their parser.
  *
  * The store's channel carries `hello` (a tab is looking for the owner), `owner` (the owner's state) and `deleting`
- * (every tab must leave). Each tab also has a private channel to the owner, which starts with `welcome`. On that
+ * (an agent's tabs must leave). Each tab also has a private channel to the owner, which starts with `welcome`. On that
  * channel the tab sends `call`, `abort` and `bye`, and the owner sends `response`, `failure` and `events`. These carry
  * an epoch, which identifies one term of ownership, so that stale messages can be dropped. Between a page and its own
  * worker, the same messages travel over a port; see `direct_worker_port.ts`.
@@ -23,8 +23,8 @@ export const IN_FLIGHT_MAX = 1024;
 const FIELDS = {
   hello: { tab: "string" },
   owner: { epoch: "string", state: "string" },
-  deleting: {},
-  /** `name` is the name under which the agent is registered, which differs between a user's devices. */
+  // In these two, `name` is the name under which the agent is registered, which differs between a user's devices.
+  deleting: { name: "string" },
   welcome: { epoch: "string", agent: "string", name: "string" },
   call: { epoch: "string", number: "number", operation: "string", args: "array" },
   abort: { epoch: "string", number: "number" },

@@ -56,7 +56,7 @@ describe("messages between tabs", () => {
     for (const message of [
       { kind: "hello", tab: "a" },
       { kind: "owner", epoch: "e", state: "opening" },
-      { kind: "deleting" },
+      { kind: "deleting", name: "ann" },
       { kind: "welcome", epoch: "e", agent: "", name: "ann" },
       { kind: "call", epoch: "e", number: 1, operation: "send", args: [] },
       { kind: "abort", epoch: "e", number: 1 },

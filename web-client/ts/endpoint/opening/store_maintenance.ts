@@ -56,13 +56,17 @@ export interface StoreMaintenance {
   recreateTransferFile(passphrase: string): Promise<Blob>;
 }
 
-/** Deletes a store with its backup, cached files and key. In a browser, the endpoints that use it are closed first. */
-export function removeStore(host: StorageHost, name: string): Promise<void> {
+/**
+ * Deletes a store with its backup, cached files and key. Fails with `store-locked` if the store is in use, except that
+ * browser tabs which run the agent named `evicted` are asked to leave.
+ */
+export function removeStore(host: StorageHost, name: string, evicted?: string): Promise<void> {
   const remove = async (): Promise<void> => {
     for (const database of storeDatabases(name)) await host.remove(database);
     await host.vault(name).destroy();
   };
-  return host.withLockForDeletion?.(name, remove, withVersion({ kind: "deleting" })) ?? host.withLock(name, remove);
+  if (evicted === undefined || host.withLockForDeletion === undefined) return host.withLock(name, remove);
+  return host.withLockForDeletion(name, remove, withVersion({ kind: "deleting", name: evicted }));
 }
 
 /**
@@ -91,12 +95,13 @@ export class SelectedStore implements StoreMaintenance {
     await host.withLock(name, () => module.rollBackMigration(name).catch(throwDeserialized));
   }
 
-  async deleteStore(): Promise<void> {
+  /** See {@link removeStore} for `evicted`. */
+  async deleteStore(evicted?: string): Promise<void> {
     // Fetch the deployment's identifier afresh. A cached one may belong to an earlier deployment at this address, and
     // deleting the wrong store's key cannot be undone.
     const [host, name] = await this.#locateStore((_, connection) => fetchIdentifier(connection));
     await this.#requireKnownAddress(host, name);
-    await removeStore(host, name);
+    await removeStore(host, name, evicted);
   }
 
   async recreateTransferFile(passphrase: string): Promise<Blob> {

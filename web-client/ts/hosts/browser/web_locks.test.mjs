@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { Endpoint } from "../../endpoint/endpoint.ts";
+import { removeStore } from "../../endpoint/opening/store_maintenance.ts";
 import { TabClient } from "../../tabs/tab_client.ts";
 import { HOST, selectHost } from "../select_host.ts";
 import { browser } from "./browser.ts";
@@ -21,7 +22,7 @@ function storeFor(steps) {
   return { host, options, store: selectHost(options)[1] };
 }
 
-test("deleteStore() ends every tab that has the store open, and deletes it once the engine has stopped", async (t) => {
+test("a store that tabs have open is deleted only by evicting their agent, once its engine has stopped", async (t) => {
   const steps = [];
   const { host, options, store } = storeFor(steps);
   async function run() {
@@ -33,15 +34,17 @@ test("deleteStore() ends every tab that has the store open, and deletes it once 
   t.after(() => Promise.all(tabs.map((tab) => tab.close())));
   await Promise.all(tabs.map((tab) => tab.waitUntilOpen()));
 
-  await Endpoint.deleteStore(options);
+  await assert.rejects(Endpoint.deleteStore(options), { code: "store-locked", retryable: true });
+  assert.deepEqual(steps, []);
+  await removeStore(host, store, "ann");
   for (const tab of tabs) assert.partialDeepStrictEqual({ ...(await tab.closed) }, { code: "closed", retryable: true });
   assert.deepEqual(steps.slice(-2), ["stopped", "deleted"]);
 });
 
-test("deleteStore() fails with `store-locked` if a tab keeps the store, and no tab chooses a store meanwhile", async (t) => {
+test("evicting fails with `store-locked` if a tab keeps the store, and no tab chooses a store meanwhile", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const steps = [];
-  const { options, store } = storeFor(steps);
+  const { host, options, store } = storeFor(steps);
   const otherTab = browser.peers(store);
   const leave = await otherTab.acquireOwnership(t.signal);
   t.after(leave);
@@ -49,7 +52,7 @@ test("deleteStore() fails with `store-locked` if a tab keeps the store, and no t
     while ((await navigator.locks.query()).pending.length < count) await setImmediate(undefined, { signal: t.signal });
   };
 
-  const deleting = Endpoint.deleteStore(options);
+  const deleting = removeStore(host, store, "ann");
   await waitForRequests(1);
   globalThis.indexedDB = { databases: async () => void steps.push("listed") };
   t.after(() => delete globalThis.indexedDB);
@@ -61,6 +64,7 @@ test("deleteStore() fails with `store-locked` if a tab keeps the store, and no t
   await choosing;
 
   leave();
+  await otherTab.waitForDeadTabDetection();
   await Endpoint.deleteStore(options);
   assert.deepEqual(steps, ["listed", "deleted"]);
 });
