@@ -286,16 +286,26 @@ describe("the starter app with a cookie that contains the user and, optionally, 
       await assertUntouched();
     });
 
-    test("after a logout on the server alone, the next person's Yes is not signed, then or later", async () => {
-      await starter.relay.idle();
-      await logOutOnServer();
-      await sleep(INPUT_PAUSE_MS);
-      // Click without moving the pointer first, so that the reply itself has to wait for the check.
-      await one.evaluate(() => [...document.querySelectorAll("button")].find((b) => b.innerText === "Yes")?.click());
-      await assertSignedOut(one, two);
-      await signIn(one, FIRST);
-      await assertUntouched();
-    });
+    for (const [action, act] of Object.entries({
+      // The click reaches the button without the pointer or the focus, so the reply itself has to start the check.
+      "pressing Yes": () =>
+        one.evaluate(() => [...document.querySelectorAll("button")].find((b) => b.innerText === "Yes")?.click()),
+      "pointing at Yes": (box) => one.mouse.move(box.x + 1, box.y + 1),
+    })) {
+      test(`after a logout on the server alone, ${action} ends the login and signs nothing, even without a pause`, async () => {
+        await one.mouse.move(0, 0);
+        const box = await yes(one).boundingBox();
+        await one.evaluate(() => void setInterval(() => dispatchEvent(new Event("keydown")), 200));
+        await sleep(INPUT_PAUSE_MS);
+        await starter.relay.idle();
+        await logOutOnServer();
+        await act(box);
+        await assertSignedOut(one, two);
+        await one.reload();
+        await signIn(one, FIRST);
+        await assertUntouched();
+      });
+    }
 
     // The backend ends a revoked session's streams within a minute: see agents/stream_revocation.test.mjs.
     test("when the backend ends a revoked session's streams, every tab shows the sign-in form", async () => {

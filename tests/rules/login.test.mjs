@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { conversation } from "../../web-client/ts/app/conversations.ts";
 import { RegistryService } from "../../web-client/ts/backend/transport/protobuf.ts";
 import { CallFailure, localStatus } from "../../web-client/ts/backend/transport/status.ts";
 import { encode } from "../../web-client/ts/backend/transport/wire.ts";
@@ -22,6 +23,11 @@ import { EndpointSession } from "../../web-client/ts/react/endpoint_session.ts";
 import { withContext } from "../../web-client/ts/rules/content/post_context.ts";
 import { NOTIFICATION_TAG } from "../../web-client/ts/rules/push_subscription.ts";
 import { until } from "../support/until.mjs";
+import { Engine } from "../support/year/engine.mjs";
+import { createIdentity } from "../support/year/identity.mjs";
+import { Process } from "../support/year/process.mjs";
+import { MINUTE } from "../support/year/scheduler.mjs";
+import { World } from "../support/year/world.mjs";
 
 const ANN = await parseLogin("user:ann");
 const URL_A = "https://example.test/a";
@@ -64,11 +70,16 @@ function browser() {
 
 /** Opens a tab of Ann's at `url`. `sent` lists the calls that reach the engine, as texts if they are posts. */
 function openTab(t, world, url = URL_A) {
-  const watcher = new LoginWatcher({ ...world.connection, url }, { login: ANN, status: "confirmed" }, undefined);
+  const admitted = { login: ANN, notes: new LoginNoteStore(url, ANN), status: "confirmed" };
+  const watcher = new LoginWatcher({ ...world.connection, url }, admitted, undefined);
   t.after(() => watcher.stop());
   const sent = [];
   const call = async (operation, [, json]) => void sent.push(json ? JSON.parse(json)[0].text : operation);
-  const client = new LoginClient({ call, closed: new Promise(() => undefined) }, watcher, true);
+  const client = new LoginClient(
+    { call, log: world.connection.log, closed: new Promise(() => undefined) },
+    watcher,
+    true,
+  );
   const send = (text, context, signal) => {
     const content = withContext([{ type: "text", text }], { at: 1, after: null, ...context });
     return client.call("send", ["agent:shop", JSON.stringify(content)], signal).catch(({ code, name }) => code ?? name);
@@ -130,6 +141,38 @@ test("a draft does not overtake a post that waits, and an aborted post is never 
   assert.deepEqual(sent, ["first", "third"]);
 });
 
+test("a post that would wait behind an upload is checked at Send, so the user's return does not send it", async (t) => {
+  const page = browser();
+  const { watcher } = openTab(t, page);
+  const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
+  const [endpoint, shop] = ["ann", "shop"].map((name) => new Process(new Engine(world, createIdentity(name))).endpoint);
+  const upload = Promise.withResolvers();
+  Object.assign(endpoint, { login: watcher, attach: () => upload.promise });
+  const view = conversation(endpoint, shop.address);
+  const outcomes = {};
+  const send = (text, options) =>
+    view.send(text, options).then(
+      () => (outcomes[text] = "stored"),
+      ({ code }) => (outcomes[text] = code),
+    );
+  void send("Ann's file", { files: [new File(["%PDF"], "a.pdf")], location: "keep" });
+  page.caller = "ben";
+  page.becomeVisible();
+  void send("during the check");
+  await until("the login to end", () => watcher.isSignedOut);
+  void send("after it");
+  page.caller = "ann";
+  page.becomeVisible();
+  await until("the login to resume", () => !watcher.isSignedOut);
+  upload.resolve({ type: "data", value: "a.pdf" });
+  await world.pass(MINUTE);
+  assert.deepEqual(outcomes, {
+    "Ann's file": "stored",
+    "during the check": "unauthenticated",
+    "after it": "unauthenticated",
+  });
+});
+
 test("signing out of one deployment leaves another on the same origin alone", async (t) => {
   const world = browser();
   const at = (url) => ({ ...world.connection, url });
@@ -166,7 +209,7 @@ test("another user's sign-in at one deployment does not end the login at another
   world.caller = "ben";
   await admitLogin({ ...world.connection, url: URL_B }, {});
   world.caller = undefined;
-  assert.deepEqual(await admitLogin(world.connection, { user: ANN.user }), { login: ANN, status: "doubted" });
+  assert.equal((await admitLogin(world.connection, { user: ANN.user })).status, "doubted");
 });
 
 test("a logout that failed on 0.9.0 is finished after the upgrade, and its note then gives way", async (t) => {
@@ -179,6 +222,23 @@ test("a logout that failed on 0.9.0 is finished after the upgrade, and its note 
   t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 1 });
   assert.equal((await admitLogin(world.connection, { logOut })).status, "confirmed");
   assert.deepEqual([logOut.mock.callCount(), new LoginNoteStore(URL_A, ANN).read().state], [1, "signed-in"]);
+});
+
+test("a later sign-out in a tab that still runs 0.9.0 counts", async (t) => {
+  const world = browser();
+  await admitLogin(world.connection, {});
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 1 });
+  world.items.set(`conclave signed out ${ANN.principalId}`, `logout-failed ${Date.now()}`);
+  await assert.rejects(admitLogin(world.connection, {}), { code: "unauthenticated" });
+});
+
+test("a user can sign in although the note that says so cannot be stored", async (t) => {
+  const world = browser();
+  world.items.set(`conclave signed out ${ANN.principalId}`, "signed-out 1000");
+  t.mock.method(localStorage, "setItem", () => assert.fail("the storage is full"));
+  const watcher = new LoginWatcher(world.connection, await admitLogin(world.connection, {}), undefined);
+  t.after(() => watcher.stop());
+  assert.equal(await watcher.guard(async () => "sent"), "sent");
 });
 
 for (const [login, options, outcome] of [

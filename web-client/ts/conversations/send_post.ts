@@ -5,6 +5,7 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { FileProgress } from "../endpoint/files/files.js";
+import { typedTextOf } from "../endpoint/login/rules/typed_text.js";
 import { withContext } from "../rules/content/post_context.js";
 import { parseContent } from "../rules/content/parse.js";
 import { withoutContext } from "../rules/content/read.js";
@@ -121,9 +122,12 @@ export function sendPost(
       await abortable(checkCanPost(), signal);
       body.push(...(await attachAll(endpoint, files, options, uploading.signal)));
     };
+    // Check the login now too, because the post may wait for hours, until the user has signed in again.
+    const typedText = files.length > 0 ? undefined : typedTextOf(body, replyTo !== undefined);
+    const admission = endpoint.login?.guard(async () => undefined, typedText, signal);
     // Take a place in the conversation's queue before uploading, so that a later post cannot be certified first. If
     // one file fails, stop retrying the others.
-    await Promise.all([waitForTurn(address, signal), upload()]).finally(() => uploading.abort());
+    await Promise.all([waitForTurn(address, signal), admission, upload()]).finally(() => uploading.abort());
     await abortable(checkCanPost(), signal);
     if (beforeStoring) await abortable(beforeStoring(), signal);
     const recalled = await abortable(recalling, signal);

@@ -13,6 +13,7 @@ const SIGN_OUT_MS_MAX = 10_000;
 
 export interface AdmittedLogin {
   readonly login: Login;
+  readonly notes: LoginNoteStore;
   /** `doubted` if the deployment did not respond. */
   readonly status: "confirmed" | "doubted";
 }
@@ -39,7 +40,7 @@ export async function admitLogin(connection: Connection, options: OpeningOptions
     signal?.throwIfAborted();
     const notes = expectedNotes ?? LoginNoteStore.ofLastUser(url);
     if (isNoLogin(thrown)) notes?.markEnded();
-    else if (expected !== undefined && mayOpenOffline()) return { login: expected, status: "doubted" };
+    else if (expected && notes && mayOpenOffline()) return { login: expected, notes, status: "doubted" };
     else if (isNotedAsGone(notes?.read())) throw signedOutError({ cause: thrown, retryable: true });
     throw thrown;
   }
@@ -61,7 +62,7 @@ export async function admitLogin(connection: Connection, options: OpeningOptions
   if (usesCookie(options)) LoginNoteStore.ofLastUser(url, login)?.markEnded();
   // An unchanged note does not wake the other tabs.
   notes.write("signed-in", isNotedAsGone(note) ? now : note?.at);
-  return { login, status: "confirmed" };
+  return { login, notes, status: "confirmed" };
 }
 
 /** Returns whether the login is a cookie. All tabs share one, whereas each may have a different user's token. */

@@ -5,20 +5,20 @@
 import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
 import type { EventWatcher } from "../../owner/raw_events.js";
 import { signedOutError } from "../../rules/errors.js";
-import { readContent } from "../../rules/content/read.js";
+import { readContext, withoutContext } from "../../rules/content/read.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import type { Level } from "../../rules/log/logger.js";
 import type { Content } from "../../rules/types.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { LoginWatcher } from "./login_watcher.js";
+import { typedTextOf } from "./rules/typed_text.js";
 
 /** The operations that sign or decide something for the user. */
 const USER_ACTIONS: readonly Operation[] = ["send", "sendOnce", "choose", "forget", "signHead"];
 
-/** Returns the text of a post that a person could have typed: one text part that does not reply to another post. */
-function typedTextOf(contentJson: string): string | undefined {
-  const { body, text, context } = readContent(JSON.parse(contentJson) as Content);
-  return body.length === 1 && context?.replyTo === undefined ? text : undefined;
+function typedTextOfJson(contentJson: string): string | undefined {
+  const content = JSON.parse(contentJson) as Content;
+  return typedTextOf(withoutContext(content), readContext(content)?.replyTo !== undefined);
 }
 
 export class LoginClient implements EndpointClient {
@@ -54,7 +54,7 @@ export class LoginClient implements EndpointClient {
 
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
     if (!this.#guardsActions || !USER_ACTIONS.includes(operation)) return this.#client.call(operation, args, signal);
-    const typedText = operation === "send" ? typedTextOf(args[1] as string) : undefined;
+    const typedText = operation === "send" ? typedTextOfJson(args[1] as string) : undefined;
     return this.#login.guard(() => this.#client.call(operation, args, signal), typedText, signal);
   }
 

@@ -12,6 +12,7 @@ import { closeNotifications } from "../push/browser_cleanup.js";
 import {
   formatLoginNote,
   isLogoutPending,
+  isNotedSince,
   type LoginNote,
   parseLoginNote,
   stateWithoutLogin,
@@ -32,7 +33,7 @@ export const onLoginNoteChange = (url: string, listener: () => void): (() => voi
 /**
  * Reads and writes one user's note. Where the browser cannot store it, it lasts only as long as this object.
  *
- * Release 0.9.0 named its notes without the URL. They apply to every deployment that has no note of its own yet, so
+ * Release 0.9.0 named its note without the URL. That note applies to every deployment whose own is older or absent, so
  * that a failed logout survives the upgrade.
  */
 export class LoginNoteStore {
@@ -53,8 +54,9 @@ export class LoginNoteStore {
   }
 
   read(): LoginNote | undefined {
-    const text = this.#unstored ?? readNote(this.#name) ?? readNote(`signed out ${this.#principalId}`);
-    return text ? parseLoginNote(text) : undefined;
+    const texts = [this.#unstored ?? readNote(this.#name), readNote(`signed out ${this.#principalId}`)];
+    const [own, shared] = texts.map((text) => (text ? parseLoginNote(text) : undefined));
+    return own === undefined || isNotedSince(shared, own.at + 1, Date.now()) ? shared : own;
   }
 
   /** Notes `state`. If the user is gone, also removes their notifications from the screen. */

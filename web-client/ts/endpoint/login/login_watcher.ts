@@ -9,7 +9,7 @@ import { signedOutError } from "../../rules/errors.js";
 import type { UserAddress } from "../../rules/types.js";
 import { startTimer } from "../../time/timer.js";
 import type { AdmittedLogin } from "./admit_login.js";
-import { LoginNoteStore, onLoginNoteChange } from "./login_notes.js";
+import { type LoginNoteStore, onLoginNoteChange } from "./login_notes.js";
 import { PageEvents } from "./page_events.js";
 import {
   admitAction,
@@ -39,11 +39,11 @@ export class LoginWatcher {
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(connection: Connection, { login, status }: AdmittedLogin, logOut: (() => unknown) | undefined) {
+  constructor(connection: Connection, { login, notes, status }: AdmittedLogin, logOut: (() => unknown) | undefined) {
     this.#connection = connection;
     this.#user = login.user;
     this.logOut = logOut;
-    this.notes = new LoginNoteStore(connection.url, login);
+    this.notes = notes;
     this.#state = initialLoginState(status, Date.now());
     const readNote = (): void => this.dispatch({ kind: "note" });
     this.#stopWatchingNotes = onLoginNoteChange(connection.url, readNote);
