@@ -123,6 +123,16 @@ test("a stranger's group sorts last, and after a block is hidden and unsigned un
   await Promise.all([ben, ann].map((endpoint) => endpoint.settled({ quietMs: 0 })));
   assert.deepEqual((await eve.waitingFor(group)).members.includes(ann.address), true);
   assert.equal((await ann.history(group)).total, 2);
+  const declined = async () => (await ann.conversations()).flatMap((one) => (one.isDeclined ? one.address : []));
+  // Ann's own group is not an invitation, although it includes Eve and its first post is unsigned.
+  const away = await open("away");
+  await away.close();
+  await ann.accept(eve.address);
+  await view.when("the invitation again", ({ invitation, isHidden }) => invitation && !isHidden);
+  await ann.send(groupAddress(ann, away, eve), "my group", { until: "stored" });
+  await view.block();
+  assert.deepEqual(await declined(), [group]);
   await ann.send(group, "leave us alone");
-  assert.deepEqual(await orderWhen("her answer", ({ last }) => last.mine && last.entry), [group, ben.address]);
+  assert.equal((await orderWhen("her answer", ({ last }) => last.mine && last.entry))[0], group);
+  assert.deepEqual(await declined(), []);
 });

@@ -177,6 +177,14 @@ export class Agent extends AgentObject {
     return this.withEndpoint((endpoint) => endpoint.accept(address));
   }
 
+  block(address) {
+    return this.withEndpoint((endpoint) => endpoint.block(address));
+  }
+
+  conversations() {
+    return this.withEndpoint((endpoint) => endpoint.conversations());
+  }
+
   forget(address) {
     return this.withEndpoint((endpoint) => endpoint.forget(address));
   }

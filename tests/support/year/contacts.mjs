@@ -21,8 +21,8 @@ export class Contacts {
    * the endpoint's owner has exempted from the quota, and `since` is the day on which the party became known.
    */
   #usage = new Map();
-  /** The conversations that were under way, and not invitations, at the time of a block. */
-  #joined = new WeakSet();
+  /** The groups that were signed as a stranger's invitation. They stay invitations if the sender becomes known. */
+  #signedInvitations = new WeakSet();
   #isReviewDue = false;
 
   constructor(engine) {
@@ -43,7 +43,13 @@ export class Contacts {
    */
   isFromStranger(side) {
     const isUnanswered = (side.phase === "invited" || side.phase === "stored") && !side.isAccepted;
-    return isUnanswered && this.contactStatusOf(side.topic.beginner.engine.address) !== "known";
+    if (!isUnanswered) return false;
+    return this.#signedInvitations.has(side) || this.contactStatusOf(side.topic.beginner.engine.address) !== "known";
+  }
+
+  /** Records a group as an invitation, if it is one, when its first post is signed or its sender is blocked. */
+  markInvitation(side) {
+    if (!side.isDirect && this.isFromStranger(side)) this.#signedInvitations.add(side);
   }
 
   isInvitation(side) {
@@ -52,8 +58,7 @@ export class Contacts {
 
   /** Returns whether a stored group was still an invitation when its sender was blocked. */
   isDeclined(side) {
-    const isUnjoined = !side.isDirect && side.phase === "stored" && !this.#joined.has(side);
-    return isUnjoined && this.isFromStranger(side) && !this.isInvitation(side);
+    return this.#signedInvitations.has(side) && this.isFromStranger(side) && !this.isInvitation(side);
   }
 
   /**
@@ -113,7 +118,10 @@ export class Contacts {
   choose(choice, side) {
     const party = this.#partyOf(side.others[0]);
     for (const other of choice === "block" ? this.#engine.sides.values() : [])
-      if (other.phase === "stored" && !this.isFromStranger(other)) this.#joined.add(other);
+      if (other.phase === "stored" && this.isInvitation(other)) {
+        const isTheirs = this.#partyOf(other.topic.beginner.engine.address) === party;
+        if (isTheirs) this.markInvitation(other);
+      }
     if (choice === "block" && party !== this.#partyOf(this.#engine.address)) this.#set(side.others[0], "blocked");
     if (choice !== "block" && side.isDirect)
       for (const agent of this.choices.keys()) if (this.#partyOf(agent) === party) this.#set(agent, "known");

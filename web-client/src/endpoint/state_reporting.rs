@@ -6,7 +6,7 @@ use conclave_conversation::engine::{
     RecoveryState,
 };
 use conclave_conversation::membership::Membership;
-use conclave_conversation::values::{ConversationId, GROUP_MEMBERS_MIN, PostIntent};
+use conclave_conversation::values::{ConversationId, PostIntent};
 use conclave_crypto::AgentId;
 use serde_json::json;
 
@@ -84,7 +84,7 @@ impl Driver {
             "state": state,
             "detail": detail,
         });
-        if view.membership.len() >= GROUP_MEMBERS_MIN && self.engine.is_stopped_by_block(id) {
+        if self.engine.is_declined(id) {
             conversation["isDeclined"] = true.into();
         }
         conversation

@@ -116,7 +116,7 @@ export interface Conversation {
   readonly unfinished: number;
   /**
    * Whether a stranger or a blocked agent started the conversation, and this agent has neither made a decision about it
-   * nor posted to it.
+   * nor posted to it. For a group in which this agent has signed a post, it stays set if that stranger becomes known.
    */
   readonly isFromStranger: boolean;
   /** @internal Set if this is a group's invitation whose sender is blocked, so the endpoint no longer reads it. */

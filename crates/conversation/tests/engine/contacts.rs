@@ -3,10 +3,13 @@
 use conclave_conversation::engine::{
     AcceptPolicy, ConsentChoice, ContactStatus, Effect, Feed, IgnoreReason, SendError,
 };
+use conclave_conversation::store::rows::WatchedConversationRow;
+use conclave_conversation::store::{Row, Table};
 use conclave_conversation::test_support::Agent;
 use conclave_conversation::values::Content;
 use conclave_crypto::{AgentCard, WIRE_VERSION};
 
+use super::scenario::rows;
 use super::world::World;
 
 /// Creates a world in which member 0 accepts no invitation automatically.
@@ -22,6 +25,17 @@ fn card(world: &World, member: usize) -> AgentCard {
 
 fn contact_status(world: &World, member: usize) -> ContactStatus {
     world.engine(0).contact_status(&world.members[member].id())
+}
+
+/// Rewrites member 0's rows as 0.9.0 wrote them under the default policy, which never set `is_met`.
+pub(crate) fn rewrite_rows_as_0_9_0(world: &World) {
+    let old = rows::<WatchedConversationRow>(world, 0)
+        .into_iter()
+        .map(|mut row| {
+            row.is_met = false;
+            (Table::WatchedConversations, row.key(), row.encode())
+        });
+    world.members[0].store.put_raw_rows(old);
 }
 
 #[test]
@@ -194,7 +208,7 @@ fn blocking_the_sender_of_a_group_invitation_stops_signing_until_it_is_unblocked
         assert_eq!(world.chain(0, &group).len(), 1);
         world.restart(0);
         world.post(2, &group, "nor is this");
-        assert!(world.engine(0).is_stopped_by_block(group.conversation_id()));
+        assert!(world.engine(0).is_declined(group.conversation_id()));
         assert!(world.engine(0).locked_post(group.conversation_id()).is_none());
         assert_eq!(world.chain(0, &group).len(), 1);
 
@@ -211,15 +225,80 @@ fn blocking_the_sender_of_a_group_invitation_stops_signing_until_it_is_unblocked
 
 #[test]
 fn blocking_a_known_agent_does_not_stop_the_groups_that_it_started() {
-    let mut world = World::new(4);
-    let as_stranger = world.membership(&[0, 1, 2]);
-    let as_contact = world.membership(&[0, 1, 3]);
-    assert!(world.post(1, &as_stranger, "first"));
+    let mut world = World::new(3);
+    let group = world.everyone();
     world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
-    assert!(world.post(1, &as_contact, "first"));
+    assert!(world.post(1, &group, "first"));
+    for _ in 0..2 {
+        world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    }
+    world.restart(0);
+    assert!(world.post(2, &group, "second"));
+}
+
+#[test]
+fn a_group_whose_initiator_was_blocked_on_0_9_0_continues() {
+    let mut world = World::new(3);
+    let group = world.everyone();
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
+    assert!(world.post(1, &group, "first"));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    rewrite_rows_as_0_9_0(&world);
+    world.restart(0);
+    assert!(!world.engine(0).is_declined(group.conversation_id()));
+    assert!(world.post(2, &group, "second") && world.post(2, &group, "third"));
+}
+
+#[test]
+fn a_block_stops_a_group_invitation_that_0_9_0_signed() {
+    let mut world = World::new(3);
+    let group = world.everyone();
+    assert!(world.post(1, &group, "first"));
+    rewrite_rows_as_0_9_0(&world);
+    world.restart(0);
     world.choose(0, ConsentChoice::Block(card(&world, 1)));
     world.restart(0);
-    assert!(world.post(2, &as_stranger, "second") && world.post(3, &as_contact, "second"));
+    assert!(world.engine(0).is_declined(group.conversation_id()));
+    assert!(!world.post(2, &group, "second"));
+}
+
+#[test]
+fn a_group_is_an_invitation_again_after_its_sender_is_unblocked() {
+    let mut world = World::new(3);
+    let group = world.everyone();
+    assert!(world.post(1, &group, "first"));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    world.choose(0, ConsentChoice::Unblock(card(&world, 1)));
+    assert!(world.post(1, &group, "second"));
+    assert_eq!(world.engine(0).pending_invitations().count(), 1);
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    assert!(world.engine(0).is_declined(group.conversation_id()));
+    assert!(!world.post(1, &group, "third"));
+}
+
+#[test]
+fn accepting_a_group_lets_it_continue_past_the_stranger_quota_after_its_initiator_is_blocked() {
+    let mut world = World::new(3);
+    world.set_policy(0, |policy| policy.initiator_bytes = 1);
+    let group = world.everyone();
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
+    assert!(world.post(1, &group, "first"));
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    assert!(!world.post(2, &group, "second"));
+    world.choose(0, ConsentChoice::Accept(group.clone()));
+    world.run_until_idle();
+    assert_eq!(world.chain(0, &group).len(), 2);
+}
+
+#[test]
+fn blocking_a_member_does_not_decline_a_group_that_the_local_agent_is_starting() {
+    let mut world = World::new(3);
+    let group = world.everyone();
+    world.crash(1);
+    world.crash(2);
+    world.send(0, &group, "first");
+    world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    assert!(!world.engine(0).is_declined(group.conversation_id()));
 }
 
 #[test]

@@ -151,6 +151,25 @@ fn the_early_reader_omits_conversations_with_strangers_and_blocked_users() {
 }
 
 #[test]
+fn the_early_reader_checks_a_limited_number_of_unanswered_groups() {
+    let mut world = World::new(3);
+    assert!(world.post(1, &world.everyone(), "hello"));
+    let mut rows = world.members[0].store.snapshot();
+    let group = rows.rows::<WatchedConversationRow>().unwrap().remove(0);
+    for number in 0..=u8::MAX {
+        let row = WatchedConversationRow {
+            conversation_id: ConversationId::from_bytes([number; 32]),
+            watch_sequence: group.watch_sequence + 1 + u64::from(number),
+            ..group.clone()
+        };
+        rows.insert(Table::WatchedConversations, row.key(), row.encode());
+    }
+    let mut start = EarlyHistoryReaderBuilder::start(world.members[0].local(), &rows).unwrap();
+    let steps = (0..).take_while(|_| start.advance() != Ok(true)).count();
+    assert_eq!(steps, EARLY_UNDECIDED_MAX);
+}
+
+#[test]
 fn the_early_reader_checks_a_limited_number_of_strangers_and_still_lists_older_conversations() {
     let mut world = world_with_users(&["owner", "dana", "dana"]);
     assert!(world.post(0, &world.membership(&[0, 1]), "hello"));

@@ -12,6 +12,7 @@ use conclave_conversation::store::{Key, MemoryStore, Table};
 use conclave_conversation::test_support::{Agent, Conversation};
 use conclave_crypto::base64url;
 
+use super::contacts::rewrite_rows_as_0_9_0;
 use super::strangers::{invite, invite_into};
 use super::users::world_with_users;
 use super::world::World;
@@ -203,8 +204,13 @@ fn a_block_stops_an_unloaded_group_only_if_it_is_still_an_invitation() {
         run(&mut world, TICK_MS);
         sleep(&mut world);
         assert_eq!(world.members[0].texts(), ["first"]);
+        if is_known {
+            rewrite_rows_as_0_9_0(&world);
+        }
         wake(&mut world);
         world.choose(0, ConsentChoice::Block(initiator));
+        let is_declined = world.engine(0).is_stored_as_declined(&summary(&world, &group));
+        assert_eq!(is_declined.unwrap(), !is_known);
         world.send(2, &group, "second");
         send_webhook(&mut world, &group);
         sleep(&mut world);

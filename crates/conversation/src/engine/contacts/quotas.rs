@@ -116,7 +116,7 @@ impl<'a> StorageQuotaView<'a> {
         }
         let initiator = row.beginner_agent_id;
         // The policy may have let the engine sign a stranger's posts before the host saw the invitation.
-        if watched.is_unjoined_group()
+        if watched.is_unanswered_group()
             && self.tracker.usage(&initiator).contact_status == ContactStatus::Blocked
         {
             return ReadStatus::Blocked;

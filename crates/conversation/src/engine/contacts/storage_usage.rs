@@ -251,7 +251,8 @@ impl UsageTracker {
     pub(super) fn has_own_quota(&self, author: &AgentId, watched: &WatchedConversation) -> bool {
         let row = watched.row();
         let is_known = |agent| self.usage(agent).contact_status == ContactStatus::Known;
-        let awaits_choice = self.accept == AcceptPolicy::OnlyChosen && !row.has_signed;
+        let awaits_choice =
+            watched.is_unanswered_group() || (self.accept == AcceptPolicy::OnlyChosen && !row.has_signed);
         row.consent != ConversationConsent::Invited
             || watched.is_contact_only(&self.local_id)
             || (!awaits_choice && is_known(&row.beginner_agent_id) && is_known(author))

@@ -98,7 +98,9 @@ impl Engine {
         if party == Party::from_card(&self.shared.local().card) {
             return;
         }
-        self.mark_groups_joined(party, builder);
+        if self.contacts.party_status(party) == ContactStatus::Stranger {
+            self.mark_groups_unanswered(party, builder);
+        }
         self.set_contact(card, ConversationConsent::Blocked, builder);
         let mut invitations = self.topics.unsigned_invitations(&self.conversations);
         let is_blocked = |member| Party::from_card(member) == party;
@@ -109,9 +111,9 @@ impl Engine {
         }
     }
 
-    /// Keeps a block from stopping the groups that `initiator` started, unless they are still invitations.
-    /// Signing a post has already marked most of them, but the initiator may have become known since.
-    fn mark_groups_joined(&mut self, initiator: Party, builder: &mut StepBuilder<'_>) {
+    /// Records a stranger's loaded groups as invitations, so that a block stops them. Signing the first post
+    /// has already recorded most of them, unless a release up to 0.9.0 signed it.
+    fn mark_groups_unanswered(&mut self, initiator: Party, builder: &mut StepBuilder<'_>) {
         let is_theirs = |watched: &&WatchedConversation| {
             let card = watched.membership().card(&watched.row().beginner_agent_id);
             card.map(Party::from_card) == Some(initiator)
@@ -121,7 +123,7 @@ impl Engine {
             if self
                 .topics
                 .get_mut(&id)
-                .is_some_and(WatchedConversation::mark_joined)
+                .is_some_and(WatchedConversation::mark_unanswered)
             {
                 self.save_watched(&id, builder);
             }

@@ -173,12 +173,12 @@ impl Engine {
             .push_topics(receiver, wants_push, &self.topics, &self.shared.local().key)
     }
 
-    /// Returns whether a block has stopped the engine from reading and signing a conversation's posts.
-    pub fn is_stopped_by_block(&self, conversation_id: &ConversationId) -> bool {
-        self.topics
-            .get(conversation_id)
-            .and_then(WatchedConversation::read_status)
-            == Some(ReadStatus::Blocked)
+    /// Returns whether a group is an unanswered invitation whose sender is blocked, so that the engine
+    /// neither reads nor signs its posts.
+    pub fn is_declined(&self, conversation_id: &ConversationId) -> bool {
+        self.topics.get(conversation_id).is_some_and(|watched| {
+            watched.is_unanswered_group() && watched.read_status() == Some(ReadStatus::Blocked)
+        })
     }
 
     /// Returns the agent whose exhausted storage quota has stopped the engine from reading a conversation, if

@@ -41,7 +41,8 @@ impl<'a> EarlyHistoryReaderBuilder<'a> {
     /// Fails if a `WatchedConversationRow` is malformed.
     pub fn start(local: LocalAgent, rows: &'a Snapshot) -> Result<Self, CorruptRowError> {
         let entries = rows.rows::<WatchedConversationRow>()?.into_iter();
-        let (mut chosen, mut undecided): (Vec<_>, Vec<_>) = entries.partition(|row| row.is_consent_decided());
+        let (mut chosen, mut undecided): (Vec<_>, Vec<_>) =
+            entries.partition(|row| !row.is_unanswered() && row.is_consent_decided());
         // Skip invitations without a stored conversation, which have no posts.
         undecided.retain(|row| row.canonical_membership.is_none());
         undecided.sort_by_key(|row| row.watch_sequence);

@@ -169,23 +169,22 @@ impl WatchedConversation {
         self.row.consent == ConversationConsent::Blocked
     }
 
-    /// Returns whether this is a group that the host has not accepted, admitted or posted to, and that was
-    /// not [joined as a known agent's group](Self::mark_joined) either. Blocking its initiator stops it.
-    pub(crate) fn is_unjoined_group(&self) -> bool {
+    fn is_group(&self) -> bool {
         self.membership.len() >= GROUP_MEMBERS_MIN
-            && self.row.consent == ConversationConsent::Invited
-            && !self.row.is_met
     }
 
-    /// Records that the local agent takes part in a known agent's group. The host is never asked about such a
-    /// group, so a later block of its initiator must not count as declining it. Returns whether the row
-    /// changed.
+    /// Returns whether this group is [recorded](Self::mark_unanswered) as an invitation that the host has not
+    /// answered. It stays one even if its initiator becomes known, and blocking the initiator stops it.
+    pub(crate) fn is_unanswered_group(&self) -> bool {
+        self.is_group() && self.row.is_unanswered()
+    }
+
+    /// Records that a signed group is still an invitation, if the limits for strangers apply to it. Returns
+    /// whether the row changed.
     #[must_use]
-    pub(crate) fn mark_joined(&mut self) -> bool {
-        let is_from_contact = self.read_status.is_some() && !self.is_from_stranger;
-        let joins = self.is_unjoined_group() && self.row.has_signed && is_from_contact;
-        self.row.is_met |= joins;
-        joins
+    pub(crate) fn mark_unanswered(&mut self) -> bool {
+        let is_invited = self.is_from_stranger && self.row.consent == ConversationConsent::Invited;
+        self.is_group() && is_invited && self.row.has_signed && !std::mem::replace(&mut self.row.is_met, true)
     }
 
     /// Marks the other agent of a direct conversation as known, and unblocks it. If nothing in the
@@ -233,6 +232,10 @@ impl WatchedConversation {
     pub(crate) fn apply_invitation(&mut self, update: InvitationUpdate) -> InvitationOutcome {
         let before = self.row.clone();
         if update.has_known_initiator {
+            // Another member, who is known, is starting the same group, so it is no longer an invitation.
+            if self.is_unanswered_group() && self.row.beginner_agent_id != update.sender {
+                self.row.is_met = false;
+            }
             self.row.beginner_agent_id = update.sender;
         }
         if update.send_secret_to_all {
@@ -284,7 +287,11 @@ impl WatchedConversation {
     pub(crate) fn on_post_signed(&mut self, has_started: bool) -> bool {
         let is_first = !std::mem::replace(&mut self.row.has_signed, true);
         let has_dropped = has_started && !std::mem::take(&mut self.signatures).is_empty();
-        self.mark_joined() || is_first || has_dropped
+        if is_first {
+            // The row is persisted anyway.
+            let _ = self.mark_unanswered();
+        }
+        is_first || has_dropped
     }
 
     /// Returns the other members' verified topic signatures.

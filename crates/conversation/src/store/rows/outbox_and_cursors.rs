@@ -121,7 +121,7 @@ pub struct WatchedConversationRow {
     pub consent: ConversationConsent,
     /// In a direct conversation under [`AcceptPolicy::OnlyChosen`](crate::engine::AcceptPolicy::OnlyChosen),
     /// whether the other agent counts as known even if the conversation has not been accepted. In a group,
-    /// whether it was joined without a decision by the host, because its initiator was known.
+    /// whether it was signed as a stranger's invitation; see [`is_unanswered`](Self::is_unanswered).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_met: bool,
     /// The conversation secret, as received from one of the two members with the lowest ids. Those two
@@ -173,8 +173,15 @@ impl WatchedConversationRow {
         }
     }
 
-    /// Returns whether the conversation has been accepted or [joined](Self::is_met), or its other agent has
-    /// been marked as known or blocked.
+    /// Returns whether this row, if it is a group's, records a stranger's invitation that the local agent has
+    /// signed and the host has not accepted, admitted or posted to. Releases up to 0.9.0 did not record that.
+    pub const fn is_unanswered(&self) -> bool {
+        self.is_met && self.has_signed && matches!(self.consent, ConversationConsent::Invited)
+    }
+
+    /// Returns whether the conversation has been accepted, or its other agent has been marked as known or
+    /// blocked. For a group in which a post has been signed, check [`is_unanswered`](Self::is_unanswered)
+    /// first.
     pub const fn is_consent_decided(&self) -> bool {
         self.is_met
             || matches!(
