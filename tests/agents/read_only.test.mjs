@@ -47,6 +47,20 @@ test("a signed-out user can read conversations and files with `readOnly` without
   assert.ok(fs.readFileSync(store).equals(before));
 });
 
+test("`readOnly` shows a hidden group, because it could not be unhidden", async (t) => {
+  const [ann, ben, cem] = await Promise.all(["ann", "ben", "cem"].map((name) => program(t, `hiding-${name}`)));
+  const group = `group:${[ann.name, ben.name, cem.name]}`;
+  await ann.send(group, "hello");
+  await conversation(ann, group).hide();
+  await ann.close();
+  const reader = await read(t, ann.name, { name: ann.name });
+  assert.partialDeepStrictEqual(await conversation(reader, group).load(), {
+    isHidden: false,
+    rows: [{ text: "hello" }],
+  });
+  assert.equal((await conversations(reader).load()).conversations.length, 1);
+});
+
 test("`readOnly` reads a retired device's open store offline, and rejects calls that write or sign", async (t) => {
   const desk = await program(t, "desk");
   const ben = await device(t, "ben");

@@ -63,6 +63,9 @@ test("a blocked group invitation leaves the list and the notifications, until it
 
   await done(conversation(ann, eve.address).accept());
   assert.deepEqual([textsIn(view), view.get().isBlocked], [["join us", "who is this?"], false]);
+  assert.equal(list.get().invitations, 1);
+  await done(view.block());
+  assert.equal(view.get().isHidden, true);
 });
 
 test("a hidden group is signed, but raises no badge or notification in any tab", async () => {
@@ -95,6 +98,12 @@ test("posts that arrive in a hidden group are neither marked as read nor listed 
   await done(view.send("yes", { shown: rowsWhileHidden }));
   const answer = (await watch(conversation(ben, group))).get().rows.at(-1);
   assert.deepEqual([answer.text, answer.marks.length], ["yes", 1]);
+});
+
+test("`hide` and `unhide` resolve once the view has changed", async () => {
+  const { done, view } = await invited();
+  const isHiddenAfter = (choice) => done(choice.then(() => view.get().isHidden));
+  assert.deepEqual([await isHiddenAfter(view.hide()), await isHiddenAfter(view.unhide())], [true, false]);
 });
 
 test("a hidden group reports that it has stopped signing because a quota is used up", async () => {

@@ -6,11 +6,12 @@ import type { Endpoint } from "../endpoint/endpoint.js";
 import type { ViewEvent } from "../owner/raw_events.js";
 import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
 import type { EndpointEvent } from "../rules/events.js";
-import { type GroupState, groupStates, type StoredGroupChoice } from "../rules/group_states.js";
+import type { GroupState } from "../rules/group_states.js";
 import { strangerConversations } from "../rules/stranger_conversations.js";
 import type { Address, AgentAddress, Invitation } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import type { ChangeNotifier } from "./change_notifier.js";
+import { groupStatesForViews, listGroupChoices } from "./group_choices.js";
 
 export interface CatalogSnapshot {
   /** Every conversation that has started, mapped to a lower bound on its number of posts. */
@@ -42,14 +43,14 @@ async function loadCatalog(endpoint: Endpoint): Promise<CatalogSnapshot> {
     endpoint.conversations(),
     endpoint.invitations(),
     endpoint.contacts(),
-    endpoint.values.list<StoredGroupChoice>(GROUP_CHOICE_PREFIX),
+    listGroupChoices(endpoint),
   ]);
   return {
     posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
     invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
     fromStrangers: strangerConversations(conversations, invitations),
     blocked: contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "blocked" ? [agent] : [])),
-    groups: groupStates(choices, conversations),
+    groups: groupStatesForViews(endpoint, choices, conversations),
   };
 }
 

@@ -79,8 +79,9 @@ export interface ConversationActions {
    * retirement has ended the conversation, the post's row becomes `failed`.
    *
    * A post with files is stored once they are uploaded. While offline, the call waits for the network to return, unless
-   * `signal` aborts it. Until then the post has no row, and only later posts with files wait for it. Reloading the page
-   * loses any post that is not yet stored, so the browser asks the user to confirm first.
+   * `signal` aborts it. Until then the post has no row. It keeps its place, so all of this tab's later posts in the
+   * conversation wait for its upload. Reloading the page loses any post that is not yet stored, so the browser asks the
+   * user to confirm first.
    *
    * In a script, call `Endpoint.settled` before closing the endpoint, so that the posts are actually sent.
    *

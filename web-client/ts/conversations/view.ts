@@ -4,15 +4,15 @@
  * documented in `types.ts`. Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/export_conversation.js";
-import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
 import { ConclaveError, hasCode, signedOutError } from "../rules/errors.js";
 import type { PendingMembers } from "../rules/events.js";
-import { type GroupChoice, isHiddenState, type StoredGroupChoice } from "../rules/group_states.js";
+import { isHiddenState } from "../rules/group_states.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import type { Device } from "../rules/users/device_list.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import type { CatalogSnapshot } from "./catalog.js";
+import { type GroupChoiceChange, updateGroupChoice } from "./group_choices.js";
 import { InvitationPreview } from "./invitation_preview.js";
 import { LiveValue, withError } from "./live_value.js";
 import { ShownPostLogStore } from "./shown_post_log_store.js";
@@ -20,7 +20,6 @@ import { RegistrationCheck } from "./member_registration_check.js";
 import { type ShownPostState, sendPost } from "./send_post.js";
 import { findEndReason, MembershipChecker } from "./membership_checker.js";
 import { toConversationAddresses, isGroup } from "./rules/address.js";
-import { conversationValueKey } from "./rules/conversation_key.js";
 import { PendingMembersGracePeriod, pendingMembersToShow } from "./rules/pending_members.js";
 import { gapReason } from "./rules/post_row_gaps.js";
 import { LOADING } from "./rules/loading_placeholders.js";
@@ -281,18 +280,13 @@ export class LiveConversationView implements ConversationView {
     return this.#chooseForGroup((choice) => choice ?? "unmuted");
   }
 
-  /** Updates the user's stored choice for this group, and resolves once this tab's catalog reflects it. */
-  async #chooseForGroup(change: (choice: GroupChoice | undefined) => GroupChoice | undefined): Promise<void> {
+  /** Updates the user's stored choice for this group, and resolves once the snapshot reflects it. */
+  async #chooseForGroup(change: GroupChoiceChange): Promise<void> {
     const { endpoint, catalog } = this.#services;
-    const { address } = this;
     await this.#roster.checkMembership();
-    if (!isGroup(address)) throw new ConclaveError("invalid-address", `${address} is not a group: use \`block\``);
-    if (!(await catalog.get()).posts.has(address)) throw new ConclaveError("not-found", "the group has not started");
-    await endpoint.values.update<StoredGroupChoice>(conversationValueKey(GROUP_CHOICE_PREFIX, address), (stored) => {
-      const choice = change(stored?.choice);
-      return choice && { version: 1, address, choice };
-    });
-    await catalog.refresh();
+    await updateGroupChoice(endpoint, this.address, (await catalog.get()).posts, change);
+    // Loading also refreshes the catalog, which holds the choices.
+    await this.#load();
   }
 
   /** Returns how the user's blocks and storage quotas affect this conversation. */

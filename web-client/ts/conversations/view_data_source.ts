@@ -8,8 +8,8 @@ import type { HistoryPage } from "../endpoint/history/history.js";
 import type { UnverifiedStore } from "../endpoint/opening/early_read_client.js";
 import type { Address } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
-import { GROUP_CHOICE_PREFIX, SORT_POSITION_PREFIX, SHOWN_LOG_PREFIX } from "../rules/conversation_keys.js";
-import { groupStates, type StoredGroupChoice } from "../rules/group_states.js";
+import { SORT_POSITION_PREFIX, SHOWN_LOG_PREFIX } from "../rules/conversation_keys.js";
+import { groupStatesForViews, listGroupChoices } from "./group_choices.js";
 import type { DeviceCheck } from "../users/rules/author_check.js";
 import type { ValueCache } from "../users/key_value_cache.js";
 import type { ConversationCatalog, CatalogSnapshot } from "./catalog.js";
@@ -140,7 +140,7 @@ function createUnverifiedSource(
     invitations: new Map(),
     fromStrangers: new Set(),
     blocked: [],
-    groups: groupStates(await endpoint.values.list<StoredGroupChoice>(GROUP_CHOICE_PREFIX)),
+    groups: groupStatesForViews(endpoint, await listGroupChoices(endpoint)),
   });
   const history: ViewDataSource["history"] = async (address, after, limit) =>
     (await early.history(address, { after, limit })) ?? complete.history(address, after, limit);
