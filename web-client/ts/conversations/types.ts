@@ -69,7 +69,7 @@ export interface ConversationActions {
   /**
    * Sends a post, together with its time and a record of the posts that its author was shown. Resolves once the post is
    * stored, after which it is sent exactly once, even after a crash. Storing works offline, **except for a
-   * conversation's first post**.
+   * conversation's first post**, or behind an earlier post whose files are not uploaded yet.
    *
    * Wait for the view to load before sending. Until then no row counts as shown, so an export marks the post as written
    * without seeing the earlier posts.
