@@ -295,10 +295,16 @@ describe("the starter app with a cookie that contains the user and, optionally, 
       test(`after a logout on the server alone, ${action} ends the login and signs nothing, even without a pause`, async () => {
         await one.mouse.move(0, 0);
         const box = await yes(one).boundingBox();
-        await one.evaluate(() => void setInterval(() => dispatchEvent(new Event("keydown")), 200));
-        await sleep(INPUT_PAUSE_MS);
+        await one.keyboard.press("Shift");
         await starter.relay.idle();
         await logOutOnServer();
+        await one.evaluate((totalMs) => {
+          const { now } = Date;
+          for (let passedMs = 0; passedMs <= totalMs; passedMs += 250) {
+            Date.now = () => now() + passedMs;
+            dispatchEvent(new Event("keydown"));
+          }
+        }, INPUT_PAUSE_MS);
         await act(box);
         await assertSignedOut(one, two);
         await one.reload();
