@@ -181,7 +181,6 @@ impl WatchedConversation {
 
     /// Records that a signed group is still an invitation, if the limits for strangers apply to it. Returns
     /// whether the row changed.
-    #[must_use]
     pub(crate) fn mark_unanswered(&mut self) -> bool {
         let is_invited = self.is_from_stranger && self.row.consent == ConversationConsent::Invited;
         self.is_group() && is_invited && self.row.has_signed && !std::mem::replace(&mut self.row.is_met, true)
@@ -288,8 +287,7 @@ impl WatchedConversation {
         let is_first = !std::mem::replace(&mut self.row.has_signed, true);
         let has_dropped = has_started && !std::mem::take(&mut self.signatures).is_empty();
         if is_first {
-            // The row is persisted anyway.
-            let _ = self.mark_unanswered();
+            self.mark_unanswered();
         }
         is_first || has_dropped
     }

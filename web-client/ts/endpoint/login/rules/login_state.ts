@@ -61,7 +61,7 @@ export type LoginInput =
   | { readonly kind: "returned" }
   /** Somebody has used the page, or has reached a card. `draft` is the text that was in the field at that moment. */
   | { readonly kind: "used" | "card"; readonly draft: string | undefined }
-  /** The engine has connected, or has failed to. It may run in a tab with another credential, so this is only a hint. */
+  /** The engine has connected, or has failed to. It may use another tab's credential, so this is only a hint. */
   | { readonly kind: "online" | "offline" }
   /** The delay from `routineDelayMs` has passed. */
   | { readonly kind: "routine" }
