@@ -257,6 +257,13 @@ test("the browser prompts before leaving only if files are attached or the draft
   assert.equal(asksBeforeLeaving(), false);
 });
 
+test("a card's reply that has failed causes no prompt, because the card offers it again", async () => {
+  const { done, tab, asksBeforeLeaving } = await annsBrowser();
+  const refuse = () => Promise.reject(new Error("refused"));
+  await done(tab.store.reply({ to: tab.view.get().rows[0], body: "Yes" }, "Yes", refuse, []));
+  assert.deepEqual([tab.store.get().hasFailed, asksBeforeLeaving()], [true, false]);
+});
+
 test("a post is sent and its draft cleared even if the next draft is too large to save", async () => {
   const { done, tab, reload } = await annsBrowser();
   await done(tab.type("Yes"));

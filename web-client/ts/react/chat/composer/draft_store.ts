@@ -59,10 +59,10 @@ export class DraftStore {
 
   /**
    * Whether a reload could lose attached files, a failed post or unsaved text. A send in flight is covered by the
-   * endpoint's own `beforeunload` prompt.
+   * endpoint's own `beforeunload` prompt, and a card offers its failed reply again.
    */
   get #hasUnsavedWork(): boolean {
-    const hasFailed = this.#draft.unsent.some(({ state }) => state.kind === "failed");
+    const hasFailed = this.#draft.unsent.some(({ state, reply }) => state.kind === "failed" && reply === undefined);
     return this.#draft.files.length > 0 || hasFailed || !this.#sync.isSaved;
   }
 
