@@ -5,7 +5,7 @@ import { Action, errorMessage, SafetyNumber, Time } from "./parts.tsx";
 /** Lists the user's devices. Each browser in which the user has signed in is a separate device with its own key. */
 export function Devices() {
   const { devices = [], error, retire } = useDevices();
-  // A retired or failed device cannot query the backend, and `Page` already explains why.
+  // A retired or failed device has nothing to offer here, and `Page` already explains why.
   const canAsk = !["retired", "failed"].includes(useConnection().status);
 
   return (
@@ -21,7 +21,7 @@ export function Devices() {
               </small>
             </span>
             {state === "retired" && <span className="badge">Retired</span>}
-            {state !== "retired" && !isCurrent && (
+            {state !== "retired" && !isCurrent && canAsk && (
               <Action
                 run={() =>
                   confirm(
@@ -36,7 +36,7 @@ export function Devices() {
           </li>
         ))}
       </ul>
-      <Notifications />
+      {canAsk && <Notifications />}
       {error && canAsk && <p role="alert">{errorMessage(error)}</p>}
     </section>
   );
