@@ -136,17 +136,6 @@ describe("an AgentObject that sleeps and wakes", { concurrency: true, timeout: 1
     await assert.rejects(other.forget("user:fay"), { code: "invalid-address" });
   });
 
-  test("lists an unloaded group invitation as declined once its sender is blocked", async (t) => {
-    await objects.call("porter", "start");
-    const [sender, other] = await Promise.all([device(t, "ivy"), device(t, "jon")]);
-    await sender.send(`group:porter,${sender.name},${other.name}`, "quiet offer");
-    await asleep("porter");
-    const declined = async () => (await objects.call("porter", "conversations")).map((one) => one.isDeclined);
-    assert.deepEqual(await declined(), [undefined]);
-    await objects.call("porter", "block", sender.address);
-    assert.deepEqual(await declined(), [true]);
-  });
-
   test("wakes for a post whose device disconnects at once, and the device gets the reply on reconnect", async (t) => {
     await objects.call("bank", "start");
     const bea = await device(t, "bea");

@@ -38,6 +38,16 @@ describe("the demo with many agents", () => {
     await choose("Accept");
     await line.getByText("Invitation").waitFor({ state: "hidden" });
     await bob.holds(["hello"]);
+
+    // The open conversation takes no input while another is being looked up.
+    await bob.page.getByTestId("members-input").fill("nobody");
+    const isInert = await bob.page.getByTestId("members-form").evaluate((form) => {
+      form.requestSubmit();
+      return document.querySelector("#posts-pane").inert;
+    });
+    assert.equal(isInert, true);
+    await bob.page.getByText("There is no one called nobody.").waitFor();
+    await bob.field.click();
   });
 
   // CONV-A01, CONV-A08, CONV-E13

@@ -133,6 +133,8 @@ export class Room {
       const others = parseOtherMembers(text, this.#endpoint.name);
       const { address } = conversation(this.#endpoint, `group:${others.join()}`);
       if (!this.#conversations.get().conversations.some((known) => known.address === address)) {
+        // What the user types during the lookup is not meant for the previous conversation.
+        this.#chat.inert = true;
         const found = await Promise.all(others.map((name) => this.#endpoint.isRegistered(`agent:${name}`, { signal })));
         const unknown = others.filter((_, index) => !found[index]).join(" or ");
         if (unknown !== "")
@@ -141,13 +143,16 @@ export class Room {
       this.#show(address);
       return true;
     } catch (failure) {
-      if (!signal.aborted) showFailure(failure);
+      if (signal.aborted) return false;
+      this.#chat.inert = false;
+      showFailure(failure);
       return false;
     }
   }
 
   #show(address: Address): void {
     this.#lookup?.abort();
+    this.#chat.inert = false;
     const pane = this.#panes.get(address) ?? this.#createPane(address);
     if (pane !== this.#shown) this.#main.replaceChildren(this.#chat, pane.details);
     this.#chat.dataset["address"] = address;

@@ -84,19 +84,13 @@ pub(super) fn summary_to_conversation_json(
     if let Some(view) = driver.engine.conversation(&summary.conversation_id) {
         return Ok(Some(driver.conversation_json(&view)));
     }
-    let Some(records) = summary.records else {
-        return Ok(None);
-    };
-    let mut conversation = json!({
-        "address": summary.address, "members": member_addresses(driver, summary), "posts": records,
-        "unfinished": summary.unfinished, "isFromStranger": summary.payer.is_none(),
-        "state": "ready", "detail": null,
-    });
-    let is_declined = driver.engine.is_stored_as_declined(summary);
-    if is_declined.map_err(|error| verification_failure(&error))? {
-        conversation["isDeclined"] = true.into();
-    }
-    Ok(Some(conversation))
+    Ok(summary.records.map(|records| {
+        json!({
+            "address": summary.address, "members": member_addresses(driver, summary), "posts": records,
+            "unfinished": summary.unfinished, "isFromStranger": summary.payer.is_none(),
+            "state": "ready", "detail": null,
+        })
+    }))
 }
 
 pub(super) fn summary_to_contact_json(

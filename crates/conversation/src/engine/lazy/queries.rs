@@ -5,9 +5,7 @@ use super::cache::ConversationCache;
 use crate::binding::{ConversationTopic, PushKey};
 use crate::engine::io::OpenError;
 use crate::engine::{ContactStatus, Engine};
-use crate::store::rows::{
-    ConversationSummaryRow, Party, PartyUsageRow, TombstoneRow, WatchedConversationRow,
-};
+use crate::store::rows::{ConversationSummaryRow, Party, PartyUsageRow, TombstoneRow};
 use crate::store::{Key, RowRead, Table};
 use crate::values::ConversationId;
 
@@ -69,26 +67,6 @@ impl Engine {
         Ok(self
             .contacts
             .usage_from_row(&row.unwrap_or(PartyUsageRow::empty(Some(party)))))
-    }
-
-    /// Answers [`is_declined`](Self::is_declined) for a conversation that is not loaded. The summary alone
-    /// cannot tell, because a block does not rewrite it.
-    ///
-    /// # Errors
-    /// Fails if the store cannot be read or a row is malformed.
-    pub fn is_stored_as_declined(&self, summary: &ConversationSummaryRow) -> Result<bool, OpenError> {
-        let is_strangers_group = summary.peer.is_none() && summary.payer.is_none();
-        let Some(cache) = self.cache.as_ref().filter(|_| is_strangers_group) else {
-            return Ok(false);
-        };
-        let (contact_status, ..) = self.stored_usage(summary.beginner_party)?;
-        if contact_status != ContactStatus::Blocked {
-            return Ok(false);
-        }
-        let key = Key::single(summary.conversation_id);
-        let read = RowRead::Row(Table::WatchedConversations, key.clone());
-        let row: Option<WatchedConversationRow> = cache.store_reader().read(&[read])?.row(&key)?;
-        Ok(row.is_some_and(|row| row.is_unanswered()))
     }
 
     /// Returns whether the store has a tombstone that marks the conversation as forgotten. A lazy engine must
