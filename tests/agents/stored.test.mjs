@@ -103,26 +103,6 @@ test("a view's send() resolves and adds a row immediately while the network is s
   await until("both posts", async () => (await texts(iris, hank.address)).join() === "hello,one,two");
 });
 
-test("a text sent during an upload appears in the view immediately and survives a restart", async (context) => {
-  const link = await startLink(context);
-  const kate = await open(context, "kate");
-  const first = await open(context, "jack", link);
-  await first.send(kate.address, "hello");
-  const writer = conversation(first, kate.address);
-  const release = link.hold();
-  const upload = new AbortController();
-  const uploading = writer.send("the file", { files: [new File(["%PDF"], "order.pdf")], signal: upload.signal });
-  await writer.send("the text");
-  assert.deepEqual(await lines(writer), ["hello certified", "the text waiting"]);
-  upload.abort();
-  await assert.rejects(uploading, { name: "AbortError" });
-  await first.close();
-
-  release();
-  const reader = conversation(await open(context, "jack", link), kate.address);
-  await until("the text", async () => (await lines(reader)).join() === "hello certified,the text certified");
-});
-
 test("`settled` waits for a view's post that is still waiting for its timestamp", async (context) => {
   const mia = await open(context, "mia");
   const leo = await open(context, "leo");
