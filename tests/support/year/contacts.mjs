@@ -21,7 +21,7 @@ export class Contacts {
    * the endpoint's owner has exempted from the quota, and `since` is the day on which the party became known.
    */
   #usage = new Map();
-  /** The groups that were signed as a stranger's invitation. They stay invitations if the sender becomes known. */
+  /** The signed groups that were invitations when their sender was blocked. They stay so after an unblock. */
   #signedInvitations = new WeakSet();
   #isReviewDue = false;
 
@@ -45,11 +45,6 @@ export class Contacts {
     const isUnanswered = (side.phase === "invited" || side.phase === "stored") && !side.isAccepted;
     if (!isUnanswered) return false;
     return this.#signedInvitations.has(side) || this.contactStatusOf(side.topic.beginner.engine.address) !== "known";
-  }
-
-  /** Records a group as an invitation, if it is one, when its first post is signed or its sender is blocked. */
-  markInvitation(side) {
-    if (!side.isDirect && this.isFromStranger(side)) this.#signedInvitations.add(side);
   }
 
   isInvitation(side) {
@@ -120,7 +115,7 @@ export class Contacts {
     for (const other of choice === "block" ? this.#engine.sides.values() : [])
       if (other.phase === "stored" && this.isInvitation(other)) {
         const isTheirs = this.#partyOf(other.topic.beginner.engine.address) === party;
-        if (isTheirs) this.markInvitation(other);
+        if (isTheirs && !other.isDirect) this.#signedInvitations.add(other);
       }
     if (choice === "block" && party !== this.#partyOf(this.#engine.address)) this.#set(side.others[0], "blocked");
     if (choice !== "block" && side.isDirect)

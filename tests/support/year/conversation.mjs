@@ -238,7 +238,6 @@ class MemberState {
     const isComplete = (members) => members.length === topic.members.length;
     const hasSigned = add(post.signedBy);
     const hasStored = isComplete(post.signedBy) && add(post.storedBy);
-    if (this.phase !== "stored") engine.contacts.markInvitation(this);
     this.phase = "stored";
     this.#report(post, isComplete(post.signedBy) ? "stored" : "proposed");
     if (isComplete(post.storedBy)) this.#certify(post);

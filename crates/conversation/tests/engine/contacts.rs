@@ -28,7 +28,7 @@ fn contact_status(world: &World, member: usize) -> ContactStatus {
 }
 
 /// Rewrites member 0's rows as 0.9.0 wrote them under the default policy, which never set `is_met`.
-pub(crate) fn rewrite_rows_as_0_9_0(world: &World) {
+fn rewrite_rows_as_0_9_0(world: &World) {
     let old = rows::<WatchedConversationRow>(world, 0)
         .into_iter()
         .map(|mut row| {
@@ -250,16 +250,15 @@ fn a_group_whose_initiator_was_blocked_on_0_9_0_continues() {
 }
 
 #[test]
-fn a_block_stops_a_group_invitation_that_0_9_0_signed() {
+fn a_signed_group_is_no_longer_an_invitation_once_its_sender_is_known() {
     let mut world = World::new(3);
     let group = world.everyone();
     assert!(world.post(1, &group, "first"));
-    rewrite_rows_as_0_9_0(&world);
-    world.restart(0);
+    assert_eq!(world.engine(0).pending_invitations().count(), 1);
+    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
+    assert_eq!(world.engine(0).pending_invitations().count(), 0);
     world.choose(0, ConsentChoice::Block(card(&world, 1)));
-    world.restart(0);
-    assert!(world.engine(0).is_declined(group.conversation_id()));
-    assert!(!world.post(2, &group, "second"));
+    assert!(world.post(2, &group, "second"));
 }
 
 #[test]

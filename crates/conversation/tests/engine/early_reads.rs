@@ -160,6 +160,7 @@ fn the_early_reader_checks_a_limited_number_of_unanswered_groups() {
         let row = WatchedConversationRow {
             conversation_id: ConversationId::from_bytes([number; 32]),
             watch_sequence: group.watch_sequence + 1 + u64::from(number),
+            is_met: true,
             ..group.clone()
         };
         rows.insert(Table::WatchedConversations, row.key(), row.encode());

@@ -12,7 +12,6 @@ use conclave_conversation::store::{Key, MemoryStore, Table};
 use conclave_conversation::test_support::{Agent, Conversation};
 use conclave_crypto::base64url;
 
-use super::contacts::rewrite_rows_as_0_9_0;
 use super::strangers::{invite, invite_into};
 use super::users::world_with_users;
 use super::world::World;
@@ -192,29 +191,21 @@ fn blocking_and_unblocking_a_user_apply_to_devices_whose_conversations_are_not_l
 }
 
 #[test]
-fn a_block_stops_an_unloaded_group_only_if_it_is_still_an_invitation() {
-    for is_known in [false, true] {
+fn a_block_stops_no_signed_group_whether_or_not_it_is_loaded() {
+    for is_loaded in [false, true] {
         let mut world = with_lazy_engine(World::new(3));
         let group = world.everyone();
-        let initiator = world.members[1].agent.card.clone();
-        if is_known {
-            world.choose(0, ConsentChoice::MarkKnown(initiator.clone()));
-        }
         world.send(1, &group, "first");
         run(&mut world, TICK_MS);
-        sleep(&mut world);
-        assert_eq!(world.members[0].texts(), ["first"]);
-        if is_known {
-            rewrite_rows_as_0_9_0(&world);
+        if !is_loaded {
+            sleep(&mut world);
+            wake(&mut world);
         }
-        wake(&mut world);
-        world.choose(0, ConsentChoice::Block(initiator));
-        let is_declined = world.engine(0).is_stored_as_declined(&summary(&world, &group));
-        assert_eq!(is_declined.unwrap(), !is_known);
+        world.choose(0, ConsentChoice::Block(world.members[1].agent.card.clone()));
         world.send(2, &group, "second");
         send_webhook(&mut world, &group);
         sleep(&mut world);
-        assert_eq!(world.members[0].texts().len(), 1 + usize::from(is_known));
+        assert_eq!(world.members[0].texts(), ["first", "second"]);
     }
 }
 

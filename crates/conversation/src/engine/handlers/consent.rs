@@ -98,7 +98,8 @@ impl Engine {
         if party == Party::from_card(&self.shared.local().card) {
             return;
         }
-        if self.contacts.party_status(party) == ContactStatus::Stranger {
+        // A lazy engine cannot find a stranger's unloaded groups, and must not depend on what is cached.
+        if !self.is_lazy() && self.contacts.party_status(party) == ContactStatus::Stranger {
             self.mark_groups_unanswered(party, builder);
         }
         self.set_contact(card, ConversationConsent::Blocked, builder);
@@ -111,8 +112,7 @@ impl Engine {
         }
     }
 
-    /// Records a stranger's loaded groups as invitations, so that a block stops them. Signing the first post
-    /// has already recorded most of them, unless a release up to 0.9.0 signed it.
+    /// Records the groups that a stranger has started as invitations, so that blocking it stops them.
     fn mark_groups_unanswered(&mut self, initiator: Party, builder: &mut StepBuilder<'_>) {
         let is_theirs = |watched: &&WatchedConversation| {
             let card = watched.membership().card(&watched.row().beginner_agent_id);

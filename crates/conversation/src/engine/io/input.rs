@@ -154,7 +154,7 @@ pub enum ConsentChoice {
     /// Mark an agent as known and read the direct conversation with it, unless the agent is blocked.
     MarkKnown(AgentCard),
     /// Ignore an agent's invitations and direct posts, and join no new groups that include it. A group that
-    /// it started stops if it is still an invitation, and other groups continue.
+    /// it started stops if it is still an invitation, except in a lazy engine. Other groups continue.
     Block(AgentCard),
     /// Unblock an agent and mark it as known.
     Unblock(AgentCard),

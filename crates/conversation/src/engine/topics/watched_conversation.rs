@@ -173,14 +173,15 @@ impl WatchedConversation {
         self.membership.len() >= GROUP_MEMBERS_MIN
     }
 
-    /// Returns whether this group is [recorded](Self::mark_unanswered) as an invitation that the host has not
-    /// answered. It stays one even if its initiator becomes known, and blocking the initiator stops it.
+    /// Returns whether this group was an invitation when the host blocked its initiator, and has not been
+    /// accepted since. It stays one after the initiator is unblocked, which makes that agent known.
     pub(crate) fn is_unanswered_group(&self) -> bool {
         self.is_group() && self.row.is_unanswered()
     }
 
     /// Records that a signed group is still an invitation, if the limits for strangers apply to it. Returns
     /// whether the row changed.
+    #[must_use]
     pub(crate) fn mark_unanswered(&mut self) -> bool {
         let is_invited = self.is_from_stranger && self.row.consent == ConversationConsent::Invited;
         self.is_group() && is_invited && self.row.has_signed && !std::mem::replace(&mut self.row.is_met, true)
@@ -286,9 +287,6 @@ impl WatchedConversation {
     pub(crate) fn on_post_signed(&mut self, has_started: bool) -> bool {
         let is_first = !std::mem::replace(&mut self.row.has_signed, true);
         let has_dropped = has_started && !std::mem::take(&mut self.signatures).is_empty();
-        if is_first {
-            self.mark_unanswered();
-        }
         is_first || has_dropped
     }
 

@@ -121,7 +121,7 @@ pub struct WatchedConversationRow {
     pub consent: ConversationConsent,
     /// In a direct conversation under [`AcceptPolicy::OnlyChosen`](crate::engine::AcceptPolicy::OnlyChosen),
     /// whether the other agent counts as known even if the conversation has not been accepted. In a group,
-    /// whether it was signed as a stranger's invitation; see [`is_unanswered`](Self::is_unanswered).
+    /// whether it was an invitation when its sender was blocked; see [`is_unanswered`](Self::is_unanswered).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_met: bool,
     /// The conversation secret, as received from one of the two members with the lowest ids. Those two
@@ -173,8 +173,8 @@ impl WatchedConversationRow {
         }
     }
 
-    /// Returns whether this row, if it is a group's, records a stranger's invitation that the local agent has
-    /// signed and the host has not accepted, admitted or posted to. Releases up to 0.9.0 did not record that.
+    /// Returns whether this row, if it is a group's, records a signed invitation whose sender the host has
+    /// blocked, and that it has not accepted or posted to since. Releases up to 0.9.0 did not record that.
     pub const fn is_unanswered(&self) -> bool {
         self.is_met && self.has_signed && matches!(self.consent, ConversationConsent::Invited)
     }
