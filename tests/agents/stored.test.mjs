@@ -13,7 +13,7 @@ import { until } from "../support/until.mjs";
 const STORED = { until: "stored" };
 
 let deployment;
-before(async () => (deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } })));
+before(async () => (deployment = await Deployment.start({ shards: 1 })));
 after(() => deployment?.stop());
 
 async function open(context, name, { url } = deployment) {

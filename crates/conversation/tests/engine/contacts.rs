@@ -240,9 +240,9 @@ fn blocking_a_known_agent_does_not_stop_the_groups_that_it_started() {
 fn a_group_whose_initiator_was_blocked_on_0_9_0_continues() {
     let mut world = World::new(3);
     let group = world.everyone();
-    world.choose(0, ConsentChoice::MarkKnown(card(&world, 1)));
     assert!(world.post(1, &group, "first"));
     world.choose(0, ConsentChoice::Block(card(&world, 1)));
+    assert!(world.engine(0).is_declined(group.conversation_id()));
     rewrite_rows_as_0_9_0(&world);
     world.restart(0);
     assert!(!world.engine(0).is_declined(group.conversation_id()));
