@@ -72,13 +72,25 @@ export class EventHub {
     return this.#earlyReads?.yieldToReads() ?? nextTask();
   }
 
-  onEvent(event: RawEvent): void {
-    this.#emit(event);
-    if (event.kind !== "post" || event.stage !== "certified") return;
+  /**
+   * Forwards an event to the watchers. The wasm module first reports each change to a post without its content, which
+   * is copied from the post's previous event. If there is none with the same hash, this forwards nothing and returns
+   * `false`, and the module repeats the event with the content.
+   */
+  onEvent(event: RawEvent | Omit<RawPostEvent, "content">): boolean {
+    if (event.kind !== "post") {
+      this.#emit(event);
+      return true;
+    }
+    const content = "content" in event ? event.content : this.live.latestForPost(event)?.content;
+    if (content === undefined) return false;
+    this.#emit({ ...event, content });
+    if (event.stage !== "certified") return true;
     // Once a post is certified, clear any warnings that a member of its conversation is out of storage.
     for (const full of this.live.currentEvents()) {
       if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
     }
+    return true;
   }
 
   onOnline(): void {

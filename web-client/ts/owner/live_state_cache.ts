@@ -120,6 +120,12 @@ export class LiveStateCache<P extends AnyPostEvent = PostEvent> {
     return this.#latest.get(subjectKey(event));
   }
 
+  /** Returns the latest event for an uncertified post, unless that event has a different hash than `post`. */
+  latestForPost(post: AnyPostEvent): P | undefined {
+    const latest = this.#latest.get(subjectKey(post));
+    return latest?.kind === "post" && latest.hash === post.hash ? latest : undefined;
+  }
+
   /** Returns the events that describe the current state, which a new reader receives first. */
   currentEvents(): readonly EventWithPostType<P>[] {
     return [...this.#latest.values()];
