@@ -11,6 +11,7 @@ import { Liar } from "../support/liar.mjs";
 import { Machine } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
+import { internalsOf } from "../support/internals.mjs";
 
 const OFFER = "I offer 5 million";
 const LOWER_OFFER = "I offer 3 million";
@@ -42,8 +43,7 @@ class Page {
 
   async open({ rowsPerPage, ...options } = {}) {
     this.endpoint = await Endpoint.open({ ...placeOf(this.name), ...options });
-    if (rowsPerPage)
-      Object.defineProperty(this.endpoint, "limits", { value: { ...this.endpoint.limits, rowsPerPage } });
+    if (rowsPerPage) internalsOf(this.endpoint).limits = { ...internalsOf(this.endpoint).limits, rowsPerPage };
     this.view = conversation(this.endpoint, this.address);
     this.unsubscribe = this.view.subscribe(({ rows, changedRows }) => {
       if (changedRows.length > 0) this.everMarked.add("changed");
@@ -132,7 +132,7 @@ test("a reply is marked if an unseen post is certified ahead of the announced po
 
 test("a reply is marked even if the replaced offer is more than a page above it", async (t) => {
   const { group, ben, ann } = await meet(t);
-  const clauses = Array.from({ length: ann.endpoint.limits.rowsPerPage }, (_, at) => `Clause ${at}`);
+  const clauses = Array.from({ length: internalsOf(ann.endpoint).limits.rowsPerPage }, (_, at) => `Clause ${at}`);
   const [offer, ...rest] = await ben.announce(group, [OFFER, ...clauses, QUESTION].map(post));
   await ann.reply(QUESTION, YES);
   await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }, ...rest]);
@@ -162,7 +162,7 @@ for (const [act, change] of Object.entries({
     const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
     await ann.read(QUESTION, "sent");
     await ann.close();
-    const length = act === "replaced" ? ann.endpoint.limits.rowsPerPage : 0;
+    const length = act === "replaced" ? internalsOf(ann.endpoint).limits.rowsPerPage : 0;
     const below = [...Array.from({ length }, (_, at) => `Clause ${at}`), "Well?"];
     await ben.certify(group, [...change(announced), ...below.map((text) => ({ content: post(text) }))]);
     await ann.open();

@@ -6,6 +6,7 @@ import { addressWith, conversation, listDevices, retireDevice } from "../../targ
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
 import { groupAddress, loadSummaries, viewSuite, watchView, watchList } from "../support/views.mjs";
+import { internalsOf } from "../support/internals.mjs";
 
 const MINUTE_MS = 60_000;
 
@@ -260,7 +261,7 @@ test("a view opened offline checks for retired members before its first post aft
 
 test("a reply is marked as crossed if an unaccepted device's hidden post precedes the loaded page", async () => {
   const fund = await open("fund", { newDevices: "ask" });
-  Object.defineProperty(fund, "limits", { value: { ...fund.limits, rowsPerPage: 2 } });
+  internalsOf(fund).limits = { ...internalsOf(fund).limits, rowsPerPage: 2 };
   const laptop = await device("ivo", "laptop");
   await lookUp(fund, "user:ivo");
   const phone = await device("ivo", "phone");
@@ -297,7 +298,7 @@ test("a group of four reports a member who has moved while no post waits, until 
 
   const { now } = ann;
   t.mock.method(ann, "now", () => now.call(ann) + 61 * MINUTE_MS);
-  const lookups = t.mock.method(ann.userRegistry, "lookUp").mock;
+  const lookups = t.mock.method(internalsOf(ann).userRegistry, "lookUp").mock;
   assert.deepEqual([movesIn(await view.load()), lookups.callCount()], [[laptop.address, phone.address], 0]);
 
   await device("4dan", "pc");

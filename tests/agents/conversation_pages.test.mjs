@@ -8,6 +8,7 @@ import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
 import { until } from "../support/until.mjs";
+import { internalsOf } from "../support/internals.mjs";
 
 const PAGE = 4;
 
@@ -31,11 +32,8 @@ async function open(t, name) {
     reads.push({ address, positions: page.entries.map(({ position }) => position) });
     return page;
   }
-  return Object.assign(endpoint, {
-    reads,
-    history: recordedHistory,
-    limits: { ...endpoint.limits, rowsPerPage: PAGE },
-  });
+  internalsOf(endpoint).limits = { ...internalsOf(endpoint).limits, rowsPerPage: PAGE };
+  return Object.assign(endpoint, { reads, history: recordedHistory });
 }
 
 const numbers = (first, last) => Array.from({ length: last - first + 1 }, (_, at) => String(first + at));
@@ -155,16 +153,16 @@ test("each post is acknowledged once even if `markRead()` is called on every sna
   const posts = 70;
   const eve = await open(t, "eve");
   await fill(await open(t, "fred"), eve, posts);
-  const { acknowledge } = eve;
-  const acknowledged = [];
-  eve.acknowledge = (ids) => (acknowledged.push(...ids), acknowledge(ids));
+  const { mock } = t.mock.method(internalsOf(eve).client, "call");
+  const acknowledged = () =>
+    mock.calls.flatMap(({ arguments: [name, args] }) => (name === "acknowledge" ? args[0] : []));
   const view = conversation(eve, "agent:fred");
   while ((await view.load()).hasOlder) await view.loadOlder();
   const marks = [];
   t.after(view.subscribe(() => marks.push(view.markRead(), view.markRead())));
-  await until("the end of the marking", () => acknowledged.length >= posts && view.get().unread === 0);
+  await until("the end of the marking", () => acknowledged().length >= posts && view.get().unread === 0);
   await Promise.all(marks);
-  assert.equal(acknowledged.length, posts);
+  assert.equal(acknowledged().length, posts);
 });
 
 test("an unsubscribed view reports no changed rows if a post is certified while it jumps to the end", async (t) => {
@@ -211,7 +209,7 @@ test("a view immediately records that it showed an announced post, without `mark
   const leo = await Liar.open(t, { url: deployment.url, name: "leo", store: `${folder.path}/leo.db` });
   await fill(leo.endpoint, kim, 1);
   await announce(leo, kim, "offer");
-  t.mock.method(kim.clock, "startTimer", () => () => undefined);
+  t.mock.method(internalsOf(kim).clock, "startTimer", () => () => undefined);
   await conversation(kim, "agent:leo").load();
   await until("the note", async () => (await kim.values.list("conversations/shown/")).length === 1);
 });

@@ -10,6 +10,7 @@ import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 import { loginToken, WITH_USERS } from "../support/users.mjs";
 import { watchView } from "../support/views.mjs";
+import { waitUntilIdle } from "../support/internals.mjs";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
@@ -105,7 +106,7 @@ describe("retiring with a pending post", { concurrency: true }, () => {
       const write = async () => {
         await using author = await device(deployment, user);
         await conversation(author, partner.address).send("are you there?");
-        await author.waitUntilIdle({ quietMs: 0 });
+        await waitUntilIdle(author, 0);
       };
       const first = await device(deployment, user);
       await first.send(partner.address, "hello");

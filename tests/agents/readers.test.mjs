@@ -27,6 +27,7 @@ import { root } from "../support/project.mjs";
 import { until } from "../support/until.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 import { groupAddress } from "../support/views.mjs";
+import { internalsOf } from "../support/internals.mjs";
 
 const UNKNOWN_HASH = `pit_${"A".repeat(43)}`;
 const offerOf = (price, sentences = 3) =>
@@ -404,7 +405,7 @@ test("the chat's button for older unread posts loads them and clears the warning
   await until("the posts", async () =>
     (await ann.conversations()).some(({ address, posts }) => address === cem.address && posts === texts.length),
   );
-  t.mock.property(ann, "limits", { ...ann.limits, rowsPerPage: 1 });
+  t.mock.property(internalsOf(ann), "limits", { ...internalsOf(ann).limits, rowsPerPage: 1 });
   const view = conversation(ann, cem.address);
   await until("the unread posts", async () => (await view.load()).unread === texts.length);
   assert.equal(view.get().gap, "unread");
@@ -422,7 +423,7 @@ test("the chat's button for older unread posts loads them and clears the warning
 });
 
 test("the chat shows a generic error for an invalid address, and logs advice for the developer", async (t) => {
-  const { mock } = t.mock.method(ann.log, "warn", () => {});
+  const { mock } = t.mock.method(internalsOf(ann).log, "warn", () => {});
   const isAdvised = () => mock.calls.some((call) => call.arguments[0].includes("addressWith"));
   const chat = await rendered(Chat, { address: "Call 555 0100" }, (page) => (isAdvised() ? page : undefined));
   assert.match(chat.textContent, /no such conversation/);

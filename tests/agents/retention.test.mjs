@@ -11,6 +11,7 @@ import { temporaryFolder } from "../support/deployment.mjs";
 import { countOnDisk } from "../support/disk.mjs";
 import { setClockBack } from "../support/backdated_worker.mjs";
 import { until } from "../support/until.mjs";
+import { waitUntilIdle } from "../support/internals.mjs";
 
 /**
  * How far the clock is set back: the default retention period, plus the day that the sweep adds to it, plus two more
@@ -48,7 +49,7 @@ function open(user) {
 /** Stores a post, and waits until the device has done all that it can without the other members. */
 async function write(device, address, text) {
   await device.send(address, text, { until: "stored" });
-  await device.waitUntilIdle({});
+  await waitUntilIdle(device);
 }
 
 /** Waits until a device has `count` certified posts, and returns their texts. */
@@ -111,7 +112,7 @@ async function leaveGroup(first) {
     await textsOf(cem, group, 4);
     await cem.close();
     await write(ann, group, UNREAD);
-    await ben.waitUntilIdle({});
+    await waitUntilIdle(ben);
   } finally {
     await Promise.all(devices.map((device) => device.close()));
   }
@@ -123,7 +124,7 @@ async function leaveGroup(first) {
     const members = [early];
     for (const user of users.toSpliced(first, 1).reverse()) {
       members.push(returned.use(await open(user)));
-      await members.at(-1).waitUntilIdle({});
+      await waitUntilIdle(members.at(-1));
     }
     for (const member of members)
       assert.deepEqual(await textsOf(member, group, 6), ["hello", "one", "two", "three", UNREAD, "back"]);

@@ -2,6 +2,7 @@
 import { env } from "cloudflare:workers";
 import { inThePast, setClockBack } from "../support/backdated_worker.mjs";
 import * as worker from "./starter_assistant_worker.js";
+import { waitUntilIdle } from "../support/internals.mjs";
 
 export { ConclaveEntrypoint, default } from "./starter_assistant_worker.js";
 
@@ -19,7 +20,7 @@ export class Assistant extends inThePast(worker.Assistant, backMs) {
    */
   hasSignedReplyTo(address) {
     return this.withEndpoint(async (endpoint) => {
-      await endpoint.waitUntilIdle({ quietMs: 0 });
+      await waitUntilIdle(endpoint, 0);
       return endpoint.state.posts.some((post) => post.address === address && post.signedBy.length > 0);
     });
   }

@@ -128,7 +128,8 @@ describe("the conversation view", () => {
     assert.equal(await open(laptop, undefined, { url: "/", credential, worker: false }), undefined);
     const isLastUsed = () =>
       laptop.evaluate(async () => {
-        const { address, user, userRegistry } = window.endpoint;
+        const { address, user } = window.endpoint;
+        const { userRegistry } = window.endpoint[Symbol.for("conclave.internals")]();
         return (await userRegistry.lookUp(user)).devices[0].agent === address;
       });
     await (await visit("fay")).close();

@@ -18,6 +18,7 @@ import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { MINUTE } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
+import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
 
 const networkError = () => new ConclaveError("network-unavailable", "no network", { retryable: true });
 const document = (name) => new File(["%PDF"], name);
@@ -162,7 +163,7 @@ test('`location: "keep"` sends every file unchanged, and an unknown choice is re
 
 test("a text does not overtake a post whose file is still being uploaded", async () => {
   const { world, endpoint, server, attempt, start, texts } = await annsView();
-  server.beforeUpload = () => endpoint.clock.sleepOrThrow(16_000);
+  server.beforeUpload = () => internalsOf(endpoint).clock.sleepOrThrow(16_000);
   await attempt("I offer 500");
   start("I withdraw my offer");
   await world.pass(MINUTE);
@@ -188,7 +189,7 @@ test("posts with files that are sent offline are stored once each and in order w
   const waiting = [await attempt("slow"), start("no file"), await attempt("fast")];
   await world.pass(600 * MINUTE);
   assert.deepEqual([waiting.filter(({ outcome }) => outcome), server.attempts], [[], 2]);
-  server.beforeUpload = ({ name }) => name === "slow" && endpoint.clock.sleepOrThrow(1_000);
+  server.beforeUpload = ({ name }) => name === "slow" && internalsOf(endpoint).clock.sleepOrThrow(1_000);
   engine.setNetwork(true);
   await world.pass(MINUTE);
   assert.deepEqual(

@@ -14,6 +14,7 @@ import { Engine } from "../support/year/engine.mjs";
 import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
+import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
 
 /** A delay that is long enough for a write to finish, but far shorter than the interval between two saves. */
 const MOMENT_MS = 100;
@@ -146,7 +147,7 @@ test("unmounting the provider saves the draft before the endpoint closes", async
   // Delay the write to simulate the latency of a call to a web worker.
   const { put } = endpoint.values;
   t.mock.method(endpoint.values, "put", async (...entry) => {
-    await new Promise((resolve) => endpoint.clock.startTimer(resolve, 5 * MOMENT_MS));
+    await new Promise((resolve) => internalsOf(endpoint).clock.startTimer(resolve, 5 * MOMENT_MS));
     return put(...entry);
   });
   tab.unmount();

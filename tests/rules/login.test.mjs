@@ -28,6 +28,7 @@ import { createIdentity } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { MINUTE } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
+import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
 
 const ANN = await parseLogin("user:ann");
 const URL_A = "https://example.test/a";
@@ -147,7 +148,8 @@ test("a post that would wait behind an upload is checked at Send, so the user's 
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   const [endpoint, shop] = ["ann", "shop"].map((name) => new Process(new Engine(world, createIdentity(name))).endpoint);
   const upload = Promise.withResolvers();
-  Object.assign(endpoint, { login: watcher, attach: () => upload.promise });
+  internalsOf(endpoint).login = watcher;
+  endpoint.attach = () => upload.promise;
   const view = conversation(endpoint, shop.address);
   const outcomes = {};
   const send = (text, options) =>

@@ -12,6 +12,7 @@ import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { DAY, HOUR, MINUTE, SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
+import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
 
 function bensPage() {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
@@ -40,7 +41,7 @@ test("while a first post is pending, a view reports a device switch until the ol
   await world.pass(5 * MINUTE);
   assert.deepEqual(movesIn(view), [laptop.address]);
 
-  const lookups = t.mock.method(ben.userRegistry, "lookUp").mock;
+  const lookups = t.mock.method(internalsOf(ben).userRegistry, "lookUp").mock;
   await world.pass(DAY);
   assert.ok(lookups.callCount() <= 40, `${lookups.callCount()} lookups in a day`);
   await done(new Process(world.engines.get(phone.address)));
@@ -73,7 +74,7 @@ test("a view detects a device switch on reconnecting, without a lookup for every
   engine.setNetwork(false);
   await world.pass(DAY);
   const laptop = open("laptop", "user:ann");
-  const lookups = t.mock.method(ben.userRegistry, "lookUp").mock;
+  const lookups = t.mock.method(internalsOf(ben).userRegistry, "lookUp").mock;
   for (const hasNetwork of [true, false, true, false, true]) {
     engine.setNetwork(hasNetwork);
     await world.pass(5 * SECOND);
@@ -155,7 +156,8 @@ async function quietGroup(count) {
 }
 
 /** Delays the responses to an endpoint's device lookups until the returned function is called. */
-function holdLookups(t, { userRegistry }) {
+function holdLookups(t, endpoint) {
+  const { userRegistry } = internalsOf(endpoint);
   const { promise, resolve } = Promise.withResolvers();
   const lookUp = userRegistry.lookUp.bind(userRegistry);
   t.mock.method(userRegistry, "lookUp", (...rest) => promise.then(() => lookUp(...rest)));
@@ -217,7 +219,7 @@ test("a post's author learns within seconds that the device it waits for has jus
   await Promise.all([views[0].send("refreshes the device lists"), world.pass(5 * SECOND)]);
   await Promise.all([endpoints[1].close(), world.pass(5 * SECOND)]);
   world.registry.retire(endpoints[1].address);
-  const lookups = [ben, endpoints[2]].map(({ userRegistry }) => t.mock.method(userRegistry, "lookUp").mock);
+  const lookups = [ben, endpoints[2]].map((one) => t.mock.method(internalsOf(one).userRegistry, "lookUp").mock);
   void views[0].send("too late");
   await world.pass(10 * SECOND);
   assert.deepEqual([lastRowOf(views[0]).status, views[0].get().isEnded], ["failed", true]);
@@ -239,7 +241,7 @@ test("a link to a conversation of the user's retired device reports that device 
 
 test("after an idle period, a post's author looks up all members, but readers look up only the author", async (t) => {
   const { done, endpoints, views } = await quietGroup(3);
-  const lookups = endpoints.map(({ userRegistry }) => t.mock.method(userRegistry, "lookUp").mock);
+  const lookups = endpoints.map((one) => t.mock.method(internalsOf(one).userRegistry, "lookUp").mock);
   await done(views[0].send("again"));
   for (const view of views) assert.partialDeepStrictEqual(lastRowOf(view), { text: "again", status: "certified" });
   assert.deepEqual(
@@ -251,7 +253,7 @@ test("after an idle period, a post's author looks up all members, but readers lo
 test("incoming posts neither postpone nor repeat the periodic lookup of an inactive member", async (t) => {
   const { done, endpoints, views } = await quietGroup(3);
   const [, reader, silent] = endpoints;
-  const { mock } = t.mock.method(reader.userRegistry, "lookUp");
+  const { mock } = t.mock.method(internalsOf(reader).userRegistry, "lookUp");
   for (let passedMs = 0; passedMs < 20 * MINUTE; passedMs += SOON_MS) await done(views[0].send("more"));
   assert.equal(mock.calls.filter((call) => call.arguments[0] === silent.address).length, 1);
 });
@@ -259,8 +261,8 @@ test("incoming posts neither postpone nor repeat the periodic lookup of an inact
 test("send() looks up the members after a system sleep that paused the monotonic clock", async (t) => {
   const { world, done, ben, views } = await quietGroup(2);
   await done(views[0].send("good night"));
-  t.mock.method(ben.clock, "now", () => world.time.now + DAY);
-  const { mock } = t.mock.method(ben.userRegistry, "lookUp");
+  t.mock.method(internalsOf(ben).clock, "now", () => world.time.now + DAY);
+  const { mock } = t.mock.method(internalsOf(ben).userRegistry, "lookUp");
   await Promise.all([views[0].send("good morning"), world.pass(SECOND)]);
   assert.equal(mock.callCount(), 1);
 });
@@ -271,7 +273,7 @@ test("a post checked against a stale device list during an outage is rechecked w
   world.registry.isDown = true;
   await done(views[0].send("pay to my new account"));
   world.registry.retire(ben.address);
-  const { mock } = t.mock.method(endpoints[1].userRegistry, "lookUp");
+  const { mock } = t.mock.method(internalsOf(endpoints[1]).userRegistry, "lookUp");
   await world.pass(HOUR);
   assert.ok(mock.callCount() <= 20, `${mock.callCount()} lookups in an hour`);
   assert.partialDeepStrictEqual(lastRowOf(views[1]), { status: "certified", isRetired: false });

@@ -12,6 +12,7 @@ import { Engine } from "../support/year/engine.mjs";
 import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
+import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
 
 /** Returns an author's process, and its view of a conversation that has one post. */
 async function authorWithView(identity = createIdentity("author")) {
@@ -125,7 +126,7 @@ test("close() also waits for a send that starts after close() was called", async
     await world.time.sleep(1_000);
     return endpoint.send(view.address, "second", { until: "stored" });
   };
-  const second = outcomeOf(endpoint.pendingSends.runWithPreparation(slowSend));
+  const second = outcomeOf(internalsOf(endpoint).pendingSends.runWithPreparation(slowSend));
   await world.pass(SOON_MS);
   assert.deepEqual([await first, await second, storedPosts(), process.phase], ["stored", "stored", 3, "closed"]);
 });

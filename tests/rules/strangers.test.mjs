@@ -13,6 +13,7 @@ import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
+import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
 
 /**
  * Sets up Ann with one message from Ben, a known contact, followed by one from each of a stranger's `count` devices.
@@ -51,7 +52,7 @@ test("invitations from 26 devices of a stranger do not push a known contact off 
 
 test("the list loads and updates a known contact's entry without waiting for strangers' entries", async (t) => {
   const { world, ann, ben } = await flooded(26);
-  const lookups = t.mock.method(ann.userRegistry, "lookUp", () => new Promise(() => undefined)).mock;
+  const lookups = t.mock.method(internalsOf(ann).userRegistry, "lookUp", () => new Promise(() => undefined)).mock;
   const reads = t.mock.method(ann, "history").mock;
   const list = conversations(ann, { limit: 25 });
   let costs;

@@ -1,14 +1,16 @@
 // Preload this module with `node --import` to kill `conclave-agent` just before it acknowledges a message.
 
-const client = "../../target/agent-package/dist/node_modules/@conclave/client/dist/node.js";
-const { Endpoint } = await import(client);
+import { internalsOf } from "./internals.mjs";
 
-const die = () => process.kill(process.pid, "SIGKILL");
+const bundled = "../../target/agent-package/dist/node_modules/@conclave/client/dist/node.js";
+const { Endpoint } = await import(bundled);
 
-Endpoint.prototype.acknowledge = die;
-for (const method of ["messages", "inbox"]) {
-  const read = Endpoint.prototype[method];
-  Endpoint.prototype[method] = async function* (/** @type {unknown} */ options) {
-    for await (const delivery of read.call(this, options)) yield { ...delivery, acknowledge: die };
-  };
-}
+const { open } = Endpoint;
+Endpoint.open = async (/** @type {unknown} */ options) => {
+  const endpoint = await open(options);
+  const { client } = internalsOf(endpoint);
+  const call = client.call.bind(client);
+  client.call = (/** @type {unknown[]} */ ...args) =>
+    args[0] === "acknowledge" ? process.kill(process.pid, "SIGKILL") : call(...args);
+  return endpoint;
+};

@@ -5,6 +5,7 @@
 import { contentText, readFiles } from "@conclave/client";
 import { AgentObject, authenticateWithSecret, routeOperator } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
+import { waitUntilIdle } from "../internals.mjs";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 
@@ -47,7 +48,7 @@ export class Agent extends AgentObject {
 
   /** Resolves once the agent has nothing left to publish, and has subscribed to all of its topics. */
   settle() {
-    return this.withEndpoint((endpoint) => endpoint.waitUntilIdle({ quietMs: 0 }));
+    return this.withEndpoint((endpoint) => waitUntilIdle(endpoint, 0));
   }
 
   deleteValue(key) {

@@ -15,7 +15,7 @@ const ROOT = new URL("../../../", import.meta.url);
  */
 export const MISTAKES = {
   "device-lookup-fails-when-the-value-store-is-full": {
-    file: "web-client/ts/endpoint/endpoint.ts",
+    file: "web-client/ts/endpoint/internals.ts",
     right: "createValues(client, true)",
     wrong: "createValues(client)",
     foundBy: "every message is eventually answered",
@@ -221,7 +221,7 @@ export const MISTAKES = {
     file: "web-client/ts/conversations/send_post.ts",
     right: "signal?.throwIfAborted();",
     wrong:
-      'if (endpoint.state.posts.length >= endpoint.limits.unfinishedPosts) throw new ConclaveError("certification-unavailable", "too many posts", { retryable: true });',
+      'if (endpoint.state.posts.length >= internalsOf(endpoint).limits.unfinishedPosts) throw new ConclaveError("certification-unavailable", "too many posts", { retryable: true });',
     foundBy: "activity in one conversation never blocks another",
     seed: 1,
   },

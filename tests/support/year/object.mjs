@@ -10,6 +10,7 @@ import { getClientServices } from "../../../web-client/ts/app/client_services.ts
 import { MessageServer } from "../../../web-client/ts/agents/server.ts";
 import { ObjectDatabase } from "../../../web-client/ts/hosts/durable_object/database.ts";
 import { SECOND } from "./scheduler.mjs";
+import { internalsOf } from "../../../web-client/ts/endpoint/internals.ts";
 
 /** Stands in for `ErasureLeftovers`, because the simulated engine has no topic ids, files or push subscriptions. */
 const NO_LEFTOVERS = { evictCitedFiles: async () => 0, queueTopics: async () => {} };
@@ -22,9 +23,10 @@ export class SimulatedObject {
   /** `app` provides the subclass's `onMessage` handler, and an `onFailure` callback for unexpected errors. */
   constructor(storage, process, { name, previousNames }, app) {
     const { endpoint } = process;
+    const { clock } = internalsOf(endpoint);
     const lineage = new AgentSuccessionStore(storage);
     const agent = lineage.selectAgentStore(name, previousNames);
-    lineage.recordOpened(agent, endpoint.clock.now());
+    lineage.recordOpened(agent, clock.now());
     storage.onCommit = () => process.noteWrite();
 
     const parts = getClientServices(endpoint);
@@ -33,7 +35,7 @@ export class SimulatedObject {
     this.#database = `${agent.prefix}agent`;
     this.#opened = { parts, budget, leftovers: NO_LEFTOVERS };
     new MessageServer(parts, app.onMessage, { replies: budget }).run().catch(app.onFailure);
-    runUpkeep(new StorageCleanup(storage, endpoint.clock, app.onFailure), endpoint.clock).catch(app.onFailure);
+    runUpkeep(new StorageCleanup(storage, clock, app.onFailure), clock).catch(app.onFailure);
   }
 
   /** Handles a single erasure call from the operator. */

@@ -2,6 +2,7 @@
 // Simulates one process or tab of an agent. It runs a real `Endpoint`, and acts as that endpoint's `EndpointClient`.
 
 import { Endpoint } from "../../../web-client/ts/endpoint/endpoint.ts";
+import { internalsOf } from "../../../web-client/ts/endpoint/internals.ts";
 import { Clock } from "../../../web-client/ts/time/clock.ts";
 import { START_EVENT } from "../../../web-client/ts/owner/live_state_cache.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
@@ -55,9 +56,10 @@ export class Process {
     this.endpoint = new Endpoint(isObject ? { lazy: {} } : {}, settings, this, {});
     const now = () => world.time.now;
     const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
-    Object.assign(this.endpoint, { now, checkedNow: async () => now(), clock, limits: world.limits });
+    Object.assign(this.endpoint, { now, checkedNow: async () => now() });
+    Object.assign(internalsOf(this.endpoint), { clock, limits: world.limits });
     const ask = (answer, signal) => this.#respond(() => engine.askRegistry(answer, { hasProof: false }), 0, signal);
-    Object.assign(this.endpoint.userRegistry, {
+    Object.assign(internalsOf(this.endpoint).userRegistry, {
       lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),
       isSuspended: (agent, signal) => ask(() => world.registry.suspended.has(agent), signal),
       retire: (agent, signal) => ask(() => world.retire(agent), signal),

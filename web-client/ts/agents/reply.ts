@@ -4,6 +4,7 @@
  * `ReplySender.send`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { withContext } from "../rules/content/post_context.js";
 import { readContent, readContext } from "../rules/content/read.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
@@ -50,7 +51,9 @@ export class ReplySender {
     while (this.#pending !== undefined) {
       const reply = this.#pending;
       try {
-        await this.#endpoint.pendingSends.runWithPreparation(() => this.#store(validateReply(reply), attempt));
+        await internalsOf(this.#endpoint).pendingSends.runWithPreparation(() =>
+          this.#store(validateReply(reply), attempt),
+        );
         this.#pending = undefined;
       } catch (error) {
         if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;

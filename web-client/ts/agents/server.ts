@@ -8,6 +8,7 @@
  * allowed to be handled yet is *held*: it stays unacknowledged and is checked again later.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { isUser, looksLikeDevice } from "../rules/addresses.js";
 import { hasCode } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
@@ -174,7 +175,7 @@ export class MessageServer {
     if (!looksLikeDevice(sender)) return undefined;
     return this.#endpoint.values
       .get<UserAddress>(deviceUserCacheKey(sender))
-      .catch(this.#endpoint.log.failureHandler("reading the stored devices"));
+      .catch(internalsOf(this.#endpoint).log.failureHandler("reading the stored devices"));
   }
 
   #senderRank({ contactStatus, message }: Delivery): SenderRank {
@@ -184,7 +185,7 @@ export class MessageServer {
 
   #startSteps(): void {
     if (this.#ending.signal.aborted) return;
-    const { now, startTimer } = this.#endpoint.clock;
+    const { now, startTimer } = internalsOf(this.#endpoint).clock;
     for (let turn = this.#scheduler.startNext(now()); turn !== undefined; turn = this.#scheduler.startNext(now())) {
       const running: Promise<void> = this.#runAndReport(turn.job, turn.step).finally(() => {
         this.#running.delete(running);
@@ -203,13 +204,14 @@ export class MessageServer {
     const { id, sender } = work;
     try {
       const next = await this.#runStep(work, step);
-      if (next === "hold") return this.#scheduler.hold(work, this.#endpoint.clock.now());
-      if (next === "hold-for-device") return this.#scheduler.holdForDevice(work, this.#endpoint.clock.now());
+      if (next === "hold") return this.#scheduler.hold(work, internalsOf(this.#endpoint).clock.now());
+      if (next === "hold-for-device")
+        return this.#scheduler.holdForDevice(work, internalsOf(this.#endpoint).clock.now());
       if (next !== "done") return this.#scheduler.advance(work, next, isUser(work.from) ? work.from : undefined);
       this.#scheduler.complete(work);
       this.#emit(work, { kind: "acknowledged", id, sender });
     } catch (error) {
-      const retryInMs = this.#scheduler.fail(work, this.#endpoint.clock.now());
+      const retryInMs = this.#scheduler.fail(work, internalsOf(this.#endpoint).clock.now());
       if (!this.#ending.signal.aborted) this.#emit(work, { kind: "failed", id, sender, error, retryInMs });
     }
   }
@@ -274,7 +276,7 @@ export class MessageServer {
     const after = await this.#lastReceivedHash(work);
 
     work.wasDelivered = true;
-    endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
+    internalsOf(endpoint).log.debug("handler called", { conversation: message.address, post: work.post });
     const reply = await this.#withTimeout(async (signal) =>
       this.#handler(message, { id, from, contactStatus, ...display, signal }),
     );
@@ -301,7 +303,7 @@ export class MessageServer {
     ending.throwIfAborted();
     const ms = this.#options.timeoutMs ?? HANDLING_MS_MAX;
     const timeoutError = () => new Error(`the handler took longer than ${ms / 1000} s`);
-    return this.#endpoint.clock.withDeadline({ ms, late: timeoutError }, ending, (signal) =>
+    return internalsOf(this.#endpoint).clock.withDeadline({ ms, late: timeoutError }, ending, (signal) =>
       abortable(handle(signal), signal),
     );
   }
@@ -338,7 +340,7 @@ export class MessageServer {
    * the loop.
    */
   #emit({ conversation, post, from }: QueuedMessage, event: ServeEvent): void {
-    const { log } = this.#endpoint;
+    const { log } = internalsOf(this.#endpoint);
     const { onEvent, onError } = this.#options;
     const ids = { conversation, post, from };
     // An app that supplies `onEvent` reports errors itself, so log them only at debug level.

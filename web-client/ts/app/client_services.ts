@@ -4,7 +4,7 @@
  * does not depend on which function an app calls first. Only public functions call `getClientServices`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { invalidOptionsError } from "../rules/errors.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { ConversationCatalog } from "../conversations/catalog.js";
 import { ChangeNotifier } from "../conversations/change_notifier.js";
 import { MemberCache } from "../conversations/member_cache.js";
@@ -35,7 +35,7 @@ const servicesByEndpoint = /* @__PURE__ */ new WeakMap<Endpoint, ClientServices>
  *   not an endpoint.
  */
 export function getClientServices(endpoint: Endpoint): ClientServices {
-  if (endpoint?.pendingSends === undefined) throw invalidOptionsError("the first argument is not an endpoint");
+  internalsOf(endpoint); // Throws for anything else.
   const parts = servicesByEndpoint.get(endpoint) ?? startClientServices(endpoint);
   servicesByEndpoint.set(endpoint, parts);
   return parts;

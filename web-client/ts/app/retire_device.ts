@@ -1,5 +1,6 @@
 /** The public function `retireDevice`, which revokes a device at the Registry when its user gives it up or loses it. */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { checkAgentAddress, looksLikeDevice } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
@@ -39,7 +40,7 @@ export async function retireDevice(
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is not a device`);
   const { directory } = getClientServices(endpoint);
-  await abortable(endpoint.opened, options.signal);
+  await abortable(internalsOf(endpoint).opened, options.signal);
   // The deployment rejects all calls from a retired device, so this device must publish its posts and disable push
   // before it retires itself.
   const { push, connection } = endpoint.state;

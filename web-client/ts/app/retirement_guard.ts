@@ -3,6 +3,7 @@
  * calls from a retired device, so a post that still needs the device to publish, sign or vote can never be certified.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { PostEvent } from "../rules/events.js";
 import type { Address, AgentAddress } from "../rules/types.js";
@@ -48,7 +49,7 @@ export class RetirementGuard {
    *   messages back; otherwise the error from `retire`, or the signal's reason.
    */
   async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
-    const { pendingSends } = this.#endpoint;
+    const { pendingSends } = internalsOf(this.#endpoint);
     const earlierFailure = pendingSends.lastFailure;
     // The first wait does not block new sends, so an attempt that fails here leaves the app undisturbed.
     await this.#waitForPosts((late) => pendingSends.waitUntilEmpty(late), signal);
@@ -84,11 +85,12 @@ export class RetirementGuard {
   async #waitForPosts<T>(flush: (signal: AbortSignal) => Promise<T>, outer: AbortSignal | undefined): Promise<T> {
     const endpoint = this.#endpoint;
     const late = () => stillSendingError(this.#unreportedPosts().map(({ address }) => address));
-    return endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
+    return internalsOf(endpoint).clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
       const flushed = await flush(signal);
       let hasWaited = false;
       try {
-        for (; await this.#isNeeded(); hasWaited = true) await endpoint.clock.sleepOrThrow(POLL_MS, signal);
+        for (; await this.#isNeeded(); hasWaited = true)
+          await internalsOf(endpoint).clock.sleepOrThrow(POLL_MS, signal);
       } catch (thrown) {
         // Give up on the posts only while online. An offline device cannot be retired anyway, and its posts may be
         // certified as soon as it reconnects.
@@ -135,7 +137,8 @@ export class RetirementGuard {
   }
 
   async #loadReported(): Promise<readonly string[]> {
-    return (this.#reported ??= (await this.#endpoint.exemptValues.get<string[]>(REPORTED_BY_RETIREMENT)) ?? []);
+    return (this.#reported ??=
+      (await internalsOf(this.#endpoint).exemptValues.get<string[]>(REPORTED_BY_RETIREMENT)) ?? []);
   }
 
   /**
@@ -143,7 +146,8 @@ export class RetirementGuard {
    * `posts`, or about the messages that are held back if there are no posts.
    */
   async #warn(posts: readonly PostEvent[]): Promise<ConclaveError> {
-    const { address: own, exemptValues, state } = this.#endpoint;
+    const { address: own, state } = this.#endpoint;
+    const { exemptValues } = internalsOf(this.#endpoint);
     await exemptValues.put(REPORTED_BY_RETIREMENT, [
       ...this.#neededPosts().map(({ postId }) => postId),
       ...this.#obstacles(),

@@ -3,10 +3,13 @@ import type { Connection } from "../backend/transport/connection.js";
 import { OFFLINE_AFTER_MS } from "../deployment/deployment.js";
 import { fetchLogin, parseLogin } from "../deployment/login.js";
 import { Endpoint, type OpenOptions } from "../endpoint/endpoint.js";
+import { hasInternals, internalsOf } from "../endpoint/internals.js";
 import { createLog } from "../endpoint/log.js";
 import { LoginNoteStore } from "../endpoint/login/login_notes.js";
 import { resolveConnection } from "../endpoint/opening/open_endpoint.js";
 import { checkOpenOptions } from "../endpoint/opening/open_options.js";
+import { removeStore } from "../endpoint/opening/store_maintenance.js";
+import { drain } from "../endpoint/posts/wait_until_idle.js";
 import { cancelPushSubscriptions } from "../endpoint/push/browser_cleanup.js";
 import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import type { Log } from "../rules/log/log.js";
@@ -58,7 +61,7 @@ export async function signOut(target: Endpoint | OpenOptions, options: SignOutOp
   if (typeof target !== "object" || target === null)
     throw invalidOptionsError("the first argument is neither an endpoint nor the options of `Endpoint.open`");
   if (!isEndpoint(target)) checkOpenOptions(target);
-  if (isEndpoint(target) ? target.login === undefined : target.name !== undefined || target.readOnly)
+  if (isEndpoint(target) ? internalsOf(target).login === undefined : target.name !== undefined || target.readOnly)
     throw new ConclaveError("no-user", "a named or read-only endpoint has no login to end: call `close` instead");
   if (!deleteDevice) return leave(target);
 
@@ -73,10 +76,11 @@ export async function signOut(target: Endpoint | OpenOptions, options: SignOutOp
     throw thrown;
   }
   await leave(endpoint);
-  await endpoint.closeAndDeleteStore();
+  const { host, settings } = internalsOf(endpoint);
+  await removeStore(host, settings.store, settings.name);
 }
 
-const isEndpoint = (target: Endpoint | OpenOptions): target is Endpoint => "pendingSends" in target;
+const isEndpoint = (target: Endpoint | OpenOptions): target is Endpoint => hasInternals(target);
 
 /** Signs out, and keeps the device. */
 async function leave(target: Endpoint | OpenOptions): Promise<void> {
@@ -85,11 +89,11 @@ async function leave(target: Endpoint | OpenOptions): Promise<void> {
     const notes = await findNotes(connection, target.user);
     return endSession(connection.url, notes, target.logOut, createLog(target.logger));
   }
-  const { login, log } = target;
+  const { login, log } = internalsOf(target);
   if (login === undefined) return;
   login.dispatch({ kind: "leaving" });
   const disablePush = async () => target.state.push && target.disablePush();
-  await endSession(login.notes.url, login.notes, login.logOut, log, () => [target.drain(), disablePush()]);
+  await endSession(login.notes.url, login.notes, login.logOut, log, () => [drain(internalsOf(target)), disablePush()]);
   login.dispatch({ kind: "left" });
   await target.close();
 }

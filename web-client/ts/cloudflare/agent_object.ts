@@ -13,6 +13,7 @@ import { errorFields, type LogFields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint, EndpointOptions, OpenOptions } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { createLog } from "../endpoint/log.js";
 import { openInDurableObject } from "../endpoint/open_variants.js";
 import type { DeploymentOptions } from "../endpoint/opening/open_options.js";
@@ -566,14 +567,14 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
         this.#records.clear();
       }
       // An endpoint in a Durable Object always has a cache, because it loads conversations on demand.
-      const cache = endpoint.conversationCache as ConversationCache;
+      const cache = internalsOf(endpoint).conversationCache as ConversationCache;
       return {
         endpoint,
         cache,
         webhook: { url, signingKey },
         budget: new ReplyBudget(storage),
         maintenance: new MaintenanceRunner(storage, cache),
-        storageCleanup: new StorageCleanup(storage, endpoint.clock, this.#report),
+        storageCleanup: new StorageCleanup(storage, internalsOf(endpoint).clock, this.#report),
         parts: getClientServices(endpoint),
         leftovers: new ErasureLeftovers(storage, endpoint),
         records: this.onRecord && new RecordRunner(storage, endpoint, this.onRecord.bind(this)),

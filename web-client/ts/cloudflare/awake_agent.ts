@@ -6,6 +6,7 @@
  * the `IdleMonitor` finds no more work, the agent closes the endpoint and tells the `AlarmSchedule` when to reopen it.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { sleepOrThrow } from "../time/timer.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
@@ -224,7 +225,7 @@ export class AwakeAgent {
       // Subscribe in the background. `waitForQuiet` repeats the call before closing, and reports any failure.
       endpoint
         .enablePush(webhook)
-        .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
+        .catch((error: unknown) => internalsOf(endpoint).log.debug("webhook not registered", errorFields(error)));
       void reportLimitErrors(opened, this.#app);
 
       const handlers = this.#createHandlers(opened);

@@ -16,6 +16,8 @@ import { AgentSuccessionStore } from "./agent_succession_store.js";
 import type { ErasureLeftovers } from "./erasure_leftovers.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
+import { forget } from "../endpoint/forget.js";
+import { internalsOf } from "../endpoint/internals.js";
 
 /** The maximum number of conversations deleted per call. */
 const BATCH_SIZE = 32;
@@ -72,7 +74,7 @@ async function deleteConversations(
     // The topics of any other device are queued once its agent card has shown that it is the user's.
     if (owner !== undefined || length > 0) {
       await agent.leftovers.queueTopics(device);
-      await endpoint.forgetAndBar(device);
+      await forget(internalsOf(endpoint), device, { bars: true });
     } else await endpoint.forget(device);
     await deleteDeviceData(agent, device);
     if (owner !== undefined) conversations += 1;
@@ -92,12 +94,14 @@ async function blockNewConversations(agent: ErasureDependencies, { user, devices
     const isHers = await directory.isDeviceOf(user, device).catch((thrown: unknown) => {
       // The Registry does not return the agent card of a suspended name.
       if (!hasCode(thrown, "unknown-agent")) throw thrown;
-      endpoint.log.warn("an erased device has no agent card, so it can still start a conversation", { device });
+      internalsOf(endpoint).log.warn("an erased device has no agent card, so it can still start a conversation", {
+        device,
+      });
       return false;
     });
     if (!isHers) continue;
     await agent.leftovers.queueTopics(device);
-    await endpoint.forgetAndBar(device);
+    await forget(internalsOf(endpoint), device, { bars: true });
     await deleteDeviceData(agent, device);
   }
 }

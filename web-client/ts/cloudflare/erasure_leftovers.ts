@@ -8,6 +8,7 @@
  * interruption at any point loses none. The queue does not say whose topics it holds.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { type EndpointInternals, internalsOf } from "../endpoint/internals.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { readFiles } from "../rules/content/read.js";
 import { hasCode } from "../rules/errors.js";
@@ -33,10 +34,12 @@ export function queuedTopics({ kv }: ObjectStorage): string[] {
 export class ErasureLeftovers {
   readonly #kv: ObjectStorage["kv"];
   readonly #endpoint: Endpoint;
+  readonly #internals: EndpointInternals;
 
   constructor({ kv }: ObjectStorage, endpoint: Endpoint) {
     this.#kv = kv;
     this.#endpoint = endpoint;
+    this.#internals = internalsOf(endpoint);
   }
 
   /**
@@ -55,7 +58,7 @@ export class ErasureLeftovers {
       // A damaged conversation must still be erased. That deletes the keys of any files that stay in the cache.
       if (!hasCode(thrown, "corrupt")) throw thrown;
     }
-    await this.#endpoint.evictFiles(digests);
+    await this.#internals.files.evict(digests);
     return posts;
   }
 
@@ -64,11 +67,11 @@ export class ErasureLeftovers {
    * forgotten, because the agent may hold the only copy of the device's agent card.
    */
   async queueTopics(device: AgentAddress): Promise<void> {
-    const topics = await this.#endpoint.peerTopics(device).catch((thrown: unknown) => {
+    const topics = await this.#internals.client.call("peerTopics", [device]).catch((thrown: unknown) => {
       // The agent has no readable copy of the card, and a restore or a suspension may have hidden the Registry's. If
       // the Registry lists the device, `erase-user` does not finish until it serves the card again.
       if (!hasCode(thrown, "unknown-agent", "corrupt")) throw thrown;
-      this.#endpoint.log.warn("an erased device has no agent card, so its topics are unknown", { device });
+      this.#internals.log.warn("an erased device has no agent card, so its topics are unknown", { device });
       return [];
     });
     for (const topic of topics) this.#kv.put(PREFIX + toHex(fromBase64url(topic)), true);
@@ -76,9 +79,10 @@ export class ErasureLeftovers {
 
   /** Deletes the cached copies of `files`, and unsubscribes from and dequeues those `topics` that are queued. */
   async purge({ topics, files }: PurgeRequest): Promise<void> {
-    await this.#endpoint.evictFiles(new Set(files));
+    await this.#internals.files.evict(new Set(files));
     const queued = topics.filter((topic) => this.#kv.get(PREFIX + topic) !== undefined);
-    if (queued.length > 0) await this.#endpoint.unsubscribePush(queued.map((topic) => toBase64url(fromHex(topic))));
+    const encoded = queued.map((topic) => toBase64url(fromHex(topic)));
+    if (queued.length > 0) await this.#internals.client.call("unsubscribePush", [encoded]);
     for (const topic of queued) this.#kv.delete(PREFIX + topic);
   }
 }

@@ -3,6 +3,7 @@
  * Object: after a restore, the backend may be healthy while the agent fails to open or cannot be found.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 
 const LOOKUP_LIMIT = {
@@ -22,11 +23,12 @@ export interface HealthProblem {
  *
  * @throws `unknown-agent`, or any error from the lookup.
  */
-export async function requireKeyInRegistry({ address, clock, userRegistry }: Endpoint): Promise<void> {
+export async function requireKeyInRegistry(endpoint: Endpoint): Promise<void> {
+  const { clock, userRegistry } = internalsOf(endpoint);
   if (await clock.withDeadline(LOOKUP_LIMIT, undefined, (signal) => userRegistry.hasOwnCard(signal))) return;
   throw new ConclaveError(
     "unknown-agent",
-    `the Registry does not list the key of ${address}, so new devices cannot reach it. Either its name is suspended, or the ` +
+    `the Registry does not list the key of ${endpoint.address}, so new devices cannot reach it. Either its name is suspended, or the ` +
       "Registry was restored from a backup made before it registered. Deploy a successor and add this name to `previousNames`",
   );
 }

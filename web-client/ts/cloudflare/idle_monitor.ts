@@ -3,6 +3,8 @@
  * agent that closes too early leaves work undone.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
+import { waitUntilIdle } from "../endpoint/posts/wait_until_idle.js";
 import type { WebhookTarget } from "../endpoint/push/targets.js";
 import { hasCode } from "../rules/errors.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
@@ -84,7 +86,7 @@ export class IdleMonitor {
   async #waitWithoutDeadline(endpoint: Endpoint, webhook: WebhookTarget, signal: AbortSignal): Promise<boolean> {
     await sleepOrThrow(this.#isWorking() ? IDLE_TIMEOUT_MS : this.#lastActiveAt + IDLE_TIMEOUT_MS - Date.now(), signal);
     if (!this.isIdle) return false;
-    await endpoint.waitUntilIdle({ quietMs: IDLE_TIMEOUT_MS, signal });
+    await waitUntilIdle(internalsOf(endpoint), { quietMs: IDLE_TIMEOUT_MS, signal });
     if (!this.isIdle) return false;
     // Wait until every topic that the agent reads has a push subscription.
     await endpoint.enablePush(webhook).catch((thrown: unknown) => {

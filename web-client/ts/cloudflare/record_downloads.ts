@@ -14,6 +14,7 @@ import {
   refusalReason,
   type TrackedFile,
 } from "./rules/record_files.js";
+import { internalsOf } from "../endpoint/internals.js";
 
 /** The result of {@link downloadBatch}. */
 export interface Downloads {
@@ -57,7 +58,7 @@ export async function downloadBatch(
       try {
         files.push({ ...description, blob: await endpoint.download(part, { signal }) });
       } catch (error) {
-        endpoint.log.warn("attachment not downloaded", { conversation: address, ...errorFields(error) });
+        internalsOf(endpoint).log.warn("attachment not downloaded", { conversation: address, ...errorFields(error) });
         outcome = hasCode(error, "invalid-file") ? "invalid" : "unavailable";
       }
       const next = afterDownload(file, outcome, Date.now());

@@ -4,6 +4,7 @@
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { canonicalAddress, checkAddress } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { PostEvent } from "../rules/events.js";
@@ -54,7 +55,7 @@ export function runTimerHandler(
 async function catchUpConversation(endpoint: Endpoint, given: Address, outer: AbortSignal): Promise<PostEvent[]> {
   checkAddress(given);
   const address = canonicalAddress(given, endpoint.address);
-  const cache = endpoint.conversationCache as ConversationCache;
+  const cache = internalsOf(endpoint).conversationCache as ConversationCache;
   const timeoutError = () => new Error(`the agent has not caught up with ${address} in ${CATCH_UP_MS_MAX / 1000} s`);
   await withDeadline({ ms: CATCH_UP_MS_MAX, late: timeoutError }, outer, (signal) => cache.catchUp(address, signal));
   const { quotas, posts } = endpoint.state;

@@ -3,6 +3,7 @@
  * that shows one conversation in a page) needs. They rarely change, and each read from the store returns all of them.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { ViewEvent } from "../owner/raw_events.js";
 import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
 import type { EndpointEvent } from "../rules/events.js";
@@ -39,7 +40,7 @@ async function loadCatalog(endpoint: Endpoint): Promise<CatalogSnapshot> {
   const [, conversations, invitations, contacts, choices] = await Promise.all([
     // Subscribe to view events here, because every view waits for this listing before it reads anything else, including
     // after missed events. Whatever a view reads afterwards is therefore kept up to date.
-    endpoint.startViewEvents(),
+    internalsOf(endpoint).client.call("startViewEvents", []),
     endpoint.conversations(),
     endpoint.invitations(),
     endpoint.contacts(),
@@ -84,7 +85,7 @@ export class ConversationCatalog {
    * retries it.
    */
   async refresh(): Promise<void> {
-    await this.#reads.run().catch(this.#endpoint.log.failureHandler("listing the conversations"));
+    await this.#reads.run().catch(internalsOf(this.#endpoint).log.failureHandler("listing the conversations"));
   }
 
   /** Refreshes the listing if the given endpoint event has made it stale. */

@@ -4,6 +4,7 @@
  * is not reading the conversation yet.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { excerptText } from "../rules/display/excerpt.js";
 import type { Invitation } from "../rules/types.js";
 import { backoffMs, HOUR_MS } from "../rules/util/time.js";
@@ -43,7 +44,7 @@ export class InvitationPreview {
     const state = this.#state;
     if (!invitation?.isWaiting || state.phase === "fetching") return { nextInMs: Infinity };
     if (state.phase === "found") return { text: state.text, nextInMs: Infinity };
-    const nextInMs = state.dueAt - this.#endpoint.clock.monotonic();
+    const nextInMs = state.dueAt - internalsOf(this.#endpoint).clock.monotonic();
     if (nextInMs > 0) return { nextInMs };
     void this.#fetch(invitation, state.failures + 1);
     return { nextInMs: Infinity };
@@ -58,7 +59,7 @@ export class InvitationPreview {
   }
 
   async #fetch(invitation: Invitation, attempt: number): Promise<void> {
-    const { clock, log } = this.#endpoint;
+    const { clock, log } = internalsOf(this.#endpoint);
     this.#state = { phase: "fetching" };
     const content = await invitation
       .preview()

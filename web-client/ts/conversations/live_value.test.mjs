@@ -8,6 +8,7 @@ import { ConclaveError } from "../rules/errors.ts";
 import { Log } from "../rules/log/log.ts";
 import { Broadcast } from "../rules/util/broadcast.ts";
 import { reuseUnchanged, LiveValue } from "./live_value.ts";
+import { attachInternals } from "../endpoint/internals.ts";
 
 test("reuseUnchanged() preserves the identity of unchanged objects, even if they have moved", () => {
   const before = {
@@ -30,11 +31,11 @@ function subscribed(read) {
   const events = new Broadcast();
   const closed = Promise.withResolvers();
   const endpoint = {
-    log: new Log({}),
     state: { connection: {} },
     closed: closed.promise,
     events: ({ signal }) => events.subscribe([], signal),
   };
+  attachInternals(endpoint, { log: new Log({}) });
   const live = new LiveValue(endpoint, {
     initial: { isLoading: true, error: undefined, items: [] },
     read: async () => ({ isLoading: false, error: undefined, items: read() }),

@@ -9,6 +9,7 @@
  */
 import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { ConclaveError, hasCode, signedOutError, storageFullError } from "../rules/errors.js";
 import type { EndpointEvent } from "../rules/events.js";
 import { describeError } from "../rules/util/foreign_error.js";
@@ -118,7 +119,7 @@ export function watchEvents(
     const follow = async (): Promise<void> => {
       for await (const event of endpoint.events({ signal: stopping.signal })) if (isRelevant(event)) refresh();
     };
-    follow().catch(endpoint.log.failureHandler("listening for snapshot events"));
+    follow().catch(internalsOf(endpoint).log.failureHandler("listening for snapshot events"));
     return () => stopping.abort();
   };
 }
@@ -217,7 +218,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   }
 
   get #isSignedOut(): boolean {
-    return this.#endpoint.login?.isSignedOut === true;
+    return internalsOf(this.#endpoint).login?.isSignedOut === true;
   }
 
   get #empty(): T {
@@ -254,7 +255,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   }
 
   #fail(thrown: unknown): void {
-    const isRejected = this.#endpoint.early?.phase === "refused";
+    const isRejected = internalsOf(this.#endpoint).early?.phase === "refused";
     // If the app itself closed the endpoint, that is not an error for a value that has already loaded.
     if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRejected) return;
     const before = this.#value.error;
@@ -263,6 +264,6 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     // Log these errors because the page might not display them. Other errors are caused by the app or have already been
     // logged.
     if (error !== before && error !== this.#failure && hasCode(error, "internal", "corrupt", "persistence-failed"))
-      this.#endpoint.log.logFailure("refreshing a snapshot", error);
+      internalsOf(this.#endpoint).log.logFailure("refreshing a snapshot", error);
   }
 }

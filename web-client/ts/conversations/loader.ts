@@ -27,6 +27,7 @@ import type { WindowMove } from "./rules/history_window.js";
 import type { ViewServices } from "./view_services.js";
 import type { ViewDataSource } from "./view_data_source.js";
 import type { UnackedDelivery } from "./unread_tracker.js";
+import { internalsOf } from "../endpoint/internals.js";
 
 /** How many arrival times are cached in addition to those of the loaded posts. */
 const EXTRA_ARRIVAL_TIMES = 64;
@@ -200,7 +201,7 @@ export class ConversationLoader {
    * reached.
    */
   async #buildRows(source: ViewDataSource, posts: readonly ShownPost[], facts: RowInputs): Promise<readonly Row[]> {
-    const { monotonic } = this.#services.endpoint.clock;
+    const { monotonic } = internalsOf(this.#services.endpoint).clock;
     for (;;) {
       const loaded = [...this.#pages.earlierPosts, ...posts];
       const rows: Row[] = [];

@@ -4,6 +4,7 @@
  * user's devices, and must not wait long for the Registry to find out which.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { EndpointEvent } from "../rules/events.js";
 import { errorFields } from "../rules/log/line.js";
@@ -43,7 +44,9 @@ export class MemberCache {
     this.#authorChecker = authorChecker;
     this.#changes = changes;
     this.#cache = new LookupCache(endpoint, (key) => this.#notifyChanged((agent) => key.startsWith(cacheKey(agent))));
-    this.#rechecks = new DeviceRecheckScheduler(endpoint.clock, (device) => this.#evict(new Set([device])));
+    this.#rechecks = new DeviceRecheckScheduler(internalsOf(endpoint).clock, (device) =>
+      this.#evict(new Set([device])),
+    );
   }
 
   /** Watches the stored device lists, which any tab may update, until the endpoint closes. */
@@ -126,7 +129,8 @@ export class MemberCache {
    * lists unchanged.
    */
   async lookUpDevices(agents: readonly AgentAddress[], maxAgeMs: number): Promise<boolean> {
-    const { address, clock, log } = this.#endpoint;
+    const { address } = this.#endpoint;
+    const { clock, log } = internalsOf(this.#endpoint);
     const devices = agents.filter((agent) => agent !== address && looksLikeDevice(agent));
     if (devices.length === 0) return true;
     const lookUp = async (agent: AgentAddress): Promise<boolean> => {

@@ -4,6 +4,7 @@
  * exponential backoff until it has found every member.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { errorFields } from "../rules/log/line.js";
 import type { AgentAddress } from "../rules/types.js";
 import { backoffMs } from "../rules/util/time.js";
@@ -47,7 +48,8 @@ export class RegistrationCheck {
    * after `nextInMs`.
    */
   poll(members: readonly StoredMemberInfo[]): { unregistered: AgentAddress[]; nextInMs: number } {
-    const { address, clock } = this.#endpoint;
+    const { address } = this.#endpoint;
+    const { clock } = internalsOf(this.#endpoint);
     // Skip devices that have a known user or are retired, since the Registry has already confirmed that they exist.
     const doubtful = members
       .filter(({ agent, user, device }) => agent !== address && user === undefined && device !== "retired")
@@ -65,11 +67,11 @@ export class RegistrationCheck {
     const ask = (agent: AgentAddress): Promise<unknown> =>
       endpoint.isRegistered(agent).then(
         (isRegistered) => this.#isRegistered.set(agent, isRegistered),
-        (error: unknown) => endpoint.log.debug("member lookup failed", errorFields(error)),
+        (error: unknown) => internalsOf(endpoint).log.debug("member lookup failed", errorFields(error)),
       );
     await Promise.all(agents.map(ask));
     this.#rounds += 1;
-    this.#dueAt = endpoint.clock.monotonic() + backoffMs(PAUSE_MS, this.#rounds);
+    this.#dueAt = internalsOf(endpoint).clock.monotonic() + backoffMs(PAUSE_MS, this.#rounds);
     this.#onChange();
   }
 }

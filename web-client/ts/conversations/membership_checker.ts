@@ -7,6 +7,7 @@
  * `LookupSchedule`. Only the lookup on opening delays a send (decision 0067).
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";
@@ -67,7 +68,8 @@ export class MembershipChecker {
    * `awaited` lists the members that a post is waiting for, and `posts` is the number of certified posts.
    */
   nextLookupInMs(members: readonly StoredMemberInfo[], awaited: readonly AgentAddress[], posts: number): number {
-    const { address, clock } = this.#services.endpoint;
+    const { address } = this.#services.endpoint;
+    const { clock } = internalsOf(this.#services.endpoint);
     const devices = members.filter(({ agent, user, device }) => agent !== address && user && device !== "retired");
     if (devices.length === 0) return Infinity;
     // The first lookup is not possible yet, because the store is being checked or the endpoint is offline.
@@ -84,7 +86,7 @@ export class MembershipChecker {
    * @throws the error with which the endpoint failed to open.
    */
   poll(): Promise<void> {
-    this.#lookups?.schedule.markDueIfElapsed(this.#services.endpoint.clock.monotonic());
+    this.#lookups?.schedule.markDueIfElapsed(internalsOf(this.#services.endpoint).clock.monotonic());
     return this.#startLookupIf(({ schedule }) => schedule.isDue);
   }
 
@@ -107,7 +109,7 @@ export class MembershipChecker {
   async checkMembership(): Promise<readonly StoredMemberInfo[]> {
     const { endpoint, memberCache } = this.#services;
     const rawAddress = this.#rawAddress;
-    await endpoint.opened;
+    await internalsOf(endpoint).opened;
     let members = await memberCache.membersOf(rawAddress);
     // Fetch agent cards (the Registry's signed records of devices) only when necessary, so that a conversation that has
     // already started works offline.
@@ -127,7 +129,9 @@ export class MembershipChecker {
    */
   async checkCanPost(): Promise<void> {
     const { endpoint } = this.#services;
-    await this.#startLookupIf(({ startedAt }) => Math.abs(endpoint.clock.now() - startedAt) >= LIST_AGE_MS_MAX);
+    await this.#startLookupIf(
+      ({ startedAt }) => Math.abs(internalsOf(endpoint).clock.now() - startedAt) >= LIST_AGE_MS_MAX,
+    );
     await this.#lookups?.first;
     const ending = await findEndReason(endpoint, this.#rawAddress, await this.checkMembership());
     if (ending !== undefined) throw ending;
@@ -141,7 +145,7 @@ export class MembershipChecker {
   async #startLookupIf(isNeeded: (lookups: LookupState) => boolean): Promise<void> {
     const { endpoint, memberCache } = this.#services;
     // The Registry's response cannot be stored until the endpoint is open.
-    await endpoint.opened;
+    await internalsOf(endpoint).opened;
     const { state, since } = endpoint.state.connection;
     if (state === "offline") return;
     const lookups = this.#lookups;
@@ -149,9 +153,9 @@ export class MembershipChecker {
     if (lookups === undefined || isRetry) {
       this.#lookups = this.#startFirstLookup(since);
     } else if (isNeeded(lookups)) {
-      lookups.startedAt = endpoint.clock.now();
+      lookups.startedAt = internalsOf(endpoint).clock.now();
       if (state === "online") lookups.failedOnConnection = undefined;
-      lookups.schedule.recordLookup(endpoint.clock.monotonic());
+      lookups.schedule.recordLookup(internalsOf(endpoint).clock.monotonic());
       void memberCache.lookUpDevices(agentsInAddress(this.#rawAddress), REUSED_LIST_AGE_MS_MAX);
     }
   }
@@ -163,10 +167,10 @@ export class MembershipChecker {
       if (!hasSucceeded) lookups.failedOnConnection = connectedAt;
     });
     const lookups: LookupState = {
-      schedule: new LookupSchedule(endpoint.clock.monotonic()),
+      schedule: new LookupSchedule(internalsOf(endpoint).clock.monotonic()),
       first,
       failedOnConnection: undefined,
-      startedAt: endpoint.clock.now(),
+      startedAt: internalsOf(endpoint).clock.now(),
     };
     return lookups;
   }

@@ -9,6 +9,7 @@
 import type { Log } from "../rules/log/log.js";
 import { Deferred } from "../rules/util/deferred.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { Clock } from "../time/clock.js";
 
 /**
@@ -34,9 +35,9 @@ export class LookupCache {
   #isClosed = false;
 
   /** `onChange` is called with a lookup's key when readers that received `undefined` for it should read again. */
-  constructor(endpoint: Pick<Endpoint, "log" | "clock" | "state">, onChange: (key: string) => void) {
-    this.#log = endpoint.log;
-    this.#clock = endpoint.clock;
+  constructor(endpoint: Endpoint, onChange: (key: string) => void) {
+    this.#log = internalsOf(endpoint).log;
+    this.#clock = internalsOf(endpoint).clock;
     this.#isOffline = () => endpoint.state.connection.state === "offline";
     this.#onChange = onChange;
   }

@@ -1,6 +1,7 @@
 /** Repeats a step of a send that needs the network, such as an upload, until the endpoint is back online. */
 import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { hasCode } from "../rules/errors.js";
 import { linkedController } from "../rules/util/abort.js";
 
@@ -25,7 +26,8 @@ async function waitForConnection(
 ): Promise<void> {
   if (isDone()) return;
   const waiting = linkedController(signal);
-  const cancelTimer = timeoutMs === undefined ? undefined : endpoint.clock.startTimer(() => waiting.abort(), timeoutMs);
+  const cancelTimer =
+    timeoutMs === undefined ? undefined : internalsOf(endpoint).clock.startTimer(() => waiting.abort(), timeoutMs);
   try {
     for await (const _ of endpoint.events({ signal: waiting.signal })) if (isDone()) return;
     if (!waiting.signal.aborted) throw await waitForCloseError(endpoint);

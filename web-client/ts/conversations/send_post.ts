@@ -4,6 +4,7 @@
  * survives a crash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { FileProgress } from "../endpoint/files/files.js";
 import { typedTextOf } from "../endpoint/login/rules/typed_text.js";
 import { withContext } from "../rules/content/post_context.js";
@@ -100,7 +101,7 @@ export function sendPost(
   content: string | Content,
   options: ConversationSendOptions,
 ): Promise<SentPost> {
-  return endpoint.pendingSends.runWithPreparation(async (waitForTurn) => {
+  return internalsOf(endpoint).pendingSends.runWithPreparation(async (waitForTurn) => {
     checkOptions(options);
     const { shown = lastShown, reachedUpTo, beforeStoring, replyTo, location, signal } = options;
     if (isBlob(options.files)) throw invalidOptionsError("`files` must be an array, such as `[file]`");
@@ -124,7 +125,7 @@ export function sendPost(
     };
     // Check the login now too, because the post may wait for hours, until the user has signed in again.
     const typedText = files.length > 0 ? undefined : typedTextOf(body, replyTo !== undefined);
-    const admission = endpoint.login?.guard(async () => undefined, typedText, signal);
+    const admission = internalsOf(endpoint).login?.guard(async () => undefined, typedText, signal);
     // Take a place in the conversation's queue before uploading, so that a later post cannot be certified first. If
     // one file fails, stop retrying the others.
     await Promise.all([waitForTurn(address, signal), admission, upload()]).finally(() => uploading.abort());

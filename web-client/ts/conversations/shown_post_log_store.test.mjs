@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
 import { ShownPostLogStore } from "./shown_post_log_store.ts";
+import { attachInternals } from "../endpoint/internals.ts";
 
 const BEN = "agent:ben";
 const postOf = (postId, hash = postId) => ({ author: BEN, postId, hash, marks: [] });
@@ -51,9 +52,11 @@ class Profile {
     const endpoint = {
       address: "agent:ann",
       state: { posts: [], connection: this.connection },
+    };
+    attachInternals(endpoint, {
       clock: { startTimer },
       log: { failureHandler: () => (error) => this.failures.push(error) },
-    };
+    });
     const catalog = { get: async () => ({ posts: this.listed, invitations: new Map() }) };
     const store = new ShownPostLogStore(
       { endpoint, catalog, closed, values: { update }, shownLogChanges: { notify: () => undefined } },

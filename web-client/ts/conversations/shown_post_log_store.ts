@@ -13,6 +13,7 @@ import { ShownPostLog, type ShownPostLogEntry, type UncertifiedPostTail } from "
 import type { Row } from "./rules/types.js";
 import { conversationValueKey } from "./rules/conversation_key.js";
 import type { ViewServices } from "./view_services.js";
+import { internalsOf } from "../endpoint/internals.js";
 
 const WRITE_DELAY_MS = 1_000;
 
@@ -97,7 +98,9 @@ export class ShownPostLogStore {
    */
   async trySave(change = (current: ShownPostLog) => current): Promise<void> {
     this.#current = change(this.#current);
-    await this.#writes.run().catch(this.#services.endpoint.log.failureHandler("storing which posts were shown"));
+    await this.#writes
+      .run()
+      .catch(internalsOf(this.#services.endpoint).log.failureHandler("storing which posts were shown"));
   }
 
   /**
@@ -132,7 +135,7 @@ export class ShownPostLogStore {
   #scheduleWrite(): void {
     const { endpoint, closed } = this.#services;
     if (!this.#isDirty || closed.aborted) return this.#stopTimer();
-    this.#cancelTimer ??= endpoint.clock.startTimer(() => void this.trySave(), WRITE_DELAY_MS);
+    this.#cancelTimer ??= internalsOf(endpoint).clock.startTimer(() => void this.trySave(), WRITE_DELAY_MS);
     closed.addEventListener("abort", this.#stopTimer);
   }
 

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { countSteps } from "../../../tests/support/steps.mjs";
+import { attachInternals } from "../endpoint/internals.ts";
 
 const { SummaryCache } = await import("./summary_cache.ts");
 const { ConversationLoader } = await import("./loader.ts");
@@ -33,10 +34,9 @@ function announced(count, length, clock = { monotonic: () => 0 }) {
     state: { posts, previews: [] },
     values: { list: async () => [] },
     receivedAt: async (_, hashes) => hashes.map(() => 1),
-    log: { failureHandler: () => assert.ifError },
     now: () => 2,
-    clock,
   };
+  attachInternals(endpoint, { clock, log: { failureHandler: () => assert.ifError } });
   const memberCache = {
     findNewerDevices: async () => new Map(),
     hasBlockedMember: async () => false,

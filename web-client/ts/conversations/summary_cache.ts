@@ -28,6 +28,7 @@ import type { ConversationSummary, RowHeader } from "./rules/types.js";
 import { conversationValueKey } from "./rules/conversation_key.js";
 import type { ViewServices } from "./view_services.js";
 import type { ViewDataSource } from "./view_data_source.js";
+import { internalsOf } from "../endpoint/internals.js";
 
 /** How many recent posts to read when the last one is hidden because its device has not been accepted yet. */
 const LAST_POSTS = 4;
@@ -223,8 +224,8 @@ class SummaryEntry {
     // One corrupt history must not hide the other conversations. That conversation's own view reports the error.
     const loaded = await this.#load().catch(async (thrown: unknown) => {
       // If the store failed to open, fail the whole list.
-      await endpoint.opened;
-      return endpoint.log.failureHandler("reading a conversation", { conversation: address })(thrown);
+      await internalsOf(endpoint).opened;
+      return internalsOf(endpoint).log.failureHandler("reading a conversation", { conversation: address })(thrown);
     });
     // Estimate: an approximate current time is enough, because it only affects which post the list shows.
     const last = loaded && pickLastPost(loaded.rows, endpoint.now());
@@ -285,7 +286,7 @@ class SummaryEntry {
     // Apply the update to the stored value, because another tab may have seen the post first.
     const stored = await this.#source
       .storePosition(this.address, after)
-      .catch(endpoint.log.failureHandler("storing the order of the list"));
+      .catch(internalsOf(endpoint).log.failureHandler("storing the order of the list"));
     if (this.#sortPosition === sortPosition) this.#sortPosition = stored ?? sortPosition;
   }
 }

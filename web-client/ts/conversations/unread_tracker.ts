@@ -7,6 +7,7 @@
  * `markSeen` first waits briefly for the delivery, which saves storing the hash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { ViewEvent } from "../owner/raw_events.js";
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address } from "../rules/types.js";
@@ -99,7 +100,8 @@ export class UnreadTracker {
     const seeing = [...this.#pendingSeen].flat();
     const deliveries = (await this.#currentIndex()).deliveriesFor(address);
     if (deliveries.length === 0 && !hasPending) return { deliveries, seen: new Set() };
-    const { state, conversationCache, log } = this.#endpoint;
+    const { state } = this.#endpoint;
+    const { conversationCache, log } = internalsOf(this.#endpoint);
     const seen = await this.#loadSeen(address);
     const isDue = deliveries.some(({ hash }) => seen.has(hash));
     // Acknowledge the deliveries of posts that the user has already read. A failure is retried the next time the read
@@ -155,7 +157,7 @@ export class UnreadTracker {
       endpoint.state.posts.some(({ hash, stage }) => stage !== "sent" && hashes.has(hash));
     if (!isCertifying()) return;
     const { promise, resolve } = new Deferred();
-    const cancelTimer = endpoint.clock.startTimer(resolve, CERTIFYING_MS);
+    const cancelTimer = internalsOf(endpoint).clock.startTimer(resolve, CERTIFYING_MS);
     const stopWatching = this.#changes.watch(() => isCertifying() || resolve());
     await promise;
     cancelTimer();

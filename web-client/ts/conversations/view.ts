@@ -34,6 +34,7 @@ import type { WindowMove } from "./rules/history_window.js";
 import type { ViewServices } from "./view_services.js";
 import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
+import { internalsOf } from "../endpoint/internals.js";
 
 /**
  * How long a reply that is sent right after accepting an invitation waits for the post that it answers. It must be
@@ -105,7 +106,12 @@ export class LiveConversationView implements ConversationView {
     this.sharedAddress = sharedAddress;
     this.#rawAddress = rawAddress;
     this.#services = services;
-    this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage, EARLIER_POSTS_MAX);
+    this.#loader = new ConversationLoader(
+      services,
+      address,
+      internalsOf(endpoint).limits.rowsPerPage,
+      EARLIER_POSTS_MAX,
+    );
     this.#shownLog = new ShownPostLogStore(services, address);
     this.#roster = new MembershipChecker(services, rawAddress);
     this.#preview = new InvitationPreview(endpoint, {
@@ -149,7 +155,7 @@ export class LiveConversationView implements ConversationView {
   resumePolls(): void {
     const { members, rows } = this.#live.get();
     const isWaiting = rows.length === 0 || members.some(({ isAwaited }) => isAwaited);
-    const now = this.#services.endpoint.clock.now();
+    const now = internalsOf(this.#services.endpoint).clock.now();
     if (!this.isWatched || !isWaiting || Math.abs(now - this.#resumedAt) < RESUME_INTERVAL_MS) return;
     this.#resumedAt = now;
     this.#preview.resetBackoff();
@@ -228,7 +234,7 @@ export class LiveConversationView implements ConversationView {
     const loader = new ConversationLoader(
       this.#services,
       this.address,
-      SCAN_PAGES * this.#services.endpoint.limits.rowsPerPage,
+      SCAN_PAGES * internalsOf(this.#services.endpoint).limits.rowsPerPage,
       EARLIER_POSTS_MAX,
     );
     const source = await this.#services.sources.waitForVerified();
@@ -362,7 +368,10 @@ export class LiveConversationView implements ConversationView {
   /** Waits up to `FIRST_POST_WAIT_MS` for the post that an invitation has previewed, because a preview has no hash. */
   async #waitForFirstPost(): Promise<void> {
     const ended = new Deferred<void>();
-    const cancelTimer = this.#services.endpoint.clock.startTimer(() => ended.resolve(), FIRST_POST_WAIT_MS);
+    const cancelTimer = internalsOf(this.#services.endpoint).clock.startTimer(
+      () => ended.resolve(),
+      FIRST_POST_WAIT_MS,
+    );
     const unsubscribe = this.#live.subscribe(() => {
       if (!this.#shownLog.current.awaitsFirstPost) ended.resolve();
     });
@@ -388,7 +397,7 @@ export class LiveConversationView implements ConversationView {
   /** Returns the window move that brings the row with this key into view. */
   async #windowMoveForRow(key: string): Promise<WindowMove> {
     const { endpoint } = this.#services;
-    await endpoint.opened;
+    await internalsOf(endpoint).opened;
     const { pending, preview } = uncertifiedPosts(endpoint.state, this.address);
     if ([...pending, ...preview].some((post) => rowKey(post) === key)) return "newest";
     const named = parseRowKey(key);
@@ -415,7 +424,7 @@ export class LiveConversationView implements ConversationView {
     this.#preview.resetBackoff();
     this.#leftSnapshot = undefined;
     this.#registrations.reset();
-    this.#resumedAt = this.#services.endpoint.clock.now();
+    this.#resumedAt = internalsOf(this.#services.endpoint).clock.now();
     const stop = changes.watch((affected, change) => {
       if (!affected(this.address)) return;
       this.#loader.applyChange(change);
@@ -534,7 +543,7 @@ export class LiveConversationView implements ConversationView {
     const devices = new Map<AgentAddress, Device>();
     let nextInMs = Infinity;
     if (isEnded || signersNeeded(members.length, total === 0) === members.length) return { devices, nextInMs };
-    const newestPage = hasNewer ? [] : rows.slice(-endpoint.limits.rowsPerPage);
+    const newestPage = hasNewer ? [] : rows.slice(-internalsOf(endpoint).limits.rowsPerPage);
     const newer = await memberCache.findNewerDevices(members);
     for (const member of members) {
       const later = newer.get(member.agent);
@@ -598,6 +607,6 @@ export class LiveConversationView implements ConversationView {
     const { endpoint, closed } = this.#services;
     this.#cancelTimer?.();
     if (delayMs < Infinity && this.isWatched && !closed.aborted)
-      this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);
+      this.#cancelTimer = internalsOf(endpoint).clock.startTimer(() => this.#live.refresh(), delayMs);
   }
 }

@@ -15,6 +15,7 @@ import type { BlockedConversation } from "./rules/types.js";
 import { conversationValueKey } from "./rules/conversation_key.js";
 import type { ViewServices } from "./view_services.js";
 import { LiveConversationView } from "./view.js";
+import { internalsOf } from "../endpoint/internals.js";
 
 /** The maximum number of views without a subscriber that keep their rows in memory. */
 const IDLE_VIEWS_MAX = 32;
@@ -67,8 +68,8 @@ export class ViewCache {
       if (change === "unknown") unread.invalidate();
       if (this.#blocked?.agents.some(affected)) this.#blocked = undefined;
     });
-    endpoint.onEvent((event) => this.#handleEvent(event));
-    endpoint.onViewEvent((event) => {
+    internalsOf(endpoint).events.listen((event) => this.#handleEvent(event));
+    internalsOf(endpoint).events.setViewEventListener((event) => {
       catalog.handleEvent(event);
       unread.handleEvent(event);
       changes.notify(matchAddress(event.address), event);

@@ -4,6 +4,7 @@
  * lists read through a `ViewDataSource`, and this file implements one for each of the two phases.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { HistoryPage } from "../endpoint/history/history.js";
 import type { UnverifiedStore } from "../endpoint/opening/early_read_client.js";
 import type { Address } from "../rules/types.js";
@@ -84,12 +85,12 @@ interface SourceDependencies {
 
 export function createSourceProvider(parts: SourceDependencies): ViewDataSourceProvider {
   const { endpoint } = parts;
-  const { early } = endpoint;
+  const { early } = internalsOf(endpoint);
   const complete = createVerifiedSource(parts);
   const partial = early ? createUnverifiedSource(early, parts, complete) : complete;
   return {
     current: () => (early?.phase === "checking" ? partial : complete),
-    waitForVerified: () => endpoint.opened.then(() => complete),
+    waitForVerified: () => internalsOf(endpoint).opened.then(() => complete),
   };
 }
 

@@ -4,22 +4,16 @@
  * or in another tab. Its methods validate their options and forward the call to the engine through `#client`. Start at
  * `Endpoint.open`.
  *
- * The file is long because its comments are the API reference. Logic belongs in the neighbouring modules.
+ * The file is long because its comments are the API reference. Logic belongs in the neighbouring modules, and what
+ * only the client's other layers use belongs in `internals.ts`.
  */
-import type { Connection } from "../backend/transport/connection.js";
 import { type Statistics, formatStatistics } from "../backend/transport/statistics.js";
 import { browser } from "../hosts/browser/browser.js";
-import type { StorageHost } from "../hosts/host.js";
-import { isPlatformHost } from "../hosts/select_host.js";
 import type { AgentPage } from "../owner/registry_queries.js";
-import type { ViewEvent } from "../owner/raw_events.js";
-import type { EndpointSettings } from "../owner/settings.js";
-import { canonicalAddress, checkAddress, checkAgentAddress } from "../rules/addresses.js";
+import { canonicalAddress, checkAddress } from "../rules/addresses.js";
 import type { FilePart } from "../rules/content/read.js";
 import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import type { EndpointEvent, EndpointState, PendingMembers } from "../rules/events.js";
-import { LIMITS } from "../rules/view_limits.js";
-import type { Log } from "../rules/log/log.js";
 import type {
   Address,
   AgentAddress,
@@ -37,44 +31,33 @@ import type {
 } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
-import { conversationValueKeys } from "../rules/conversation_keys.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
-import { Clock } from "../time/clock.js";
 import { nextTask } from "../time/yield.js";
-import { ConversationCache } from "./conversation_cache.js";
-import { EventDispatcher } from "./events.js";
-import { type AttachOptions, type DownloadOptions, FileTransfers } from "./files/files.js";
+import type { AttachOptions, DownloadOptions } from "./files/files.js";
+import { forget } from "./forget.js";
+import { attachInternals, EndpointInternals } from "./internals.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/export_conversation.js";
 import { type Excerpt, type ExcerptOptions, exportExcerpt } from "./history/excerpt.js";
 import { History, type HistoryOptions, HistorySnapshotCache } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
-import { EarlyReadClient, type UnverifiedStore } from "./opening/early_read_client.js";
 import { DeviceStateCache } from "./opening/device_state_cache.js";
 import { toInvitation } from "./opening/invitations.js";
 import { transferAgentOut, transferAgentIn } from "./opening/transfer_agent.js";
 import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./opening/open_options.js";
 import { openEndpoint } from "./opening/open_endpoint.js";
 import type { KeyedPost, StoreInspection } from "../wasm/result_types.js";
-import type { LoginWatcher } from "./login/login_watcher.js";
-import { removeStore, SelectedStore, type StoreOptions } from "./opening/store_maintenance.js";
+import { SelectedStore, type StoreOptions } from "./opening/store_maintenance.js";
 import { UserActivityWatcher } from "./user_activity_watcher.js";
-import { watchReconnectTriggers } from "./opening/reconnect_triggers.js";
 import { checkOptions } from "./option_checks.js";
-import { PendingSends } from "./posts/pending_sends.js";
-import { UnloadPrompt } from "./posts/unload_prompt.js";
 import { deploymentClock } from "./posts/deployment_clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { DeliveryIterator, type MessagesOptions } from "./posts/delivery_iterator.js";
 import { findSent, send, sendOnce } from "./posts/sending.js";
-import { type SettledOptions, throwIfNewlyUnsent, waitUntilIdle } from "./posts/wait_until_idle.js";
-import { BrowserSubscription, withPushLock } from "./push/browser_subscription.js";
+import { drain, type SettledOptions, throwIfNewlyUnsent, waitUntilIdle } from "./posts/wait_until_idle.js";
+import { withPushLock } from "./push/browser_subscription.js";
 import { runServiceWorkerBridge } from "./push/service_worker_bridge.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push/targets.js";
-import { UserRegistry } from "./user_registry.js";
 import { type Values, createValues } from "./key_value_store.js";
-
-/** How long `close` waits for outgoing messages to be sent. */
-const DRAIN_MS = 3_000;
 
 /** The options of `Endpoint.open`. */
 export type OpenOptions = DeploymentOptions & EndpointOptions;
@@ -123,17 +106,6 @@ export class Endpoint {
   readonly user: UserAddress | undefined;
   /** Key-value storage for small values, persisted with the agent and shared by all its tabs. */
   readonly values: Values;
-  /**
-   * The same storage as `values`, but with writes exempt from the storage quota. Use it for writes that are needed to
-   * finish work that has already passed the quota check.
-   *
-   * @internal
-   */
-  readonly exemptValues: Values;
-  /** @internal */
-  readonly early: UnverifiedStore | undefined;
-  /** @internal Settles when `Endpoint.open` does. With `onReadable`, the app receives the endpoint before that. */
-  readonly opened: Promise<void>;
   /** The absolute path of the store's file, or `undefined` in a browser and for an in-memory store. */
   readonly storeFile: string | undefined;
   /**
@@ -152,72 +124,28 @@ export class Endpoint {
    * deployment is queried first, with a two-second timeout. Never rejects.
    */
   readonly checkedNow: () => Promise<number>;
-  /** @internal */
-  readonly clock = new Clock();
-  /** @internal */
-  readonly limits = LIMITS;
-  /** @internal */
-  readonly log: Log;
-  /** @internal */
-  readonly userRegistry: UserRegistry;
-  /** @internal */
-  readonly pendingSends: PendingSends;
-  /** @internal Tracks the user's login. `undefined` for a named agent and a read-only endpoint. */
-  readonly login: LoginWatcher | undefined;
-  /**
-   * Controls which conversations are in memory. `undefined` unless the endpoint loads its conversations lazily, as in a
-   * Durable Object.
-   *
-   * @internal
-   */
-  readonly conversationCache: ConversationCache | undefined;
 
-  /** Sends calls to the engine, in whichever tab or worker it runs. */
+  readonly #internals: EndpointInternals;
   readonly #client: EndpointClient;
-  /** The storage and locks of the current platform: a browser, Node or a Durable Object. */
-  readonly #host: StorageHost;
-  readonly #settings: EndpointSettings;
-  readonly #files: FileTransfers;
-  readonly #events: EventDispatcher;
   readonly #activity: UserActivityWatcher | undefined;
   readonly #snapshots = new HistorySnapshotCache();
 
-  private constructor(
-    host: StorageHost,
-    settings: EndpointSettings,
-    client: EndpointClient,
-    connection: Connection,
-    login?: LoginWatcher,
-  ) {
+  private constructor(...parts: ConstructorParameters<typeof EndpointInternals>) {
     bindMembers(this);
+    this.#internals = new EndpointInternals(...parts);
+    attachInternals(this, this.#internals);
+    const { host, settings, client, events, login, log } = this.#internals;
     this.name = settings.name;
     this.address = `agent:${settings.name}`;
     this.user = settings.user;
     this.values = createValues(client);
-    this.exemptValues = createValues(client, true);
-    this.early = client instanceof EarlyReadClient ? client : undefined;
-    this.opened = this.early?.opened ?? Promise.resolve();
-    this.#host = host;
-    this.#settings = settings;
     this.storeFile = host.storePath?.(settings.store);
     this.closed = client.closed;
-    this.log = client.log;
-    this.#events = new EventDispatcher(client, this.address, host.lazy !== undefined);
-    ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client, this.#events));
-    this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
-    this.pendingSends = new PendingSends(client, { canRetire: this.user !== undefined });
-    this.#events.listen((event) => event.kind === "post" && this.pendingSends.onStored(event.postId));
-    const unloadPrompt = new UnloadPrompt(() => this.state);
-    this.#events.listen((event) => unloadPrompt.onEvent(event));
-    void this.closed.then(() => unloadPrompt.reset());
-    this.conversationCache = host.lazy && new ConversationCache(client);
+    ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client, events));
     this.#client = client;
-    this.#files = new FileTransfers(host, settings.store, client, connection);
     this.#activity = this.user === undefined || client.isReadOnly ? undefined : new UserActivityWatcher(client);
-    if (isPlatformHost(host)) watchReconnectTriggers(client);
-    this.login = login;
     // Close in a later task, so that the page first removes the message field, which saves its draft.
-    const closeSoon = () => nextTask().then(this.close).catch(this.log.failureHandler("closing after a sign-out"));
+    const closeSoon = () => nextTask().then(this.close).catch(log.failureHandler("closing after a sign-out"));
     login?.onChange(() => login.state === "signed-out" && void closeSoon());
   }
 
@@ -234,9 +162,10 @@ export class Endpoint {
   static async open(options: OpenOptions): Promise<Endpoint> {
     checkOpenOptions(options);
     const endpoint = await openEndpoint(options, (...parts) => new Endpoint(...parts));
+    const internals = endpoint.#internals;
     // This can fail, for example because a sandboxed frame is not allowed to use service workers.
-    if (endpoint.#host === browser)
-      runServiceWorkerBridge(endpoint).catch(endpoint.log.failureHandler("watching the push subscription"));
+    if (internals.host === browser)
+      runServiceWorkerBridge(internals).catch(internals.log.failureHandler("watching the push subscription"));
     return endpoint;
   }
 
@@ -327,7 +256,7 @@ export class Endpoint {
   ): Promise<SentPost> {
     checkOptions.send(options);
     this.#activity?.onSend();
-    return send(this.#client, this.pendingSends, to, content, options);
+    return send(this.#client, this.#internals.pendingSends, to, content, options);
   }
 
   /**
@@ -347,7 +276,7 @@ export class Endpoint {
   ): Promise<SentPost> {
     checkOptions.send(options);
     this.#activity?.onSend();
-    return sendOnce(this.#client, this.pendingSends, to, key, content, options);
+    return sendOnce(this.#client, this.#internals.pendingSends, to, key, content, options);
   }
 
   /**
@@ -380,7 +309,7 @@ export class Endpoint {
    */
   async attach(file: Blob, options: AttachOptions = {}): Promise<ContentPart> {
     checkOptions.attach(options);
-    return this.#files.attach(file, options);
+    return this.#internals.files.attach(file, options);
   }
 
   /**
@@ -395,7 +324,7 @@ export class Endpoint {
    */
   async download(file: FilePart, options: DownloadOptions = {}): Promise<Blob> {
     checkOptions.download(options);
-    return this.#files.download(file, options);
+    return this.#internals.files.download(file, options);
   }
 
   /**
@@ -434,7 +363,9 @@ export class Endpoint {
    */
   history(address: Address, options: HistoryOptions = {}): History {
     checkOptions.history(options);
-    return new History(this.#client, this.#snapshots, address, options, { isLazy: this.#host.lazy !== undefined });
+    return new History(this.#client, this.#snapshots, address, options, {
+      isLazy: this.#internals.host.lazy !== undefined,
+    });
   }
 
   /**
@@ -607,7 +538,9 @@ export class Endpoint {
    */
   async invitations(): Promise<readonly Invitation[]> {
     const invitations = await this.#client.call("invitations", []);
-    return invitations.map((one) => toInvitation(this.#client, new DeviceStateCache(this.userRegistry), one));
+    return invitations.map((one) =>
+      toInvitation(this.#client, new DeviceStateCache(this.#internals.userRegistry), one),
+    );
   }
 
   /**
@@ -659,43 +592,7 @@ export class Endpoint {
    * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed.
    */
   forget(agent: AgentAddress): Promise<void> {
-    return this.#forget(agent, { bars: false });
-  }
-
-  /**
-   * @internal Deletes a direct conversation like `forget`, together with any block, and bars future posts with the
-   *   agent even if no conversation has started yet. This requires the agent card, so it may query the Registry.
-   */
-  forgetAndBar(agent: AgentAddress): Promise<void> {
-    return this.#forget(agent, { bars: true });
-  }
-
-  async #forget(agent: AgentAddress, { bars }: { readonly bars: boolean }): Promise<void> {
-    checkAgentAddress(agent);
-    const deleteValues = () => Promise.all(conversationValueKeys(agent).map((key) => this.values.delete(key)));
-    // The engine resumes an interrupted deletion, but nothing would resume this one, so it comes first.
-    await deleteValues();
-    await this.#client.call("forget", [agent, bars]);
-    // An open view may have written again in the meantime.
-    await deleteValues();
-  }
-
-  /**
-   * @internal Returns `agent`'s invitation topic and the topic of the direct conversation with it, in base64url. This
-   *   requires the agent card, so it may query the Registry.
-   */
-  peerTopics(agent: AgentAddress): Promise<string[]> {
-    return this.#client.call("peerTopics", [agent]);
-  }
-
-  /** @internal Removes the push subscriptions to these topics (base64url) of deleted conversations. */
-  unsubscribePush(topics: string[]): Promise<void> {
-    return this.#client.call("unsubscribePush", [topics]);
-  }
-
-  /** @internal Deletes the cached copies of the files with these digests. */
-  evictFiles(digests: ReadonlySet<string>): Promise<void> {
-    return this.#files.evict(digests);
+    return forget(this.#internals, agent);
   }
 
   /**
@@ -726,7 +623,7 @@ export class Endpoint {
    */
   async enablePush(target: BrowserTarget | WebhookTarget, options: PushOptions = {}): Promise<void> {
     checkOptions.enablePush(options);
-    return enablePush(this.#client, this.#settings.url, target, options);
+    return enablePush(this.#client, this.#internals.settings.url, target, options);
   }
 
   /**
@@ -740,18 +637,7 @@ export class Endpoint {
    */
   async disablePush(): Promise<void> {
     const disable = () => this.#client.call("choosePush", ["null"]);
-    await (this.#host === browser ? withPushLock(disable) : disable());
-  }
-
-  /**
-   * Keeps, replaces or ends a service worker registration's push subscription so that it matches this agent's push
-   * target. `isServed` indicates that the service worker opens this agent when a push arrives.
-   *
-   * @internal
-   */
-  async syncPushSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void> {
-    const isRetired = this.state.connection.reason === "retired";
-    return new BrowserSubscription(this.#client, this.#settings.url, registration).sync({ isRetired, isServed });
+    await (this.#internals.host === browser ? withPushLock(disable) : disable());
   }
 
   /**
@@ -770,38 +656,12 @@ export class Endpoint {
    */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncReader<EndpointEvent> {
     checkOptions.onlySignal(options);
-    return this.#events.read(options.signal);
-  }
-
-  /** @internal */
-  onEvent(listener: (event: EndpointEvent) => void): void {
-    this.#events.listen(listener);
-  }
-
-  /**
-   * @internal Sets the sole listener for `ViewEvent`s, which tell conversation views what each commit has stored. They
-   *   arrive once `startViewEvents` has been called.
-   */
-  onViewEvent(listener: (event: ViewEvent) => void): void {
-    this.#events.setViewEventListener(listener);
-  }
-
-  /**
-   * @internal Asks the store owner (the tab or worker that runs the engine) to start sending `ViewEvent`s. The request
-   *   applies only to the current store owner, so repeat it after a `missed` event.
-   */
-  startViewEvents(): Promise<void> {
-    return this.#client.call("startViewEvents", []);
-  }
-
-  /** @internal Removes the deliveries with these ids from the inbox. See `PostReader.acknowledge`. */
-  async acknowledge(ids: string[]): Promise<void> {
-    await this.#client.call("acknowledge", [ids]);
+    return this.#internals.events.read(options.signal);
   }
 
   /** The endpoint's current state: the initial events of {@link Endpoint.events}, combined into one object. */
   get state(): EndpointState {
-    return this.#events.state();
+    return this.#internals.events.state();
   }
 
   /**
@@ -828,16 +688,8 @@ export class Endpoint {
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
-    await this.waitUntilIdle(options);
-    await throwIfNewlyUnsent(this.state, this.address, this.exemptValues);
-  }
-
-  /**
-   * @internal Waits like `settled`, but does not fail if a stored post remains unsent. For callers that will be woken
-   *   again later.
-   */
-  waitUntilIdle(options: SettledOptions): Promise<void> {
-    return waitUntilIdle(this.#client, this.pendingSends, options);
+    await waitUntilIdle(this.#internals, options);
+    await throwIfNewlyUnsent(this.state, this.address, this.#internals.exemptValues);
   }
 
   /**
@@ -883,7 +735,7 @@ export class Endpoint {
    * @throws {@link ConclaveError}, including if the endpoint is closed.
    */
   async transferOut(passphrase: string): Promise<Blob> {
-    return transferAgentOut(this.#host, this.#settings, this.#client, passphrase);
+    return transferAgentOut(this.#internals.host, this.#internals.settings, this.#client, passphrase);
   }
 
   /**
@@ -894,31 +746,9 @@ export class Endpoint {
    * endpoint has only just opened, and an open endpoint keeps the process alive.
    */
   async close(): Promise<void> {
-    const draining = this.drain();
+    const draining = drain(this.#internals);
     if (draining !== undefined) await draining;
     await this.#client.close();
-  }
-
-  /** @internal Closes the endpoint in every tab and deletes its store. Works offline. */
-  async closeAndDeleteStore(): Promise<void> {
-    await this.close();
-    await removeStore(this.#host, this.#settings.store, this.name);
-  }
-
-  /** @internal Gives the posts up to `DRAIN_MS` to be stored and sent. Returns `undefined` if none can be waiting. */
-  drain(): Promise<unknown> | undefined {
-    // A script typically closes as soon as its post is certified locally, when its vote may not have been sent to the
-    // other members yet.
-    const isBrowser = this.#host === browser;
-    const publishes = !this.#client.isReadOnly && (!isBrowser || this.state.connection.state === "online");
-    const drain = async (signal: AbortSignal): Promise<void> => {
-      await this.pendingSends.waitUntilEmpty(signal);
-      // Another process that runs the engine continues sending after this one has closed, whereas a browser's engine
-      // may run in a worker that ends with this tab.
-      if (publishes && (isBrowser || this.state.role === "owner")) await this.#client.call("drain", [true], signal);
-    };
-    if (!publishes && this.pendingSends.isEmpty) return undefined;
-    return drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.failureHandler("sending before closing"));
   }
 
   /** Closes the endpoint at the end of an `await using` block. */

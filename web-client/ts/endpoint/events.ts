@@ -18,7 +18,7 @@ import type { EndpointClient } from "../tabs/endpoint_client.js";
 export class EventDispatcher {
   readonly #live = new LiveStateCache();
   readonly #readers = new Broadcast<EndpointEvent>(MISSED_EVENT);
-  readonly #listeners: ((event: EndpointEvent) => void)[] = [];
+  readonly #listeners = new Set<(event: EndpointEvent) => void>();
   #viewListener: ((event: ViewEvent) => void) | undefined;
 
   /**
@@ -63,11 +63,12 @@ export class EventDispatcher {
 
   /**
    * Calls `listener` with the events that describe the current state, and then with each new event, synchronously as
-   * `state` changes. The listener must not throw.
+   * `state` changes. The listener must not throw. Returns a function that unsubscribes it.
    */
-  listen(listener: (event: EndpointEvent) => void): void {
+  listen(listener: (event: EndpointEvent) => void): () => void {
     for (const event of this.#live.currentEvents()) listener(event);
-    this.#listeners.push(listener);
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
   /** Sets the sole listener for `ViewEvent`s, which tell conversation views what each commit has stored. */

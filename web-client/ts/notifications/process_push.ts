@@ -5,6 +5,9 @@
  */
 import { openExisting } from "../endpoint/open_variants.js";
 import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
+import { syncPushSubscription } from "../endpoint/push/browser_subscription.js";
+import { waitUntilIdle } from "../endpoint/posts/wait_until_idle.js";
 import { markHidden } from "../rules/content/hidden_text.js";
 import { excerptText } from "../rules/display/excerpt.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -52,7 +55,7 @@ export async function processPush(
   try {
     const signal = AbortSignal.timeout(PHASE_TIMEOUT_MS);
     const fetchAndShow = async (quiet: { quietMs?: number }): Promise<void> => {
-      await endpoint.waitUntilIdle({ ...quiet, signal }).catch((thrown: unknown) => {
+      await waitUntilIdle(internalsOf(endpoint), { ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
       await showUnseenPosts(getServices(endpoint), (unseen) => tray.update(unseen, describe, endpoint.address));
@@ -66,8 +69,8 @@ export async function processPush(
     await tray.closeRedundantPlaceholder();
     // The push may have been for the previously logged-in user, so make the subscription match this agent. If that
     // fails, the next push retries.
-    await abortable(endpoint.syncPushSubscription(scope.registration, true), signal).catch(
-      endpoint.log.failureHandler("renewing the push subscription"),
+    await abortable(syncPushSubscription(internalsOf(endpoint), scope.registration, true), signal).catch(
+      internalsOf(endpoint).log.failureHandler("renewing the push subscription"),
     );
   } finally {
     await endpoint.close();
@@ -81,7 +84,7 @@ export async function processPush(
 export async function resubscribe(options: OpenOptions | Promise<OpenOptions>): Promise<void> {
   const endpoint = await openExisting(await options, AbortSignal.timeout(PHASE_TIMEOUT_MS));
   try {
-    await endpoint?.syncPushSubscription(scope.registration, true);
+    if (endpoint) await syncPushSubscription(internalsOf(endpoint), scope.registration, true);
   } finally {
     await endpoint?.close();
   }

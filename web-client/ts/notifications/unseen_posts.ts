@@ -6,6 +6,7 @@
  * The *plain* notification is the generic placeholder that a push shows immediately, before any post has been fetched.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
 import type { PostEvent } from "../rules/events.js";
@@ -116,10 +117,12 @@ async function otherDevicesOfKnownUsers(
   );
   if (authors.size === 0) return [];
   const principalOf = (agent: AgentAddress) =>
-    endpoint.userRegistry.getPrincipal(agent).catch((thrown: unknown) => {
-      // Expected: the Registry is unreachable. The post then gets only the generic placeholder notification.
-      if (!isLookupFailure(thrown)) throw thrown;
-    });
+    internalsOf(endpoint)
+      .userRegistry.getPrincipal(agent)
+      .catch((thrown: unknown) => {
+        // Expected: the Registry is unreachable. The post then gets only the generic placeholder notification.
+        if (!isLookupFailure(thrown)) throw thrown;
+      });
   const users = new Set<unknown>();
   for (const { agent, contactStatus } of contacts)
     if (contactStatus === "known" && looksLikeDevice(agent)) users.add(await principalOf(agent));

@@ -7,6 +7,7 @@ import type { SignOutOptions } from "../app/signing_out.js";
 import { isNoLogin } from "../deployment/login.js";
 import { waitForCloseError } from "../endpoint/close_error.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { startTimer } from "../time/timer.js";
 import { ConclaveError, invalidOptionsError, signedOutError, storageFullError } from "../rules/errors.js";
 import type { ConnectionEvent } from "../rules/events.js";
@@ -93,7 +94,8 @@ export class EndpointSession {
 
   /** Whether the session is running, and has an endpoint that is open or may resume. */
   get isStarted(): boolean {
-    return this.#cancel !== undefined && (!this.isSignedOut || this.#opened?.login?.state === "ended");
+    const login = this.#opened && internalsOf(this.#opened).login;
+    return this.#cancel !== undefined && (!this.isSignedOut || login?.state === "ended");
   }
 
   /** Whether the session has failed because its user is not signed in. */

@@ -5,6 +5,7 @@
 import { invalidOptionsError } from "../rules/errors.js";
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import { signOut, type SignOutOptions } from "../app/signing_out.js";
 import { createEndpointOpener } from "./endpoint_opener.js";
@@ -53,7 +54,7 @@ export interface ConnectionState {
 
 /** Returns the opener for an endpoint that the app opens and closes itself. */
 const openerFor = (endpoint: Endpoint): EndpointOpener => ({
-  hasLogin: endpoint.login !== undefined,
+  hasLogin: internalsOf(endpoint).login !== undefined,
   open: async () => endpoint,
   signOut: (_, options) => signOut(endpoint, options),
 });

@@ -12,6 +12,7 @@ import type { ConversationSnapshot, ConversationsSnapshot, Row } from "../conver
 import type { ConversationActions, ConversationsOptions, ConversationView } from "../conversations/types.js";
 import { useReadableEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
+import { internalsOf } from "../endpoint/internals.js";
 
 /** Options for `useConversation`. */
 export interface UseConversationOptions {
@@ -103,7 +104,9 @@ export function useConversation(
     if (mustLoadUnread) return void actions.loadOlder();
     // Logging a failure is enough, because the app still shows the rows as unread.
     const mark = (): void =>
-      void (document.hidden || actions.markRead().catch(endpoint.log.failureHandler("marking posts as read")));
+      void (
+        document.hidden || actions.markRead().catch(internalsOf(endpoint).log.failureHandler("marking posts as read"))
+      );
     mark();
     document.addEventListener("visibilitychange", mark);
     return () => document.removeEventListener("visibilitychange", mark);

@@ -4,6 +4,7 @@
  */
 import { useEffect, useRef, useState } from "react";
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { PushOptions } from "../endpoint/push/targets.js";
 import { ConclaveError } from "../rules/errors.js";
 import { createOptionCheck } from "../rules/util/options.js";
@@ -130,7 +131,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
     renewal.current = renewed.catch((error: Error) => {
       // After a transient failure the existing subscription stays active, and the next visit retries.
       if (error instanceof ConclaveError && error.retryable)
-        available.log.failureHandler("renewing the notifications")(error);
+        internalsOf(available).log.failureHandler("renewing the notifications")(error);
       else setLast({ endpoint: available, status: "off", error });
     });
     return undefined;

@@ -5,6 +5,7 @@
  * Only suspensions are persisted. Their number is bounded by the Registry, whereas anyone can register an agent.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { AgentAddress } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 import { isRegistryUnreachable, type RegistryLookups } from "./registry_lookups.js";
@@ -37,7 +38,7 @@ export class AgentSuspensions {
   async check(agent: AgentAddress, maxAgeMs: number): Promise<{ isSuspended: boolean; isUnreachable: boolean }> {
     try {
       const answer = maxAgeMs === 0 ? undefined : await this.#answers.peek(agent);
-      if (answer !== undefined && Math.abs(this.#endpoint.clock.now() - answer.askedAt) < maxAgeMs)
+      if (answer !== undefined && Math.abs(internalsOf(this.#endpoint).clock.now() - answer.askedAt) < maxAgeMs)
         return { isSuspended: answer.isSuspended, isUnreachable: false };
       if (maxAgeMs === 0 || !this.#lookups.isCoolingDown) {
         this.#answers.invalidate((one) => one === agent);
@@ -51,7 +52,7 @@ export class AgentSuspensions {
   }
 
   async #ask(agent: AgentAddress): Promise<Answer> {
-    const { clock, userRegistry, exemptValues } = this.#endpoint;
+    const { clock, userRegistry, exemptValues } = internalsOf(this.#endpoint);
     const askedAt = clock.now();
     const isSuspended = await this.#lookups.run((signal) => userRegistry.isSuspended(agent, signal));
     if (isSuspended !== (await this.#isStoredAsSuspended(agent)))

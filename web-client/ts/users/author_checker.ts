@@ -8,6 +8,7 @@
  * retired.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { addressHash } from "../rules/address_hash.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
@@ -77,7 +78,7 @@ export class AuthorChecker {
       if (mark && !isProvisional(author) && checkAuthorDevice(author) === "ok")
         await this.#cache
           .storeMax(mark.key, mark.position)
-          .catch(endpoint.log.failureHandler("recording a checked post"));
+          .catch(internalsOf(endpoint).log.failureHandler("recording a checked post"));
       return author;
     } catch (thrown) {
       if (!isLookupFailure(thrown)) throw thrown;

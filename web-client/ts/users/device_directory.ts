@@ -8,6 +8,8 @@
  * record of it. The cache lives in `Endpoint.values`, the agent's key-value store, whose entries are called *values*.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
+import type { UserRegistry } from "../endpoint/user_registry.js";
 import type { UserLookupResponse } from "../endpoint/user_registry.js";
 import type { Values } from "../endpoint/key_value_store.js";
 import type { Clock } from "../time/clock.js";
@@ -76,7 +78,7 @@ export class DeviceDirectory {
   readonly #cache: ValueCache;
   readonly #log: Log;
   readonly #clock: Clock;
-  readonly #registry: Endpoint["userRegistry"];
+  readonly #registry: UserRegistry;
   /** The lookups in flight, keyed by the user or device being looked up. */
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
   /** The users that have been erased since the endpoint opened, with their devices. */
@@ -88,11 +90,11 @@ export class DeviceDirectory {
   constructor(endpoint: Endpoint, cache: ValueCache, closed: AbortSignal) {
     this.#endpoint = endpoint;
     // Exempt these writes from the store's quota, because work in progress may need a lookup in order to finish.
-    this.#values = endpoint.exemptValues;
+    this.#values = internalsOf(endpoint).exemptValues;
     this.#cache = cache;
-    this.#log = endpoint.log;
-    this.#clock = endpoint.clock;
-    this.#registry = endpoint.userRegistry;
+    this.#log = internalsOf(endpoint).log;
+    this.#clock = internalsOf(endpoint).clock;
+    this.#registry = internalsOf(endpoint).userRegistry;
     this.lookups = new RegistryLookups(endpoint, closed);
   }
 
@@ -224,8 +226,8 @@ export class DeviceDirectory {
     await this.#values.update<DeviceList>(deviceListKey(user), (list) => list && withDeviceAccepted(list, agent));
     // In a Durable Object, the messages held back from this device are available only while their conversation is
     // loaded.
-    this.#endpoint.conversationCache
-      ?.load(agent)
+    internalsOf(this.#endpoint)
+      .conversationCache?.load(agent)
       .catch(this.#log.failureHandler("loading a conversation", { conversation: agent }));
   }
 

@@ -5,6 +5,7 @@
  * cache.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { Values } from "../endpoint/key_value_store.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 
@@ -18,7 +19,7 @@ export class ValueCache {
   constructor(endpoint: Endpoint) {
     this.#values = endpoint.values;
     const clear = (): void => this.#reads.invalidate(() => true);
-    endpoint.onEvent((event) => {
+    internalsOf(endpoint).events.listen((event) => {
       if (event.kind === "value") this.#reads.invalidate((key) => key === event.key);
       // Clear the cache if writes may have gone unnoticed: either events were missed, or this tab's role changed, since
       // a tab receives no events between one store owner and the next.

@@ -1,5 +1,6 @@
 /** Applies one timeout and one cooldown to all the Registry lookups that check who is behind a post. */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { hasCode } from "../rules/errors.js";
 
 /** The timeout for a Registry lookup, including any time spent waiting out a rate limit. */
@@ -24,7 +25,7 @@ export class RegistryLookups {
 
   /** Runs a lookup with the timeout. A failure starts the cooldown. */
   async run<T>(lookUp: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const { clock } = this.#endpoint;
+    const { clock } = internalsOf(this.#endpoint);
     try {
       return await clock.withDeadline(LOOKUP_TIMEOUT, this.#closed, lookUp);
     } catch (thrown) {
@@ -37,7 +38,7 @@ export class RegistryLookups {
   get isCoolingDown(): boolean {
     const { state, since } = this.#endpoint.state.connection;
     const hasReconnected = state === "online" && since > this.#failedAt;
-    return Math.abs(this.#endpoint.clock.now() - this.#failedAt) < COOLDOWN_MS && !hasReconnected;
+    return Math.abs(internalsOf(this.#endpoint).clock.now() - this.#failedAt) < COOLDOWN_MS && !hasReconnected;
   }
 }
 

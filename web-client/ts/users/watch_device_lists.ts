@@ -3,6 +3,7 @@
  * Any tab may store a new list, and a page that shows devices must stay up to date.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import type { UserAddress } from "../rules/types.js";
 import { type DeviceDirectory, userOfDeviceListKey } from "./device_directory.js";
 
@@ -20,7 +21,7 @@ export function watchDeviceLists(
   // otherwise trigger itself forever.
   const reported = new Map<UserAddress, string>();
   const watching = new AbortController();
-  const logFailure = endpoint.log.failureHandler("reading the stored devices");
+  const logFailure = internalsOf(endpoint).log.failureHandler("reading the stored devices");
   const review = async (user: UserAddress): Promise<void> => {
     const devices = await directory.storedDevices(user).then(JSON.stringify, logFailure);
     if (watching.signal.aborted || devices === undefined || reported.get(user) === devices) return;

@@ -5,6 +5,7 @@
 import { isOrderPending, type Order } from "../../agents/rules/order.js";
 import type { Proposal } from "../../agents/rules/order_posts.js";
 import type { Endpoint } from "../../endpoint/endpoint.js";
+import { internalsOf } from "../../endpoint/internals.js";
 import { isAgent } from "../../rules/addresses.js";
 import { abortable } from "../../rules/util/abort.js";
 import { withDeadline } from "../../time/timer.js";
@@ -72,7 +73,7 @@ async function storeReceipt(parts: ApprovalParts, order: Order, endpoint: Endpoi
   const { file, verdict } = receipt;
   if (verdict.kind === "usable") return store.start(id, file);
 
-  endpoint.log.warn("receipt unusable", { order: id, problems: verdict.problems.join() });
+  internalsOf(endpoint).log.warn("receipt unusable", { order: id, problems: verdict.problems.join() });
   store.finish(id, "cancelled", verdict.kind === "retired" ? wording.retired : wording.unreliable);
   // Opening a proposal under the order's id makes `OrderPoster` repeat the proposal in place of the outcome. That must
   // not replace one that the user has asked for since.

@@ -2,6 +2,7 @@
 import type { Order } from "../../agents/rules/order.js";
 import type { Proposal } from "../../agents/rules/order_posts.js";
 import type { Endpoint } from "../../endpoint/endpoint.js";
+import { internalsOf } from "../../endpoint/internals.js";
 import { withContext } from "../../rules/content/post_context.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Content } from "../../rules/types.js";
@@ -38,7 +39,7 @@ export class OrderPoster {
     const endpoint = this.#endpoint;
     // `sendOnce` alone would reject a repeat whose wording a deploy has changed.
     if ((await endpoint.findSent(conversation, key)) !== undefined) return;
-    await endpoint.pendingSends.runWithPreparation(async () => {
+    await internalsOf(endpoint).pendingSends.runWithPreparation(async () => {
       const content = withContext(body, { at: await endpoint.checkedNow(), after: id, replyTo: id });
       // The user may have been erased in the meantime.
       if (this.#parts.store.get(id) === undefined) return;
@@ -47,7 +48,7 @@ export class OrderPoster {
       } catch (error) {
         // Retrying cannot help, and the user still finds the outcome in the list of orders.
         if (!hasCode(error, "blocked", "forgotten")) throw error;
-        endpoint.log.warn("a post about an order was dropped", { order: id, code: error.code });
+        internalsOf(endpoint).log.warn("a post about an order was dropped", { order: id, code: error.code });
       }
     });
   }

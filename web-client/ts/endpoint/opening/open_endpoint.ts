@@ -19,7 +19,7 @@ import { TabClient } from "../../tabs/tab_client.js";
 import { cleartextProblem } from "../../backend/transport/cleartext.js";
 import { Connection, CONNECTION } from "../../backend/transport/connection.js";
 import type { OpeningOptions } from "./open_options.js";
-import type { OpeningProgress } from "../../rules/types.js";
+import type { AgentAddress, OpeningProgress } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { unwrapProxy } from "../../rules/util/proxy.js";
@@ -38,9 +38,9 @@ import { LoginClient } from "../login/login_client.js";
 import { LoginWatcher } from "../login/login_watcher.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
 import { EarlyReadClient } from "./early_read_client.js";
-import type { UserRegistry } from "../user_registry.js";
 import { applyInvitationOptions, parseAdmissionPolicy } from "./invitations.js";
 import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
+import { internalsOf } from "../internals.js";
 
 /** The placeholder name that asks the Registry to generate a name for a new device. */
 const NEW_DEVICE = "u-new";
@@ -48,9 +48,7 @@ const NEW_DEVICE = "u-new";
 /** The parts of `Endpoint` that `openEndpoint` uses. */
 interface OpenedEndpoint {
   readonly name: string;
-  readonly address: string;
-  /** @internal */
-  readonly userRegistry: UserRegistry;
+  readonly address: AgentAddress;
 }
 
 type EndpointFactory<Opened> = (
@@ -227,7 +225,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
       // The store owner responds in order, so `state` is complete once this call returns.
       await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
       await choice.recordDeployment?.();
-      applyInvitationOptions(client, endpoint.userRegistry, options);
+      applyInvitationOptions(client, internalsOf(endpoint).userRegistry, options);
       // The login may have ended during a step that does not observe the signal.
       if (watcher?.isSignedOut) signal.throwIfAborted();
       log.info("endpoint opened", { agent: endpoint.address });

@@ -58,7 +58,7 @@ test("waitUntilIdle() also waits for a send that starts during its quiet period"
   const pending = create();
   let send;
   const client = { call: async () => void (send ??= begin(pending, "agent:bob")) };
-  const stateAtEnd = waitUntilIdle(client, pending, {}).then(() => send.state);
+  const stateAtEnd = waitUntilIdle({ client, pendingSends: pending }, {}).then(() => send.state);
   await nextTask();
   send.store.resolve();
   assert.equal(await stateAtEnd, "stored");

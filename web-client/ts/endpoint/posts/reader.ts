@@ -5,6 +5,7 @@
  * Each consumer has its own cursor, so a slow consumer does not delay the others.
  */
 import type { Endpoint } from "../endpoint.js";
+import { internalsOf } from "../internals.js";
 import type { Delivery } from "../../rules/types.js";
 
 /** One consumer's position in the inbox. */
@@ -68,7 +69,7 @@ export class PostReader {
   }
 
   /** Removes the deliveries with the given ids from the inbox. Deliveries that are already gone are ignored. */
-  acknowledge(ids: string[]): Promise<void> {
-    return this.#endpoint.acknowledge(ids);
+  async acknowledge(ids: string[]): Promise<void> {
+    await internalsOf(this.#endpoint).client.call("acknowledge", [ids]);
   }
 }

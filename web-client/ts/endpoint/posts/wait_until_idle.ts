@@ -1,8 +1,9 @@
 /**
- * Implements `Endpoint.settled`, which tells a short-lived program when it can exit without leaving work undone. This
- * file waits for this tab's sends. The owning tab or process waits for everything else, in
+ * Implements the waits of `Endpoint.settled` and `Endpoint.close`, which let a short-lived program exit without leaving
+ * work undone. This file waits for this tab's sends. The owning tab or process waits for everything else, in
  * `owner/wait_until_settled.ts`.
  */
+import { browser } from "../../hosts/browser/browser.js";
 import { invalidOptionsError } from "../../rules/errors.js";
 import type { EndpointState } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
@@ -12,11 +13,12 @@ import {
   REPORTED_BY_SETTLED,
   conversationsWithUnsent,
 } from "../../rules/unsent_posts.js";
-import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import type { EndpointInternals } from "../internals.js";
 import type { Values } from "../key_value_store.js";
-import type { PendingSends } from "./pending_sends.js";
 
 const QUIET_MS_DEFAULT = 1_000;
+/** How long `close` waits for outgoing messages to be sent. */
+const DRAIN_MS = 3_000;
 
 /** The options of `Endpoint.settled`. */
 export interface SettledOptions {
@@ -28,18 +30,33 @@ export interface SettledOptions {
   readonly signal?: AbortSignal;
 }
 
-/** @internal */
+/** @internal Waits like `settled`, but does not fail if a stored post remains unsent. */
 export async function waitUntilIdle(
-  client: EndpointClient,
-  pending: PendingSends,
+  { client, pendingSends }: EndpointInternals,
   { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
 ): Promise<void> {
   if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptionsError("`quietMs` must be a non-negative number");
   // Loop, because a new send may start during the quiet period.
   do {
-    await pending.waitUntilEmpty(signal);
+    await pendingSends.waitUntilEmpty(signal);
     await client.call("settled", [quietMs], signal);
-  } while (!pending.isEmpty);
+  } while (!pendingSends.isEmpty);
+}
+
+/** @internal Gives the posts up to `DRAIN_MS` to be stored and sent. Returns `undefined` if none can be waiting. */
+export function drain({ host, client, events, pendingSends, log }: EndpointInternals): Promise<unknown> | undefined {
+  // A script typically closes as soon as its post is certified locally, when its vote may not have been sent to the
+  // other members yet.
+  const isBrowser = host === browser;
+  const publishes = !client.isReadOnly && (!isBrowser || events.state().connection.state === "online");
+  const flush = async (signal: AbortSignal): Promise<void> => {
+    await pendingSends.waitUntilEmpty(signal);
+    // Another process that runs the engine continues sending after this one has closed, whereas a browser's engine may
+    // run in a worker that ends with this tab.
+    if (publishes && (isBrowser || events.state().role === "owner")) await client.call("drain", [true], signal);
+  };
+  if (!publishes && pendingSends.isEmpty) return undefined;
+  return flush(AbortSignal.timeout(DRAIN_MS)).catch(log.failureHandler("sending before closing"));
 }
 
 /**

@@ -10,6 +10,7 @@ import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/type_guards.js";
 import type { PushTarget } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import type { EndpointInternals } from "../internals.js";
 import { notePushScope } from "./browser_cleanup.js";
 
 type BrowserTarget = Extract<PushTarget, { kind: "browser" }>;
@@ -93,6 +94,19 @@ export class BrowserSubscription {
     notePushScope(this.#url, scope);
     await this.#client.call("choosePush", [JSON.stringify(target)]);
   }
+}
+
+/**
+ * @internal Keeps, replaces or ends a service worker registration's push subscription so that it matches the agent's
+ *   push target. `isServed` indicates that the service worker opens this agent when a push arrives.
+ */
+export function syncPushSubscription(
+  { client, settings, events }: EndpointInternals,
+  registration: ServiceWorkerRegistration,
+  isServed: boolean,
+): Promise<void> {
+  const isRetired = events.state().connection.reason === "retired";
+  return new BrowserSubscription(client, settings.url, registration).sync({ isRetired, isServed });
 }
 
 /**

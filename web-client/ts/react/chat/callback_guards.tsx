@@ -6,6 +6,7 @@ import { Component, type ReactNode, useCallback } from "react";
 import type { Log } from "../../rules/log/log.js";
 import { useReadableEndpoint } from "../provider.js";
 import { asNonEmptyString, tryAppCallback, type InvalidValueHandler, describeThrown } from "./rules/app_callbacks.js";
+import { internalsOf } from "../../endpoint/internals.js";
 
 type CallbackProp = "renderData" | "renderText" | "renderDetails" | "renderAfter" | "describeData" | "titleOf";
 
@@ -20,7 +21,8 @@ const warned = /* @__PURE__ */ new WeakMap<Log, Set<string>>();
  * opens and provides a log. Its identity then changes, so dependent hooks rerun and report the same faults again.
  */
 export function useInvalidValueHandler(): InvalidValueHandler {
-  const log = useReadableEndpoint()?.log;
+  const endpoint = useReadableEndpoint();
+  const log = endpoint && internalsOf(endpoint).log;
   return useCallback(
     (value, reason) => {
       if (log === undefined || warned.get(log)?.has(value)) return;

@@ -4,6 +4,7 @@
  */
 import { useEffect, useMemo } from "react";
 import type { Endpoint } from "../../endpoint/endpoint.js";
+import { internalsOf } from "../../endpoint/internals.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { LiveValue, watchEvents } from "../../conversations/live_value.js";
 import { toConversationAddresses } from "../../conversations/rules/address.js";
@@ -63,7 +64,8 @@ export function useDebouncedGap({ gap }: Pick<ConversationSnapshot, "gap">): Con
  * fault may be the app's.
  */
 function useLogInvalidAddress({ error }: ConversationSnapshot): void {
-  const log = useEndpoint()?.log;
+  const endpoint = useEndpoint();
+  const log = endpoint && internalsOf(endpoint).log;
   const isInvalid = error?.code === "invalid-address";
   useEffect(() => {
     if (isInvalid) log?.warn("the chat's address is invalid: use `agent:NAME`, or the result of `addressWith`");

@@ -6,6 +6,7 @@
 import type { Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
+import { internalsOf } from "../../../endpoint/internals.js";
 import { hasCode } from "../../../rules/errors.js";
 import type { Address } from "../../../rules/types.js";
 import { whenSettled } from "../../../rules/util/when_settled.js";
@@ -123,7 +124,10 @@ export class DraftStore {
   }
 
   #inBackground(backingUp: Promise<unknown>): void {
-    backingUp.catch((error: unknown) => this.#endpoint?.log.failureHandler("backing up an unsent post")(error));
+    backingUp.catch(
+      (error: unknown) =>
+        this.#endpoint && internalsOf(this.#endpoint).log.failureHandler("backing up an unsent post")(error),
+    );
   }
 
   /**
@@ -134,7 +138,8 @@ export class DraftStore {
     const sending = this.#send(submission, send);
     this.#inBackground(sending);
     // The send has reported its own outcome, so a failed backup must not count as a failed send.
-    if (this.#endpoint) this.#inBackground(this.#endpoint.pendingSends.runWithPreparation(() => whenSettled(sending)));
+    if (this.#endpoint)
+      this.#inBackground(internalsOf(this.#endpoint).pendingSends.runWithPreparation(() => whenSettled(sending)));
   }
 
   async #send({ draft, post }: Submission, send: SendPostFn): Promise<void> {

@@ -8,6 +8,7 @@
 import { watchEvents } from "../../../conversations/live_value.js";
 import { conversationValueKey } from "../../../conversations/rules/conversation_key.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
+import { internalsOf } from "../../../endpoint/internals.js";
 import { DRAFT_PREFIX } from "../../../rules/conversation_keys.js";
 import type { Address } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
@@ -60,7 +61,7 @@ export class DraftSync {
    */
   syncWith(endpoint: Endpoint): () => void {
     this.#endpoint = endpoint;
-    this.#throttle = new SaveThrottle(endpoint.clock, () => this.#sync());
+    this.#throttle = new SaveThrottle(internalsOf(endpoint).clock, () => this.#sync());
     this.#stopWatching?.();
     const watch = watchEvents(
       endpoint,
@@ -79,8 +80,9 @@ export class DraftSync {
    * Saves any unsaved change and tracks the write as a pending send, so that `Endpoint.close` waits for it if the
    * provider is also unmounting.
    */
-  #saveBeforeClosing({ pendingSends, log }: Endpoint): void {
+  #saveBeforeClosing(endpoint: Endpoint): void {
     if (this.isSaved) return;
+    const { pendingSends, log } = internalsOf(endpoint);
     this.saveNow();
     const waitUntilSaved = (): Promise<void> => this.#queue.run(this.#key, () => Promise.resolve());
     pendingSends.runWithPreparation(waitUntilSaved).catch(log.failureHandler("saving a draft"));
@@ -127,7 +129,7 @@ export class DraftSync {
     if (endpoint === undefined) return;
     const job = (): Promise<void> =>
       this.#hasChanged && !this.#throttle?.isScheduled ? this.#write(this.#field.get()) : this.#read();
-    this.#queue.runCoalesced(this.#key, job).catch(endpoint.log.failureHandler("saving a draft"));
+    this.#queue.runCoalesced(this.#key, job).catch(internalsOf(endpoint).log.failureHandler("saving a draft"));
   }
 
   async #read(): Promise<void> {

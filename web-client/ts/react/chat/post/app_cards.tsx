@@ -30,6 +30,7 @@ import {
 } from "../rules/card_replies.js";
 import { type DraftSendProps, useDraftStore, useHasReplied } from "../composer/use_draft.js";
 import { useIsUnchangedFor } from "../use_is_unchanged_for.js";
+import { internalsOf } from "../../../endpoint/internals.js";
 
 /** The argument of {@link ChatProps.renderData}, which describes one data part of a post. */
 export interface DataCard {
@@ -93,7 +94,7 @@ export function CardsProvider(props: CardsProviderProps): ReactNode {
   const drafts = useDraftStore(props.address);
   const render = useGuardedCallback("renderData", renderData);
   const describe = useGuardedText("describeData", describeData);
-  const expectReply = useStableCallback(() => endpoint?.login?.expectCardReply());
+  const expectReply = useStableCallback(() => endpoint && internalsOf(endpoint).login?.expectCardReply());
   const send = useStableCallback((to: Row, body: string | Content) => {
     const describeOwn = (data: JsonValue) => endpoint && describe(data, endpoint.user ?? endpoint.address);
     const text = typeof body === "string" ? body : excerptWithDescriptions({ content: body }, describeOwn);

@@ -12,6 +12,7 @@ import type { ChatState } from "../rules/notice_banners.js";
 import { dismissibleCount, ReadProgress, type PostVisibility } from "../rules/read_progress.js";
 import { PostVisibilityObserver } from "./post_visibility_observer.js";
 import { Scroller } from "./scroller.js";
+import { internalsOf } from "../../../endpoint/internals.js";
 
 /**
  * The maximum number of older pages that are loaded automatically to reach unread posts. Other members control how many
@@ -132,7 +133,8 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   }, [isLoadingUnread, view.isHidden, update]);
 
   const seen = useMemo(() => progress.seenRows(rows), [progress, rows]);
-  const log = useEndpoint()?.log;
+  const endpoint = useEndpoint();
+  const log = endpoint && internalsOf(endpoint).log;
   const isDue = seen.some(({ isUnread }) => isUnread);
   useEffect(() => {
     // If this fails, the rows stay unread, which the conversation list shows.

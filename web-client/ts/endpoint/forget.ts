@@ -1,0 +1,21 @@
+/** Implements `Endpoint.forget`, which deletes a direct conversation and the values that the client keeps about it. */
+import { checkAgentAddress } from "../rules/addresses.js";
+import { conversationValueKeys } from "../rules/conversation_keys.js";
+import type { AgentAddress } from "../rules/types.js";
+import type { EndpointInternals } from "./internals.js";
+import { createValues } from "./key_value_store.js";
+
+/**
+ * @internal With `bars`, also deletes any block, and bars future posts with the agent even if no conversation has
+ *   started yet. That requires the agent card, so it may query the Registry.
+ */
+export async function forget({ client }: EndpointInternals, agent: AgentAddress, { bars = false } = {}): Promise<void> {
+  checkAgentAddress(agent);
+  const values = createValues(client);
+  const deleteValues = () => Promise.all(conversationValueKeys(agent).map((key) => values.delete(key)));
+  // The engine resumes an interrupted deletion, but nothing would resume this one, so it comes first.
+  await deleteValues();
+  await client.call("forget", [agent, bars]);
+  // An open view may have written again in the meantime.
+  await deleteValues();
+}
