@@ -19,7 +19,8 @@ const lookUp = (endpoint, user) => listDevices(endpoint, user, { maxAgeMs: 0 });
  * Intercepts an endpoint's timers of a minute or more. Returns a function that advances the clock, fires one such timer
  * and resolves with its duration in milliseconds.
  */
-function holdLongTimers(t, { clock }) {
+function holdLongTimers(t, endpoint) {
+  const { clock } = internalsOf(endpoint);
   const { now, startTimer } = clock;
   const held = new Set();
   let skippedMs = 0;
