@@ -30,7 +30,7 @@ const RULES_LIBRARIES = {
   "node_modules/@noble/hashes/utils": "rules/util/hex.ts",
 };
 
-/** The folders that every app downloads with `Endpoint`. */
+/** The folders that every app downloads with `Endpoint`, because any tab or service worker may own the store. */
 const CORE = [
   "rules", // Errors, events, logging, and how posts are parsed and shown. No I/O. Start at types.ts.
   "time", // Timers and clocks. Start at timer.ts.
@@ -39,14 +39,17 @@ const CORE = [
   "hosts", // Database, locks and key storage for browsers, Node and Durable Objects. Start at host.ts.
   "deployment", // Discovers the deployment at a URL, and who is logged in. Start at deployment.ts.
   "owner", // Runs the wasm module for one store. Start at local_endpoint.ts.
+  "store", // Reads histories and values through the engine's operations. Start at owned_store.ts.
+  "users", // Looks up users' devices, and detects posts from retired or suspended ones. Start at author_checker.ts.
+  "conversations", // Loads what each view shows, and sends it to the view's tab. Start at view_server.ts.
+  "services", // Offers the two folders above, and the engine, to all tabs. Start at store_services.ts.
   "tabs", // Elects the store owner, and relays calls and events to and from it. Start at tab_client.ts.
   "endpoint", // The public class: opening, sending, histories and files. Start at endpoint.ts.
 ];
 
 /** The folders that an app downloads only if it imports an additional entry point. */
 export const FEATURES = [
-  "users", // Looks up users' devices, and detects posts from retired or suspended ones. Start at author_checker.ts.
-  "conversations", // The view of one conversation, and the list of all conversations. Start at view.ts.
+  "views", // A tab's view of one conversation, and its list of all conversations. Start at view.ts.
   "evidence", // Verifies an exported conversation, and reports whether it could mislead. Start at check_export.ts.
   "notifications", // Handles a push in a service worker, and shows the notification. Start at process_push.ts.
   "agents", // The loop in which an agent answers messages. Start at server.ts.

@@ -11,7 +11,7 @@
  * @module app
  */
 export { ConclaveError } from "./rules/errors.js";
-export type { Live } from "./conversations/live_value.js";
+export type { Live } from "./views/live_value.js";
 export { type JsonDifference, jsonDifferences } from "./rules/content/json_differences.js";
 export type { Reply } from "./agents/reply.js";
 export { isOrderPending, type OrderPage, type OrderStatus, type OrderSummary } from "./agents/rules/order.js";
@@ -31,14 +31,12 @@ export type * from "./agents/types.js";
 export { addressWith } from "./app/address_with.js";
 export { parseAgentName } from "./conversations/rules/address.js";
 export { conversation, conversations } from "./app/conversations.js";
-export type * from "./conversations/types.js";
+export type * from "./views/types.js";
 export {
   acceptDevice,
-  type CancelOptions,
   deviceOf,
   checkAuthor,
   listDevices,
-  type LookupOptions,
   userOf,
   watchDevices,
 } from "./app/devices.js";
@@ -48,6 +46,7 @@ export type * from "./conversations/rules/types.js";
 export type { LoadState } from "./conversations/rules/load_state.js";
 export type { Party } from "./rules/types.js";
 export type { Device } from "./rules/users/device_list.js";
+export type { CancelOptions, LookupOptions } from "./endpoint/posts/delivery.js";
 export type { DeviceCheck, AuthoredPost, AuthorCheck } from "./users/rules/author_check.js";
 export type { DisplayPart } from "./rules/content/text.js";
 export { withDisplay } from "./rules/display/history_display.js";

@@ -16,7 +16,7 @@ export {
   type History,
   type HistoryOptions,
   type HistoryPage,
-} from "./endpoint/history/history.js";
+} from "./store/history.js";
 export type { ProofOptions } from "./endpoint/history/proof.js";
 export type { StoreInspection } from "./wasm/result_types.js";
 export type { StoreOptions } from "./endpoint/opening/store_maintenance.js";
@@ -24,7 +24,7 @@ export type { InboxOptions } from "./endpoint/posts/inbox.js";
 export type { MessagesOptions } from "./endpoint/posts/delivery_iterator.js";
 export type { SettledOptions } from "./endpoint/posts/wait_until_idle.js";
 export type { BrowserTarget, PushOptions, WebhookTarget } from "./endpoint/push/targets.js";
-export type { Values } from "./endpoint/key_value_store.js";
+export type { Values } from "./store/key_value_store.js";
 export { withContext } from "./rules/content/post_context.js";
 export { FILE_BYTES_MAX } from "./rules/content/field_validators.js";
 export { safeFileName } from "./rules/content/file_name.js";
@@ -72,7 +72,6 @@ export type {
   ContentPart,
   Conversation,
   Invitation,
-  Delivery,
   Ed25519Jwk,
   GroupAddress,
   HistoryEntry,
@@ -85,3 +84,5 @@ export type {
   UserAddress,
 } from "./rules/types.js";
 export { describeError } from "./rules/util/foreign_error.js";
+export type { CancelOptions, Delivery, LookupOptions } from "./endpoint/posts/delivery.js";
+export type { AuthorCheck, DeviceCheck } from "./users/rules/author_check.js";

@@ -28,4 +28,4 @@ export { type DevicesState, type OwnDevice, useDevices } from "./react/use_devic
 export { useLive } from "./react/use_live.js";
 export { type NotificationsOptions, type NotificationsState, useNotifications } from "./react/use_notifications.js";
 export { type SelectedConversation, useSelectedConversation } from "./react/use_selected_conversation.js";
-export type * from "./conversations/types.js";
+export type * from "./views/types.js";

@@ -10,6 +10,7 @@ import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
 import { Topic } from "./conversation.mjs";
 import { MemoryDatabase } from "./database.mjs";
+import { Owner } from "./owner.mjs";
 import { SECOND } from "./scheduler.mjs";
 
 /**
@@ -36,8 +37,8 @@ export class Engine {
   warnedAt = -Infinity;
   /** The number of calls that the engine has received. */
   calls = 0;
-  /** Whether any process has subscribed to view events since the engine started. */
-  hasViews = false;
+  /** The `Owner` that runs the services, or `undefined` while no process is running. */
+  owner;
   #hasNetwork = true;
   #isReportDue = false;
   #sequence = 0;
@@ -67,16 +68,25 @@ export class Engine {
   attach(process) {
     if (this.processes.size === 0) {
       this.live = new LiveStateCache();
-      this.hasViews = false;
       this.#emitConnection("connecting");
       for (const side of this.sides.values()) side.reportAll();
       this.world.time.after(this.world.time.tripMs(), () => this.reconnect());
     }
     this.processes.add(process);
+    if (this.owner === undefined) this.changeOwner(process);
+    else process.connect(this.owner);
+  }
+
+  /** Makes `process` the store owner. Its services start empty, even if it was the owner before. */
+  changeOwner(process) {
+    this.owner?.stop();
+    this.owner = process && new Owner(this, process);
+    for (const one of this.processes) one.connect(this.owner);
   }
 
   detach(process) {
     this.processes.delete(process);
+    if (this.owner.process === process) this.changeOwner([...this.processes][0]);
     if (this.processes.size > 0) return;
     this.onlineSince = Infinity;
     this.#waitingForDelivery = [];
@@ -116,14 +126,17 @@ export class Engine {
   }
 
   emit(event) {
-    const events = this.live.apply(event);
+    this.#notify(this.live.apply(event));
+  }
+
+  #notify(events) {
+    this.owner?.notify(events);
     for (const process of this.processes) process.notify(events);
   }
 
-  /** Sends a `ViewEvent` (see `owner/raw_events.ts`) to every process, if view events are enabled. */
+  /** Sends a `ViewEvent` (see `owner/raw_events.ts`) to the owner's views, if it has any. */
   tellViews({ address }, stored, fields) {
-    if (!this.hasViews) return;
-    for (const process of this.processes) process.notify([{ kind: "view", address, stored, ...fields }]);
+    for (const listener of this.owner?.viewListeners ?? []) listener({ address, stored, ...fields });
   }
 
   /**
@@ -226,7 +239,7 @@ export class Engine {
     for (const [id, delivery] of this.inbox) if (delivery.side === side) this.inbox.delete(id);
     const unloaded = { kind: "unloaded", address: peer };
     this.live.apply(unloaded);
-    for (const process of this.processes) process.notify([unloaded, { kind: "contacts" }]);
+    this.#notify([unloaded, { kind: "contacts" }]);
   }
 
   deliver(post, side) {
@@ -313,7 +326,6 @@ export const OPERATIONS = {
     return ids;
   },
   forget: (engine, agent, bars) => engine.forget(agent, bars),
-  startViewEvents: (engine) => void (engine.hasViews = true),
   arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
   waitingFor: (engine, address) => engine.storedAt(address)?.awaited,
   readValue: ({ database }, key) => new ValueRowStore(database).read(key),

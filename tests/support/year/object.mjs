@@ -6,7 +6,6 @@ import { eraseUser } from "../../../web-client/ts/cloudflare/erasure.ts";
 import { AgentSuccessionStore } from "../../../web-client/ts/cloudflare/agent_succession_store.ts";
 import { ReplyBudget } from "../../../web-client/ts/cloudflare/reply_budget.ts";
 import { StorageCleanup } from "../../../web-client/ts/cloudflare/storage_cleanup.ts";
-import { getClientServices } from "../../../web-client/ts/app/client_services.ts";
 import { MessageServer } from "../../../web-client/ts/agents/server.ts";
 import { ObjectDatabase } from "../../../web-client/ts/hosts/durable_object/database.ts";
 import { SECOND } from "./scheduler.mjs";
@@ -29,12 +28,11 @@ export class SimulatedObject {
     lineage.recordOpened(agent, clock.now());
     storage.onCommit = () => process.noteWrite();
 
-    const parts = getClientServices(endpoint);
     const budget = new ReplyBudget(storage);
     this.#storage = storage;
     this.#database = `${agent.prefix}agent`;
-    this.#opened = { parts, budget, leftovers: NO_LEFTOVERS };
-    new MessageServer(parts, app.onMessage, { replies: budget }).run().catch(app.onFailure);
+    this.#opened = { endpoint, budget, leftovers: NO_LEFTOVERS };
+    new MessageServer(endpoint, app.onMessage, { replies: budget }).run().catch(app.onFailure);
     runUpkeep(new StorageCleanup(storage, clock, app.onFailure), clock).catch(app.onFailure);
   }
 

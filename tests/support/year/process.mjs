@@ -8,6 +8,10 @@ import { START_EVENT } from "../../../web-client/ts/owner/live_state_cache.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Log } from "../../../web-client/ts/rules/log/log.ts";
 import { abortable } from "../../../web-client/ts/rules/util/abort.ts";
+import { isServiceOperation, toWireArguments } from "../../../web-client/ts/services/operations.ts";
+import { EndpointEndReason } from "../../../web-client/ts/tabs/call_errors.ts";
+import { RpcClient } from "../../../web-client/ts/tabs/rpc_client.ts";
+import { StoreOwnerLink } from "../../../web-client/ts/tabs/store_owner_link.ts";
 import { OPERATIONS } from "./engine.mjs";
 
 /** The operations that write to disk, and therefore take simulated time. */
@@ -16,7 +20,6 @@ const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose
 const PURE = new Set([
   "arrivals",
   "waitingFor",
-  "startViewEvents",
   "announceSends",
   "holdSends",
   "drain",
@@ -35,6 +38,8 @@ export class Process {
   #engine;
   #time;
   #watchers = new Set();
+  #link = new StoreOwnerLink();
+  #session;
   #pending = new Set();
   #ended = Promise.withResolvers();
   /**
@@ -49,21 +54,42 @@ export class Process {
     this.log = new Log({});
     // Replace the real `write` method, because its rate limit would hide a flood of log messages.
     this.log.write = (level, message, fields = {}) => world.noteLog(this, identity, level, message, fields);
+    const now = () => world.time.now;
+    this.clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
+    Object.assign(this, { isObject, asksAboutNewDevices });
     engine.attach(this);
 
     const { agentName: name, user } = identity;
     const settings = { name, user, policy: { admitsAll: engine.admitsAll }, asksAboutNewDevices };
     this.endpoint = new Endpoint(isObject ? { lazy: {} } : {}, settings, this, {});
-    const now = () => world.time.now;
-    const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
     Object.assign(this.endpoint, { now, checkedNow: async () => now() });
-    Object.assign(internalsOf(this.endpoint), { clock, limits: world.limits });
+    Object.assign(internalsOf(this.endpoint), { clock: this.clock, limits: world.limits });
+    this.simulateRegistry(internalsOf(this.endpoint).userRegistry);
+  }
+
+  /** Makes a `UserRegistry` query the simulated Registry from this process. */
+  simulateRegistry(userRegistry) {
+    const engine = this.#engine;
+    const { world, identity } = engine;
     const ask = (answer, signal) => this.#respond(() => engine.askRegistry(answer, { hasProof: false }), 0, signal);
-    Object.assign(internalsOf(this.endpoint).userRegistry, {
+    return Object.assign(userRegistry, {
       lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),
       isSuspended: (agent, signal) => ask(() => world.registry.suspended.has(agent), signal),
       retire: (agent, signal) => ask(() => world.retire(agent), signal),
     });
+  }
+
+  /** Sends this process's service calls and the watches of its views to a new store owner. */
+  connect({ server }) {
+    this.#session?.close();
+    const session = (this.#session = server.accept((message) => this.carry(message, (copy) => rpc.receive(copy))));
+    const rpc = new RpcClient("epoch", session.receive);
+    this.#link.connect(rpc, "attached");
+  }
+
+  /** Carries a message from the store owner to this process. */
+  carry(message, deliver) {
+    if (!(this.isDeaf && message.kind === "events")) deliver(message);
   }
 
   get isRunning() {
@@ -71,6 +97,8 @@ export class Process {
   }
 
   call(operation, args, signal) {
+    if (isServiceOperation(operation))
+      return this.#link.call(operation, toWireArguments(operation, args, this.asksAboutNewDevices), signal);
     const run = OPERATIONS[operation];
     if (run === undefined) this.#engine.world.fail(new Error(`the simulated engine lacks the operation ${operation}`));
     if (PURE.has(operation)) return Promise.resolve(run(this.#engine, ...args));
@@ -118,6 +146,10 @@ export class Process {
     return () => this.#watchers.delete(watcher);
   }
 
+  watchView(getQuery, onReport) {
+    return this.#link.watch({ operation: "watchView", getArguments: () => [this.asksAboutNewDevices, getQuery()], onReport });
+  }
+
   #firstEvents() {
     return [START_EVENT, { kind: "role", role: "owner" }, ...this.#engine.live.currentEvents()];
   }
@@ -130,7 +162,7 @@ export class Process {
     this.#time.after(ms, () => {
       if (!this.isRunning) return;
       this.isDeaf = false;
-      this.#engine.hasViews = false;
+      this.#engine.changeOwner(this);
       for (const process of this.#engine.processes) process.notify(this.#firstEvents());
     });
   }
@@ -159,11 +191,14 @@ export class Process {
     if (!this.isRunning) return;
     this.#stop("closed");
     for (const { reject } of this.#pending) reject(closedError());
+    this.#link.end(new EndpointEndReason(undefined));
     this.#ended.resolve(undefined);
   }
 
   #stop(phase) {
     this.phase = phase;
+    this.#session.close();
+    this.#link.disconnect();
     this.#engine.detach(this);
     this.onStop?.();
   }

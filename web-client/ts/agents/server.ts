@@ -13,12 +13,11 @@ import { isUser, looksLikeDevice } from "../rules/addresses.js";
 import { hasCode } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { Level } from "../rules/log/logger.js";
-import type { Address, AgentAddress, Content, Delivery, UserAddress } from "../rules/types.js";
+import type { Address, AgentAddress, Content, UserAddress } from "../rules/types.js";
 import { deviceUserCacheKey } from "../rules/users/principal.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
-import type { PostReader } from "../endpoint/posts/reader.js";
+import type { Delivery } from "../endpoint/posts/delivery.js";
 import { userOfDeviceListKey } from "../users/device_directory.js";
-import type { AuthorChecker } from "../users/author_checker.js";
 import { readMarks, readPreviousHash } from "./read_marks.js";
 import { ReplySender } from "./reply.js";
 import { type MessageJob, type SenderRank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
@@ -36,12 +35,6 @@ const LOG_LEVELS: Record<ServeEvent["kind"], Level> = {
   "reply-dropped": "error",
   failed: "error",
 };
-
-interface ServerDependencies {
-  readonly endpoint: Endpoint;
-  readonly authorChecker: AuthorChecker;
-  readonly reader: PostReader;
-}
 
 /** The internal options that only an `AgentObject` sets. */
 interface AgentObjectServeOptions {
@@ -90,8 +83,6 @@ type StepOutcome = MessageStep | "hold" | "hold-for-device" | "done";
 
 export class MessageServer {
   readonly #endpoint: Endpoint;
-  readonly #authorChecker: AuthorChecker;
-  readonly #reader: PostReader;
   /**
    * The conversations that have too many uncertified posts to accept another, so that a reply to them is being held
    * back.
@@ -105,14 +96,8 @@ export class MessageServer {
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;
 
-  constructor(
-    { endpoint, authorChecker, reader }: ServerDependencies,
-    handler: MessageHandler,
-    options: ServeOptions & AgentObjectServeOptions,
-  ) {
+  constructor(endpoint: Endpoint, handler: MessageHandler, options: ServeOptions & AgentObjectServeOptions) {
     this.#endpoint = endpoint;
-    this.#authorChecker = authorChecker;
-    this.#reader = reader;
     this.#handler = handler;
     this.#options = options;
     this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -133,7 +118,7 @@ export class MessageServer {
     const { takeOver = false } = this.#options;
     void this.#releaseHeldOnEvents();
     try {
-      for await (const delivery of this.#reader.exclusiveCursor({ takeOver, signal })) {
+      for await (const delivery of this.#endpoint.messages({ takeOver, signal })) {
         const { id, sequence, message } = delivery;
         const { address: conversation, author: sender, postId: post, hash } = message;
         const user = await this.#cachedUser(sender);
@@ -224,7 +209,7 @@ export class MessageServer {
   /** Decides whether the message is passed to the handler, held back or skipped. */
   async #runCheckStep(work: QueuedMessage): Promise<StepOutcome> {
     const endpoint = this.#endpoint;
-    const delivery = await this.#reader.reread(work);
+    const delivery = await this.#reread(work);
     // The message has already been acknowledged elsewhere, perhaps in another tab.
     if (delivery === undefined) return "done";
     const { contactStatus, message } = delivery;
@@ -238,8 +223,7 @@ export class MessageServer {
     // An earlier run stored a reply but stopped before acknowledging the message.
     if (await this.#hasReply(work)) return "finish";
 
-    const checking = this.#authorChecker.check(message.address, message);
-    const { from, device, isUnconfirmed } = await abortable(checking, this.#ending.signal);
+    const { from, device, isUnconfirmed } = await delivery.checkAuthor({ signal: this.#ending.signal });
     work.from = from;
     if (isUnconfirmed) return this.#hold(work, `messages from ${sender} are held back until the Registry responds`);
     if (device === "unaccepted")
@@ -254,6 +238,14 @@ export class MessageServer {
     return "finish";
   }
 
+  /**
+   * Reads a delivery again, with its sender's current `contactStatus`. Returns `undefined` if it has been acknowledged.
+   */
+  async #reread({ id, sequence }: QueuedMessage): Promise<Delivery | undefined> {
+    const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();
+    return done || value.id !== id ? undefined : value;
+  }
+
   async #hasReply({ conversation, hash }: QueuedMessage): Promise<boolean> {
     return (await this.#endpoint.findSent(conversation, hash)) !== undefined;
   }
@@ -264,13 +256,11 @@ export class MessageServer {
     const { id, from } = work;
     // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or
     // suspended.
-    const delivery = await this.#reader.reread(work);
+    const delivery = await this.#reread(work);
     if (delivery === undefined || delivery.contactStatus === "blocked") return "check";
     const { contactStatus, message } = delivery;
     // A device whose user is unknown has nothing cached, so checking it again would need a lookup.
-    const stored = looksLikeDevice(from)
-      ? undefined
-      : await this.#authorChecker.check(message.address, message, Infinity);
+    const stored = looksLikeDevice(from) ? undefined : await delivery.checkAuthor({ maxAgeMs: Infinity });
     if (stored !== undefined && stored.device !== "ok") return "check";
     const display = await readMarks(endpoint, message);
     const after = await this.#lastReceivedHash(work);
@@ -325,7 +315,7 @@ export class MessageServer {
         "hold-for-device",
       );
     }
-    await this.#reader.acknowledge([id]);
+    await internalsOf(this.#endpoint).client.call("acknowledge", [[id]]);
     return "done";
   }
 

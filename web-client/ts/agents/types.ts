@@ -1,6 +1,7 @@
 /** The public types for an app's message handler, which `serve` and `AgentObject` call in the same way. */
 import type { PostMark, Quotation } from "../rules/display/types.js";
-import type { AgentAddress, Delivery, Message, UserAddress } from "../rules/types.js";
+import type { Delivery } from "../endpoint/posts/delivery.js";
+import type { AgentAddress, Message, UserAddress } from "../rules/types.js";
 import type { Reply } from "./reply.js";
 
 /** Additional information passed to a handler with each message. */

@@ -3,14 +3,14 @@
  * device for each user.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
+import type { CancelOptions } from "../endpoint/posts/delivery.js";
 import { isUser, looksLikeDevice, endpointParty, parseUserId } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
-import type { GroupAddress, Party, UserAddress } from "../rules/types.js";
+import type { GroupAddress, Party } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
-import { getClientServices } from "./client_services.js";
-import { type CancelOptions, checkCancelOptions } from "./devices.js";
-import type { DeviceDirectory } from "../users/device_directory.js";
-import { checkDevice } from "../users/rules/author_check.js";
+import { markLookedUp } from "../views/membership_checker.js";
+import { checkCancelOptions } from "./devices.js";
 import {
   toConversationAddresses,
   checkMemberCount,
@@ -44,7 +44,7 @@ export async function addressWith(
   options: CancelOptions = {},
 ): Promise<GroupAddress> {
   checkCancelOptions(options);
-  const { directory } = getClientServices(endpoint);
+  const { client } = internalsOf(endpoint);
   const others = parseParties(members).filter(
     (party) => party !== endpointParty(endpoint) && party !== endpoint.address,
   );
@@ -52,8 +52,8 @@ export async function addressWith(
   options.signal?.throwIfAborted();
   const find = async (party: Party): Promise<StoredMemberInfo> =>
     isUser(party)
-      ? findLastUsedDevice(directory, party)
-      : { agent: party, user: await directory.userOf(party), device: "ok" };
+      ? { agent: await client.call("lastUsedDevice", [party]), user: party, device: "ok" }
+      : { agent: party, user: await client.call("userOf", [party]), device: "ok" };
   const found = await abortable(Promise.all(others.map(find)), options.signal);
   const { address, sharedAddress } = toConversationAddresses(
     toGroupAddress(found.map(({ agent }) => agent)),
@@ -63,7 +63,7 @@ export async function addressWith(
   // The users' devices have just been looked up, so let the conversation's view skip its own initial lookup. This does
   // not apply if the caller passed a device address, which may have been resolved from the store without querying the
   // Registry.
-  if (others.every((party) => isUser(party) || !looksLikeDevice(party))) directory.markLookedUp(address);
+  if (others.every((party) => isUser(party) || !looksLikeDevice(party))) markLookedUp(endpoint, address);
   return sharedAddress;
 }
 
@@ -75,16 +75,4 @@ function parseParties(members: unknown): Party[] {
     if (!isAgentAddress(member) && parseUserId(member) === undefined)
       throw new ConclaveError("invalid-address", `${quoteForError(member)} is neither \`user:ID\` nor \`agent:NAME\``);
   return [...new Set<Party>(members)];
-}
-
-async function findLastUsedDevice(directory: DeviceDirectory, user: UserAddress): Promise<StoredMemberInfo> {
-  const devices = await directory.fetchDevicesByLastUse(user);
-  const device = devices.find((one) => checkDevice(one) === "ok");
-  if (device === undefined) {
-    const states = [...new Set(devices.map(checkDevice))].join(" or ");
-    const reason = devices.length === 0 ? "has never opened the app" : `has only devices that are ${states}`;
-    throw new ConclaveError("unknown-agent", `${user} ${reason}`);
-  }
-  await directory.requireDeviceOf(user, device.agent);
-  return { agent: device.agent, user, device: "ok" };
 }

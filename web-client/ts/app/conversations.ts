@@ -4,14 +4,15 @@
  * pagination. It stays up to date in every tab and does not depend on a UI framework.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
 import { invalidOptionsError } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
 import { createOptionCheck } from "../rules/util/options.js";
-import type { Live } from "../conversations/live_value.js";
-import { getClientServices } from "./client_services.js";
+import type { Live } from "../views/live_value.js";
+import { getList, getView } from "../views/view_cache.js";
 import { parseAddress } from "../conversations/rules/address.js";
 import type { ConversationsSnapshot } from "../conversations/rules/types.js";
-import type { ConversationsOptions, ConversationView } from "../conversations/types.js";
+import type { ConversationsOptions, ConversationView } from "../views/types.js";
 
 const checkOptions = /* @__PURE__ */ createOptionCheck<ConversationsOptions>({ limit: true });
 
@@ -33,7 +34,7 @@ export function conversations(endpoint: Endpoint, options: ConversationsOptions 
   checkOptions(options);
   const { limit = Infinity } = options;
   if (typeof limit !== "number" || !(limit >= 1)) throw invalidOptionsError("`limit` must be a number of at least 1");
-  return getClientServices(endpoint).views.list(limit);
+  return getList(endpoint, limit);
 }
 
 /**
@@ -57,5 +58,5 @@ export function conversations(endpoint: Endpoint, options: ConversationsOptions 
  * @throws {@link client!ConclaveError ConclaveError} `invalid-address`
  */
 export function conversation(endpoint: Endpoint, address: Address): ConversationView {
-  return getClientServices(endpoint).views.view(parseAddress(address, endpoint.address));
+  return getView(endpoint, parseAddress(address, internalsOf(endpoint).address));
 }

@@ -5,43 +5,19 @@
  * Every function can throw {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { internalsOf } from "../endpoint/internals.js";
+import { type CancelOptions, checkPostAuthor, type LookupOptions, parseMaxAgeMs } from "../endpoint/posts/delivery.js";
 import { checkAgentAddress, parseUserId } from "../rules/addresses.js";
-import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
+import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
-import { type Device, LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
-import { abortable } from "../rules/util/abort.js";
+import type { Device } from "../rules/users/device_list.js";
 import { createOptionCheck } from "../rules/util/options.js";
-import { getClientServices } from "./client_services.js";
+import { LIST_PREFIX } from "../users/device_directory.js";
 import type { AuthoredPost, AuthorCheck } from "../users/rules/author_check.js";
 import { watchDeviceLists } from "../users/watch_device_lists.js";
 
-/** Options for a call that can be cancelled. */
-export interface CancelOptions {
-  /** Stops waiting for the result when aborted. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** Options for a device lookup, including how fresh the result must be. */
-export interface LookupOptions extends CancelOptions {
-  /**
-   * The maximum age of a cached result, in milliseconds. Defaults to 60,000. An older result is still used if the
-   * Registry does not respond. Pass 0 to always query the Registry and fail if it does not respond.
-   */
-  readonly maxAgeMs?: number;
-}
-
 /** @internal */
 export const checkCancelOptions = createOptionCheck<CancelOptions>({ signal: true });
-const checkLookupOptions = createOptionCheck<LookupOptions>({ maxAgeMs: true, signal: true });
-
-function parseMaxAgeMs(options: LookupOptions): number {
-  checkLookupOptions(options);
-  const { maxAgeMs = LIST_AGE_MS_MAX, signal } = options;
-  if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0))
-    throw invalidOptionsError("`maxAgeMs` must be a non-negative number");
-  signal?.throwIfAborted();
-  return maxAgeMs;
-}
 
 /** @internal */
 export function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
@@ -70,7 +46,7 @@ export async function listDevices(
   const maxAgeMs = parseMaxAgeMs(options);
   user ??= endpoint.user;
   checkUser(user);
-  return (await abortable(getClientServices(endpoint).directory.devices(user, maxAgeMs), options.signal)).devices;
+  return internalsOf(endpoint).client.call("devices", [user, maxAgeMs, undefined], options.signal);
 }
 
 /**
@@ -84,7 +60,7 @@ export async function userOf(
 ): Promise<UserAddress | undefined> {
   checkCancelOptions(options);
   checkAgentAddress(agent);
-  return abortable(getClientServices(endpoint).directory.userOf(agent), options.signal);
+  return internalsOf(endpoint).client.call("userOf", [agent], options.signal);
 }
 
 /**
@@ -98,7 +74,7 @@ export async function deviceOf(
 ): Promise<Device | undefined> {
   const maxAgeMs = parseMaxAgeMs(options);
   checkAgentAddress(agent);
-  return abortable(getClientServices(endpoint).directory.deviceOf(agent, maxAgeMs), options.signal);
+  return internalsOf(endpoint).client.call("deviceOf", [agent, maxAgeMs], options.signal);
 }
 
 /**
@@ -106,7 +82,8 @@ export async function deviceOf(
  * endpoint opened with `newDevices: "ask"`. The choice is persisted.
  */
 export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Promise<void> {
-  await getClientServices(endpoint).directory.accept(agent);
+  checkAgentAddress(agent);
+  await internalsOf(endpoint).client.call("acceptDevice", [agent]);
 }
 
 /**
@@ -114,13 +91,28 @@ export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Pro
  * lookup. Returns a function that unsubscribes.
  */
 export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) => void): () => void {
-  return watchDeviceLists(endpoint, getClientServices(endpoint).directory, listener);
+  const { client, events, log } = internalsOf(endpoint);
+  let isWatching = true;
+  const read = (user: UserAddress) => client.call("storedDevices", [user]);
+  const review = watchDeviceLists(read, (user) => isWatching && listener(user), log);
+  const reviewAll = async (): Promise<void> => {
+    const lists = await endpoint.values.list(LIST_PREFIX).catch(log.failureHandler("reading the stored devices"));
+    for (const [key] of lists ?? []) void review(key);
+  };
+  const stop = events.listen((event) => {
+    if (event.kind === "value") void review(event.key);
+    if (event.kind === "missed") void reviewAll();
+  });
+  return () => {
+    isWatching = false;
+    stop();
+  };
 }
 
 /**
  * Determines who a post is from, and whether the device or agent that wrote it is in good standing. `serve`, views
- * and notifications do this for you. Call it yourself before acting on a post from `messages()`, `inbox()` or
- * `history()`. `conversation` is the conversation's address as the endpoint reports it.
+ * and notifications do this for you, and a delivery has its own `checkAuthor`. Call this function before acting on a
+ * post from `history()` or an event. `conversation` is the conversation's address as the endpoint reports it.
  *
  * Once a lookup has found a post with a `position` to be `ok`, that post and its author's earlier posts stay `ok`. If
  * the Registry does not respond, the result is based on stored data, and has `isUnconfirmed` set.
@@ -140,7 +132,5 @@ export async function checkAuthor(
   post: AuthoredPost,
   options: LookupOptions = {},
 ): Promise<AuthorCheck> {
-  const maxAgeMs = parseMaxAgeMs(options);
-  checkAgentAddress(post?.author);
-  return abortable(getClientServices(endpoint).authorChecker.check(conversation, post, maxAgeMs), options.signal);
+  return checkPostAuthor(internalsOf(endpoint).client, conversation, post, options);
 }

@@ -3,7 +3,6 @@
  * closed.
  */
 import type { OpenOptions } from "../endpoint/endpoint.js";
-import { getClientServices } from "./client_services.js";
 import { scope } from "../notifications/service_worker_scope.js";
 import { Tray } from "../notifications/tray.js";
 import type { DescribePost, NotificationClickEvent, PushMessageEvent } from "../notifications/types.js";
@@ -59,7 +58,7 @@ export function handlePush(
   options: OpenOptions | Promise<OpenOptions>,
   describe?: DescribePost,
 ): Promise<void> {
-  const handled = processPush(event, options, getClientServices, describe);
+  const handled = processPush(event, options, describe);
   event.waitUntil(handled);
   return handled;
 }

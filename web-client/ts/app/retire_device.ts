@@ -1,12 +1,12 @@
 /** The public function `retireDevice`, which revokes a device at the Registry when its user gives it up or loses it. */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { internalsOf } from "../endpoint/internals.js";
+import type { CancelOptions } from "../endpoint/posts/delivery.js";
 import { checkAgentAddress, looksLikeDevice } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
-import { getClientServices } from "./client_services.js";
-import { type CancelOptions, checkCancelOptions, checkUser } from "./devices.js";
+import { checkCancelOptions, checkUser } from "./devices.js";
 import { RetirementGuard } from "./retirement_guard.js";
 
 /**
@@ -39,14 +39,19 @@ export async function retireDevice(
   const { user } = endpoint;
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is not a device`);
-  const { directory } = getClientServices(endpoint);
-  await abortable(internalsOf(endpoint).opened, options.signal);
+  const { client, log, opened, userRegistry } = internalsOf(endpoint);
+  await abortable(opened, options.signal);
   // The deployment rejects all calls from a retired device, so this device must publish its posts and disable push
   // before it retires itself.
   const { push, connection } = endpoint.state;
-  const retire = () => directory.retire(user, agent, options.signal);
+  const retire = async (): Promise<void> => {
+    await userRegistry.retire(agent, options.signal);
+    // The device is retired even if this lookup fails, in which case the next one updates the stored list.
+    const lookUp = client.call("devices", [user, 0, agent]).catch(log.failureHandler("looking up devices", { user }));
+    await abortable(lookUp, options.signal);
+  };
   if (agent !== endpoint.address || connection.reason === "retired") return retire();
-  await new RetirementGuard(endpoint, directory).run(async () => {
+  await new RetirementGuard(endpoint).run(async () => {
     if (push !== undefined) await endpoint.disablePush();
     await retire();
   }, options.signal);

@@ -14,11 +14,9 @@ import {
   REPORTED_BY_RETIREMENT,
   stillSendingError,
 } from "../rules/unsent_posts.js";
-import { findEndReason } from "../conversations/membership_checker.js";
 import { membersOf } from "../conversations/rules/address.js";
-import type { StoredMemberInfo } from "../conversations/rules/membership.js";
+import { conversationEndError, type StoredMemberInfo } from "../conversations/rules/membership.js";
 import { needsAuthorToCertify } from "../conversations/rules/posts_needing_author.js";
-import type { DeviceDirectory } from "../users/device_directory.js";
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
@@ -27,15 +25,13 @@ const HOW_TO_CONFIRM = "if this device is retired now; try again to confirm";
 /** Waits until no post needs this device any more before `retireDevice` retires it. Create one for each attempt. */
 export class RetirementGuard {
   readonly #endpoint: Endpoint;
-  readonly #directory: DeviceDirectory;
   /** The members of each conversation in which this device has an uncertified post. Loaded on demand. */
   readonly #members = new Map<Address, readonly StoredMemberInfo[] | "ended">();
   /** The post ids and obstacles that an earlier attempt has warned about. Loaded on demand. */
   #reported: readonly string[] | undefined;
 
-  constructor(endpoint: Endpoint, directory: DeviceDirectory) {
+  constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
-    this.#directory = directory;
   }
 
   /**
@@ -164,10 +160,12 @@ export class RetirementGuard {
    */
   async #loadMembers(address: Address): Promise<StoredMemberInfo[] | "ended"> {
     const memberOf = async (agent: AgentAddress): Promise<StoredMemberInfo> => {
-      const retired = await this.#directory.findRetired(agent);
+      const retired = await internalsOf(this.#endpoint).client.call("findRetired", [agent]);
       return { agent, user: retired?.user, device: retired ? "retired" : "ok" };
     };
     const members = await Promise.all(membersOf(address, this.#endpoint.address).map(memberOf));
-    return (await findEndReason(this.#endpoint, address, members)) === undefined ? members : "ended";
+    if (members.every(({ device }) => device !== "retired")) return members;
+    const { total } = await this.#endpoint.history(address, { after: Number.MAX_SAFE_INTEGER });
+    return conversationEndError(members, this.#endpoint.address, total) === undefined ? members : "ended";
   }
 }

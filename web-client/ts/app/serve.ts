@@ -5,7 +5,6 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptionsError } from "../rules/errors.js";
 import { createOptionCheck } from "../rules/util/options.js";
-import { getClientServices } from "./client_services.js";
 import { MessageServer } from "../agents/server.js";
 import type { MessageHandler, ServeOptions } from "../agents/types.js";
 
@@ -55,5 +54,5 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
   if (![concurrency, timeoutMs].every((one) => Number.isSafeInteger(one) && one > 0))
     throw invalidOptionsError("`concurrency` and `timeoutMs` must be positive integers");
   if (!Array.isArray(preferred)) throw invalidOptionsError("`preferred` must be an array of addresses");
-  return new MessageServer(getClientServices(endpoint), handler, options).run();
+  return new MessageServer(endpoint, handler, options).run();
 }

@@ -3,7 +3,6 @@ import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { WebhookTarget } from "../endpoint/push/targets.js";
 import type { LogFields } from "../rules/log/line.js";
-import type { ClientServices } from "../app/client_services.js";
 import type { MessageHandler } from "../agents/types.js";
 import type { ErasureLeftovers } from "./erasure_leftovers.js";
 import type { MaintenanceRunner } from "./maintenance.js";
@@ -16,7 +15,6 @@ import type { TimerContext } from "./timer_context.js";
 export interface AgentComponents {
   readonly endpoint: Endpoint;
   readonly cache: ConversationCache;
-  readonly parts: ClientServices;
   readonly webhook: WebhookTarget;
   readonly budget: ReplyBudget;
   readonly maintenance: MaintenanceRunner;

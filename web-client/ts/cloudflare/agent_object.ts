@@ -21,7 +21,6 @@ import { sleepOrThrow, withDeadline } from "../time/timer.js";
 import type { AgentAddress, Message, UserAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { isUrl } from "../rules/util/type_guards.js";
-import { getClientServices } from "../app/client_services.js";
 import type { Reply } from "../agents/reply.js";
 import type { MessageContext } from "../agents/types.js";
 import { agentLinks, type AttachedApprovals } from "./approvals/agent_link.js";
@@ -575,7 +574,6 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
         budget: new ReplyBudget(storage),
         maintenance: new MaintenanceRunner(storage, cache),
         storageCleanup: new StorageCleanup(storage, internalsOf(endpoint).clock, this.#report),
-        parts: getClientServices(endpoint),
         leftovers: new ErasureLeftovers(storage, endpoint),
         records: this.onRecord && new RecordRunner(storage, endpoint, this.onRecord.bind(this)),
         admitsAll: (given.accept ?? "all") === "all",

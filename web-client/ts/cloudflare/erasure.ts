@@ -10,12 +10,12 @@
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { hasCode } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
-import type { ClientServices } from "../app/client_services.js";
-import { deleteHighWaterMarks } from "../users/author_checker.js";
+import { deviceUserCacheKey } from "../rules/users/principal.js";
 import { AgentSuccessionStore } from "./agent_succession_store.js";
 import type { ErasureLeftovers } from "./erasure_leftovers.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import type { EraseProgress, EraseRequest } from "./rules/erasure.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { forget } from "../endpoint/forget.js";
 import { internalsOf } from "../endpoint/internals.js";
 
@@ -26,7 +26,7 @@ const BATCH_SIZE = 32;
 const BATCH_POSTS = 2_000;
 
 interface ErasureDependencies {
-  readonly parts: ClientServices;
+  readonly endpoint: Endpoint;
   readonly budget: ReplyBudget;
   readonly leftovers: ErasureLeftovers;
 }
@@ -56,17 +56,14 @@ async function deleteConversations(
   agent: ErasureDependencies,
   { user, devices: listed }: EraseRequest,
 ): Promise<EraseProgress> {
-  const { endpoint, directory } = agent.parts;
-  const stored = (await directory.storedDevices(user))?.map((device) => device.agent) ?? [];
-  // Combine every source of devices: a restored Registry omits those registered after its backup, and so does any list
-  // cached since the restore.
-  const devices = [...new Set([...listed, ...stored, ...(await directory.verifiedDeviceAddresses(user))])];
-  directory.markErased(user, devices);
+  const { endpoint } = agent;
+  const { client } = internalsOf(endpoint);
+  const devices = await client.call("markErased", [user, [...listed]]);
   let conversations = 0;
   let posts = 0;
   for (const device of devices) {
     // An incorrect device list must not cause another user's conversation to be deleted.
-    const owner = await directory.storedUserOf(device);
+    const owner = await endpoint.values.get(deviceUserCacheKey(device));
     if (owner !== undefined && owner !== user) continue;
     if (conversations === BATCH_SIZE || posts >= BATCH_POSTS) return { isDone: false, conversations };
     const length = await agent.leftovers.evictCitedFiles(device);
@@ -79,7 +76,7 @@ async function deleteConversations(
     await deleteDeviceData(agent, device);
     if (owner !== undefined) conversations += 1;
   }
-  await directory.forgetUser(user);
+  await client.call("forgetUser", [user]);
   return { isDone: true, conversations };
 }
 
@@ -89,16 +86,18 @@ async function deleteConversations(
  * device.
  */
 async function blockNewConversations(agent: ErasureDependencies, { user, devices }: EraseRequest): Promise<void> {
-  const { endpoint, directory } = agent.parts;
+  const { endpoint } = agent;
   for (const device of devices) {
-    const isHers = await directory.isDeviceOf(user, device).catch((thrown: unknown) => {
-      // The Registry does not return the agent card of a suspended name.
-      if (!hasCode(thrown, "unknown-agent")) throw thrown;
-      internalsOf(endpoint).log.warn("an erased device has no agent card, so it can still start a conversation", {
-        device,
+    const isHers = await internalsOf(endpoint)
+      .userRegistry.isDeviceOf(user, device)
+      .catch((thrown: unknown) => {
+        // The Registry does not return the agent card of a suspended name.
+        if (!hasCode(thrown, "unknown-agent")) throw thrown;
+        internalsOf(endpoint).log.warn("an erased device has no agent card, so it can still start a conversation", {
+          device,
+        });
+        return false;
       });
-      return false;
-    });
     if (!isHers) continue;
     await agent.leftovers.queueTopics(device);
     await forget(internalsOf(endpoint), device, { bars: true });
@@ -107,9 +106,8 @@ async function blockNewConversations(agent: ErasureDependencies, { user, devices
 }
 
 /** Deletes the data that the agent keeps about a device outside the conversation with it. */
-async function deleteDeviceData({ parts, budget }: ErasureDependencies, device: AgentAddress): Promise<void> {
-  await deleteHighWaterMarks(parts.endpoint, device);
+async function deleteDeviceData({ endpoint, budget }: ErasureDependencies, device: AgentAddress): Promise<void> {
   // Replies are charged to the device itself when the Registry has not identified its user.
   budget.deleteUsage(device);
-  await parts.directory.forgetDevice(device);
+  await internalsOf(endpoint).client.call("forgetDevice", [device]);
 }

@@ -91,7 +91,7 @@ export class HandlerRunner {
     return this.#slots.drain();
   }
 
-  #createServer({ parts, budget, concurrency }: AgentComponents): MessageServer {
+  #createServer({ endpoint, budget, concurrency }: AgentComponents): MessageServer {
     const { app, storage, schedule, idle, closing } = this.#agent;
     const guard = new CrashLoopGuard(storage);
     const handler: MessageHandler = (message, context) => {
@@ -99,7 +99,7 @@ export class HandlerRunner {
       const onMessage = () => app.onMessage(message, context);
       return this.#slots.run(signal, () => abortable(guard.run(id, onMessage), signal), from);
     };
-    return new MessageServer(parts, handler, {
+    return new MessageServer(endpoint, handler, {
       concurrency,
       signal: closing,
       firstRetryMs: FIRST_RETRY_MS,

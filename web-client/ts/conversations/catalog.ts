@@ -1,23 +1,19 @@
 /**
- * Caches the endpoint's conversations, invitations, blocked agents and hidden groups, which every *view* (the object
- * that shows one conversation in a page) needs. They rarely change, and each read from the store returns all of them.
+ * Caches which conversations, invitations, blocked agents and hidden groups a store has, and how many posts each
+ * conversation has. Every view needs these, and each read from the store returns all of them.
  */
-import type { Endpoint } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
-import type { ViewEvent } from "../owner/raw_events.js";
+import type { RawEvent, ViewEvent } from "../owner/raw_events.js";
 import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
-import type { EndpointEvent } from "../rules/events.js";
-import type { GroupState } from "../rules/group_states.js";
+import { type GroupState, groupStates, type StoredGroupChoice } from "../rules/group_states.js";
 import { strangerConversations } from "../rules/stranger_conversations.js";
-import type { Address, AgentAddress, Invitation } from "../rules/types.js";
+import type { Address, AgentAddress } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
-import type { ChangeNotifier } from "./change_notifier.js";
-import { groupStatesForViews, listGroupChoices } from "./group_choices.js";
+import type { OwnedStore } from "../store/owned_store.js";
+import type { RawInvitation } from "../wasm/result_types.js";
+import type { AddressFilter } from "./rules/address.js";
 
-export interface CatalogSnapshot {
-  /** Every conversation that has started, mapped to a lower bound on its number of posts. */
-  readonly posts: ReadonlyMap<Address, number>;
-  readonly invitations: ReadonlyMap<Address, Invitation>;
+export interface Listing {
+  readonly invitations: ReadonlyMap<Address, RawInvitation>;
   /** The conversations started by strangers: invitations, plus unanswered groups started by blocked agents. */
   readonly fromStrangers: ReadonlySet<Address>;
   readonly blocked: readonly AgentAddress[];
@@ -25,9 +21,8 @@ export interface CatalogSnapshot {
   readonly groups: ReadonlyMap<Address, GroupState>;
 }
 
-function hasConversationChanged(before: CatalogSnapshot, after: CatalogSnapshot, address: Address): boolean {
+function hasConversationChanged(before: Listing, after: Listing, address: Address): boolean {
   return (
-    before.posts.get(address) !== after.posts.get(address) ||
     before.invitations.get(address)?.isWaiting !== after.invitations.get(address)?.isWaiting ||
     before.fromStrangers.has(address) !== after.fromStrangers.has(address) ||
     before.groups.get(address) !== after.groups.get(address) ||
@@ -36,82 +31,85 @@ function hasConversationChanged(before: CatalogSnapshot, after: CatalogSnapshot,
   );
 }
 
-async function loadCatalog(endpoint: Endpoint): Promise<CatalogSnapshot> {
-  const [, conversations, invitations, contacts, choices] = await Promise.all([
-    // Subscribe to view events here, because every view waits for this listing before it reads anything else, including
-    // after missed events. Whatever a view reads afterwards is therefore kept up to date.
-    internalsOf(endpoint).client.call("startViewEvents", []),
-    endpoint.conversations(),
-    endpoint.invitations(),
-    endpoint.contacts(),
-    listGroupChoices(endpoint),
-  ]);
-  return {
-    posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
-    invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
-    fromStrangers: strangerConversations(conversations, invitations),
-    blocked: contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "blocked" ? [agent] : [])),
-    groups: groupStatesForViews(endpoint, choices, conversations),
-  };
-}
-
-export class ConversationCatalog {
-  readonly #endpoint: Endpoint;
-  readonly #changes: ChangeNotifier;
+export class Catalog {
+  /** The number of certified posts in each conversation that has started. It is complete once `get` has resolved. */
+  readonly posts: Map<Address, number>;
+  readonly #store: OwnedStore;
+  readonly #isVerified: boolean;
+  readonly #onChange: (affected: AddressFilter) => void;
   readonly #reads = new CoalescingTask(() => this.#read());
-  #listing: CatalogSnapshot | undefined;
-  /**
-   * The state of the cached listing:
-   *
-   * - `unused`: it has never been requested, so events do not trigger a read.
-   * - `stale`: a read is in progress, or the last one failed.
-   */
-  #phase: "unused" | "stale" | "current" = "unused";
-
-  constructor(endpoint: Endpoint, changes: ChangeNotifier) {
-    this.#endpoint = endpoint;
-    this.#changes = changes;
-  }
-
-  /** Returns the cached listing, after waiting for any pending refresh. */
-  async get(): Promise<CatalogSnapshot> {
-    await this.#reads.whenIdle();
-    const listing = this.#phase === "current" ? this.#listing : undefined;
-    return listing ?? this.#reads.run();
-  }
+  #listing: Listing | undefined;
+  /** The read that is up to date, or `undefined` if the store must be read again. */
+  #current: Promise<Listing> | undefined;
 
   /**
-   * Reloads the listing from the store, and reports the conversations that changed. If the read fails, the next `get`
-   * retries it.
+   * While the store is being verified, the catalog lists only the conversations that can be read early, and no
+   * strangers or blocks. `onChange` is called with the conversations that a read has found to be different.
    */
-  async refresh(): Promise<void> {
-    await this.#reads.run().catch(internalsOf(this.#endpoint).log.failureHandler("listing the conversations"));
+  constructor(store: OwnedStore, onChange: (affected: AddressFilter) => void) {
+    this.#store = store;
+    this.#isVerified = store.early === undefined;
+    this.posts = new Map(store.early?.posts);
+    this.#onChange = onChange;
   }
 
-  /** Refreshes the listing if the given endpoint event has made it stale. */
-  handleEvent(event: EndpointEvent | ViewEvent): void {
-    if (this.#phase !== "unused" && this.#isOutdatedBy(event)) void this.refresh();
+  get(): Promise<Listing> {
+    if (this.#current === undefined) {
+      this.#current = this.#reads.run();
+      // Expected: the caller receives the same error.
+      this.#current.catch(() => (this.#current = undefined));
+    }
+    return this.#current;
   }
 
-  #isOutdatedBy(event: EndpointEvent | ViewEvent): boolean {
-    if (event.kind === "view") return event.stored === "invitation" && !this.#listing?.invitations.has(event.address);
-    if (event.kind === "contacts" || event.kind === "invitation" || event.kind === "missed") return true;
+  /** Applies an event, and returns whether it has outdated the listing. */
+  apply(event: RawEvent | ViewEvent): boolean {
+    const isOutdated = this.#isOutdatedBy(event);
+    if (isOutdated) this.#current = undefined;
+    if ("stored" in event && event.stored === "record") this.#raiseCount(event.address, event.position + 1);
+    return isOutdated;
+  }
+
+  #isOutdatedBy(event: RawEvent | ViewEvent): boolean {
+    if ("stored" in event)
+      return event.stored === "invitation"
+        ? !this.#listing?.invitations.has(event.address)
+        : event.stored === "record" && !this.posts.has(event.address);
+    if (event.kind === "contacts" || event.kind === "invitation") return true;
     if (event.kind === "value") return event.key.startsWith(GROUP_CHOICE_PREFIX);
     if (event.kind !== "post" && event.kind !== "conversation") return false;
-    if (!this.#listing?.posts.has(event.address)) return true;
     // Posting to a stranger's conversation accepts it.
-    const isOwn = event.kind === "post" && event.author === this.#endpoint.address;
-    return isOwn && this.#listing.fromStrangers.has(event.address);
+    const isOwn = event.kind === "post" && event.author === this.#store.address;
+    return !this.posts.has(event.address) || (isOwn && this.#listing?.fromStrangers.has(event.address) !== false);
   }
 
-  async #read(): Promise<CatalogSnapshot> {
+  #raiseCount(address: Address, posts: number): void {
+    this.posts.set(address, Math.max(this.posts.get(address) ?? 0, posts));
+  }
+
+  async #read(): Promise<Listing> {
+    const store = this.#store;
+    const forgotten = new Set(this.#isVerified ? this.posts.keys() : []);
+    const [choices, conversations = [], invitations = [], contacts = []] = await Promise.all([
+      store.values.list<StoredGroupChoice>(GROUP_CHOICE_PREFIX),
+      ...(this.#isVerified
+        ? ([store.call("conversations", []), store.call("invitations", []), store.call("contacts", [])] as const)
+        : ([] as const)),
+    ]);
+    for (const { address, posts } of conversations) {
+      forgotten.delete(address);
+      this.#raiseCount(address, posts);
+    }
+    for (const address of forgotten) this.posts.delete(address);
     const before = this.#listing;
-    this.#phase = "stale";
-    const after = await loadCatalog(this.#endpoint);
-    this.#listing = after;
-    this.#phase = "current";
-    if (before !== undefined)
-      this.#changes.notify((address) => hasConversationChanged(before, after, address), "unknown");
+    const after = (this.#listing = {
+      invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
+      fromStrangers: strangerConversations(conversations, invitations),
+      blocked: contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "blocked" ? [agent] : [])),
+      // A read-only store hides no group, because the user could neither unhide it nor unblock its sender.
+      groups: store.isReadOnly ? new Map<Address, GroupState>() : groupStates(choices, conversations),
+    });
+    if (before) this.#onChange((address) => forgotten.has(address) || hasConversationChanged(before, after, address));
     return after;
   }
 }

@@ -3,24 +3,21 @@
  * suspended or awaiting acceptance. A page shows each post under a user's name although its author is one of that
  * user's devices, and must not wait long for the Registry to find out which.
  */
-import type { Endpoint } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
 import { looksLikeDevice } from "../rules/addresses.js";
-import type { EndpointEvent } from "../rules/events.js";
 import { errorFields } from "../rules/log/line.js";
 import type { Address, AgentAddress, Party, UserAddress } from "../rules/types.js";
-import type { Device } from "../rules/users/device_list.js";
 import { abortable } from "../rules/util/abort.js";
-import { type DeviceDirectory, ErasedUserError } from "../users/device_directory.js";
-import type { AuthorChecker } from "../users/author_checker.js";
-import { checkDevice, checkAuthorDevice, type DeviceCheck } from "../users/rules/author_check.js";
+import type { OwnedStore } from "../store/owned_store.js";
+import { SUSPENDED_PREFIX } from "../users/agent_suspensions.js";
+import { ErasedUserError } from "../users/device_directory.js";
+import { type AuthoredPost, checkDevice, checkAuthorDevice, type DeviceCheck } from "../users/rules/author_check.js";
 import { watchDeviceLists } from "../users/watch_device_lists.js";
-import type { ChangeNotifier } from "./change_notifier.js";
+import type { Users } from "../users/users.js";
 import { LookupCache } from "./registry_lookup_cache.js";
 import { DeviceRecheckScheduler } from "./device_recheck_scheduler.js";
-import { agentsInAddress, membersOf } from "./rules/address.js";
+import { type AddressFilter, agentsInAddress, membersOf } from "./rules/address.js";
 import { type StoredMemberInfo, partyOfMember } from "./rules/membership.js";
-import type { ShownPost } from "./rules/post_rows.js";
+import type { NewerDevice } from "./rules/served.js";
 
 /** The longest that `lookUpDevices` keeps its caller waiting. */
 const LOOKUP_TIMEOUT = { ms: 3_000, late: () => new Error("the Registry has not responded yet") };
@@ -28,39 +25,41 @@ const LOOKUP_TIMEOUT = { ms: 3_000, late: () => new Error("the Registry has not 
 /** Builds a cache key. Every key starts with the device's address, so that its entries can be invalidated by prefix. */
 const cacheKey = (agent: AgentAddress, ...question: unknown[]): string => `${agent} ${question.join(" ")}`;
 
+/** The fields of a post that are needed to check its author. */
+type CheckedPost = AuthoredPost & { readonly hash: string };
+
 export class MemberCache {
-  readonly #endpoint: Endpoint;
-  readonly #directory: DeviceDirectory;
-  readonly #authorChecker: AuthorChecker;
-  readonly #changes: ChangeNotifier;
+  readonly #store: OwnedStore;
+  readonly #users: Users;
+  readonly #onChange: (affected: AddressFilter) => void;
   readonly #cache: LookupCache;
   readonly #rechecks: DeviceRecheckScheduler;
   /** The devices that may have cache entries, grouped by user. */
   readonly #devices = new Map<UserAddress, Set<AgentAddress>>();
 
-  constructor(endpoint: Endpoint, directory: DeviceDirectory, authorChecker: AuthorChecker, changes: ChangeNotifier) {
-    this.#endpoint = endpoint;
-    this.#directory = directory;
-    this.#authorChecker = authorChecker;
-    this.#changes = changes;
-    this.#cache = new LookupCache(endpoint, (key) => this.#notifyChanged((agent) => key.startsWith(cacheKey(agent))));
-    this.#rechecks = new DeviceRecheckScheduler(internalsOf(endpoint).clock, (device) =>
-      this.#evict(new Set([device])),
+  /** `onChange` is called with the conversations whose members or device checks may have changed. */
+  constructor(store: OwnedStore, users: Users, onChange: (affected: AddressFilter) => void) {
+    this.#store = store;
+    this.#users = users;
+    this.#onChange = onChange;
+    this.#cache = new LookupCache(store, (key) => this.#notifyChanged((agent) => key.startsWith(cacheKey(agent))));
+    this.#rechecks = new DeviceRecheckScheduler(store.clock, (device) => this.#evict(new Set([device])));
+    const review = watchDeviceLists(
+      (user) => users.directory.storedDevices(user),
+      (user) => this.#evict(this.#devices.get(user) ?? new Set()),
+      store.log,
     );
-  }
-
-  /** Watches the stored device lists, which any tab may update, until the endpoint closes. */
-  start(): void {
-    const forget = (user: UserAddress): void => this.#evict(this.#devices.get(user) ?? new Set());
-    watchDeviceLists(this.#endpoint, this.#directory, forget, () => this.#cache.size > 0 || this.#devices.size > 0);
-    void this.#endpoint.closed.then(() => {
+    store.listen((event) => {
+      if (event.kind === "connection" && event.state === "online") this.#cache.resume();
+      if (event.kind !== "value") return;
+      if (event.key.startsWith(SUSPENDED_PREFIX))
+        this.#evict(new Set([event.key.slice(SUSPENDED_PREFIX.length) as AgentAddress]));
+      else void review(event.key);
+    });
+    void store.closed.then(() => {
       this.#cache.close();
       this.#rechecks.close();
     });
-  }
-
-  handleEvent(event: EndpointEvent): void {
-    if (event.kind === "connection" && event.state === "online") this.#cache.resume();
   }
 
   /**
@@ -68,7 +67,7 @@ export class MemberCache {
    * looked up in the Registry.
    */
   membersOf(address: Address): Promise<StoredMemberInfo[]> {
-    return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#getMember(agent)));
+    return Promise.all(membersOf(address, this.#store.address).map((agent) => this.#getMember(agent)));
   }
 
   /** Returns the agent's user, or the agent itself if it has none. */
@@ -76,47 +75,41 @@ export class MemberCache {
     return partyOfMember(await this.#getMember(agent));
   }
 
-  /**
-   * Maps each member that belongs to another user to that user's most recently used device, unless that device is also
-   * a member. Does not query the Registry.
-   */
-  async findNewerDevices(members: readonly StoredMemberInfo[]): Promise<Map<AgentAddress, Device>> {
-    const later = new Map<AgentAddress, Device>();
-    for (const { agent, user } of members) {
-      if (user === undefined || user === this.#endpoint.user) continue;
-      // Cache the result, because every entry in the conversation list needs it on each post, and the directory's own
+  /** Returns the members whose users, other than the local one, have since used another device. Makes no lookup. */
+  async findNewerDevices(members: readonly StoredMemberInfo[]): Promise<NewerDevice[]> {
+    const newer: NewerDevice[] = [];
+    for (const { agent, user, device: check } of members) {
+      if (user === undefined || user === this.#store.user) continue;
+      // Cache the list, because every entry in the conversation list needs it on each post, and the directory's own
       // cache holds only enough device lists for one large group.
-      const read = async () => (await this.#directory.storedDevices(user))?.find(({ isLastUsed }) => isLastUsed);
-      const device = await this.#cache.get(cacheKey(agent, "last used"), read);
-      if (device && members.every((member) => member.agent !== device.agent)) later.set(agent, device);
+      const devices = await this.#cache.get(cacheKey(agent, "list"), () => this.#users.directory.storedDevices(user));
+      const device = devices?.find(({ isLastUsed }) => isLastUsed);
+      if (device === undefined || members.some((member) => member.agent === device.agent)) continue;
+      const isIdle = devices?.some((one) => one.agent === agent && one.state === "idle") === true;
+      newer.push({ agent, device, isOutOfUse: check === "retired" || isIdle });
     }
-    return later;
-  }
-
-  /** Returns whether a member's device is retired or idle, according to the stored device lists. */
-  async isOutOfUse({ agent, user, device }: StoredMemberInfo): Promise<boolean> {
-    const read = async () => user && (await this.#directory.storedDevices(user))?.find((one) => one.agent === agent);
-    return device === "retired" || (await this.#cache.get(cacheKey(agent, "listed"), read))?.state === "idle";
+    return newer;
   }
 
   /**
-   * Returns whether, according to the stored device lists, every other device in a conversation is in good standing.
-   * Used while the store is still being verified at startup, when those lists are the only information available.
+   * Returns whether every other member of a conversation is stored as being in good standing. Used while the store is
+   * still being verified at startup, when nothing can be looked up.
    */
-  async areCachedDevicesOk(address: Address): Promise<boolean> {
+  async areStoredAsOk(address: Address): Promise<boolean> {
+    const { directory, suspensions } = this.#users;
     const isOk = async (agent: AgentAddress): Promise<boolean> => {
-      const user = await this.#directory.storedUserOf(agent);
-      const devices = user && (await this.#directory.storedDevices(user));
+      if (!looksLikeDevice(agent)) return !(await suspensions.isStoredAsSuspended(agent));
+      const user = await directory.storedUserOf(agent);
+      const devices = user && (await directory.storedDevices(user));
       return checkDevice(devices?.find((device) => device.agent === agent)) === "ok";
     };
-    const others = this.#otherDevicesIn(address);
-    return (await Promise.all(others.map(isOk))).every(Boolean);
+    return (await Promise.all(this.#othersIn(address).map(isOk))).every(Boolean);
   }
 
   /** Returns whether a conversation's member is in `blocked`, or belongs to the same user as a blocked device. */
   async hasBlockedMember(address: Address, blocked: readonly AgentAddress[]): Promise<boolean> {
     if (agentsInAddress(address).some((agent) => blocked.includes(agent))) return true;
-    for (const device of blocked.length > 0 ? this.#otherDevicesIn(address) : []) {
+    for (const device of blocked.length > 0 ? this.#othersIn(address).filter(looksLikeDevice) : []) {
       const party = await this.resolveParty(device);
       for (const other of blocked) if ((await this.resolveParty(other)) === party) return true;
     }
@@ -129,10 +122,8 @@ export class MemberCache {
    * lists unchanged.
    */
   async lookUpDevices(agents: readonly AgentAddress[], maxAgeMs: number): Promise<boolean> {
-    const { address } = this.#endpoint;
-    const { clock, log } = internalsOf(this.#endpoint);
-    const devices = agents.filter((agent) => agent !== address && looksLikeDevice(agent));
-    if (devices.length === 0) return true;
+    const { address, clock, log } = this.#store;
+    const devices = agents.filter((agent) => agent !== address);
     const lookUp = async (agent: AgentAddress): Promise<boolean> => {
       const member = await this.#readMember(agent, maxAgeMs).catch(
         log.failureHandler("looking up a device", { device: agent }),
@@ -154,12 +145,12 @@ export class MemberCache {
    * Returns the posts whose author's device fails the check (for example because it is retired or not yet accepted),
    * each with its result. Once one of a device's posts passes, so do its earlier ones.
    */
-  async checkAuthors(address: Address, posts: readonly ShownPost[]): Promise<Map<ShownPost, DeviceCheck>> {
-    const checks = new Map<ShownPost, DeviceCheck>();
+  async checkAuthors<P extends CheckedPost>(address: Address, posts: readonly P[]): Promise<Map<P, DeviceCheck>> {
+    const checks = new Map<P, DeviceCheck>();
     // Track certified and uncertified posts separately, so that an author's last certified post is checked even if a
     // later uncertified one has passed. Only the result for a certified post is persisted.
     const cleared = { certified: new Set<AgentAddress>(), announced: new Set<AgentAddress>() };
-    const others = this.#otherDevicesIn(address);
+    const others = this.#othersIn(address);
     for (const post of posts.toReversed()) {
       if (cleared.certified.size === others.length) break;
       const authors = "position" in post ? cleared.certified : cleared.announced;
@@ -171,12 +162,12 @@ export class MemberCache {
     return checks;
   }
 
-  async #checkAuthor(address: Address, post: ShownPost): Promise<DeviceCheck> {
+  async #checkAuthor(address: Address, post: CheckedPost): Promise<DeviceCheck> {
     const { user, device } = await this.#getMember(post.author);
-    if (user === undefined) return device;
+    if (user === undefined && looksLikeDevice(post.author)) return device;
     const key = cacheKey(post.author, post.hash, "position" in post && post.position);
     const judging = this.#cache.get(key, async () => {
-      const result = await this.#authorChecker.checkDevice(address, post);
+      const result = await this.#users.checker.checkDevice(address, post);
       this.#rechecks.recordResult(post.author, result);
       const isLate = result.device === "ok" && device === "retired" && (await this.#followsRetirement(address, post));
       return isLate ? "retired" : result.device;
@@ -193,29 +184,39 @@ export class MemberCache {
    * check, because a device list is trusted for a minute. Both times come from the deployment, so the author can forge
    * neither.
    */
-  async #followsRetirement(address: Address, { author, hash }: ShownPost): Promise<boolean> {
-    const [receivedAt = -Infinity] = await this.#endpoint.receivedAt(address, [hash]);
-    return receivedAt > ((await this.#directory.findRetired(author))?.retiredAt ?? Infinity);
+  async #followsRetirement(address: Address, { author, hash }: CheckedPost): Promise<boolean> {
+    const [receivedAt = 0] = await this.#store.call("arrivals", [address, [hash]]);
+    return receivedAt > ((await this.#users.directory.findRetired(author))?.retiredAt ?? Infinity);
   }
 
   async #getMember(agent: AgentAddress): Promise<StoredMemberInfo> {
-    const endpoint = this.#endpoint;
-    if (agent === endpoint.address)
-      return { agent, user: endpoint.user, device: endpoint.state.connection.reason === "retired" ? "retired" : "ok" };
-    if (!looksLikeDevice(agent)) return { agent, user: undefined, device: "ok" };
+    const store = this.#store;
+    if (agent === store.address)
+      return { agent, user: store.user, device: store.state.connection.reason === "retired" ? "retired" : "ok" };
     const member = await this.#cache.get(cacheKey(agent, "member"), () => this.#readMember(agent, Infinity));
     return (
       member ?? {
         agent,
         user: undefined,
-        device: checkAuthorDevice({ kind: "unknown", requiresAcceptance: this.#directory.requiresAcceptance }),
+        device: checkAuthorDevice({
+          kind: "unknown",
+          requiresAcceptance: looksLikeDevice(agent) && this.#users.directory.requiresAcceptance,
+        }),
       }
     );
   }
 
   async #readMember(agent: AgentAddress, maxAgeMs: number): Promise<StoredMemberInfo> {
+    if (!looksLikeDevice(agent)) {
+      const { suspensions } = this.#users;
+      // Only a post reveals that an agent has been suspended, but the suspension can be lifted without one.
+      const wasSuspended = await suspensions.isStoredAsSuspended(agent);
+      const isSuspended =
+        wasSuspended && (maxAgeMs === Infinity || (await suspensions.check(agent, maxAgeMs)).isSuspended);
+      return { agent, user: undefined, device: isSuspended ? "suspended" : "ok" };
+    }
     try {
-      const device = await this.#directory.deviceOf(agent, maxAgeMs);
+      const device = await this.#users.directory.deviceOf(agent, maxAgeMs);
       if (device === undefined) return { agent, user: undefined, device: "ok" };
       this.#devices.set(device.user, (this.#devices.get(device.user) ?? new Set()).add(agent));
       return { agent, user: device.user, device: checkDevice(device) };
@@ -225,8 +226,8 @@ export class MemberCache {
     }
   }
 
-  #otherDevicesIn(address: Address): AgentAddress[] {
-    return agentsInAddress(address).filter((agent) => agent !== this.#endpoint.address && looksLikeDevice(agent));
+  #othersIn(address: Address): AgentAddress[] {
+    return agentsInAddress(address).filter((agent) => agent !== this.#store.address);
   }
 
   /** Evicts the cache entries for these devices, and makes the views that show them reload. */
@@ -236,6 +237,6 @@ export class MemberCache {
   }
 
   #notifyChanged(hasChanged: (agent: AgentAddress) => boolean): void {
-    this.#changes.notify((address) => agentsInAddress(address).some(hasChanged));
+    this.#onChange((address) => agentsInAddress(address).some(hasChanged));
   }
 }

@@ -6,13 +6,8 @@ import { setImmediate as nextTask } from "node:timers/promises";
 import { LookupCache } from "./registry_lookup_cache.ts";
 import { Clock } from "../time/clock.ts";
 import { Log } from "../rules/log/log.ts";
-import { attachInternals } from "../endpoint/internals.ts";
 
-function endpointWith(connection) {
-  const endpoint = { state: { connection } };
-  attachInternals(endpoint, { log: new Log({}), clock: new Clock() });
-  return endpoint;
-}
+const endpointWith = (connection) => ({ log: new Log({}), clock: new Clock(), state: { connection } });
 
 test("get() returns undefined for a slow or failed lookup, and signals when to call it again", async (context) => {
   context.mock.timers.enable({ apis: ["setTimeout"] });

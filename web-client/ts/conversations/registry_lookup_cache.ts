@@ -8,8 +8,7 @@
  */
 import type { Log } from "../rules/log/log.js";
 import { Deferred } from "../rules/util/deferred.js";
-import type { Endpoint } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
+import type { OwnedStore } from "../store/owned_store.js";
 import type { Clock } from "../time/clock.js";
 
 /**
@@ -35,10 +34,10 @@ export class LookupCache {
   #isClosed = false;
 
   /** `onChange` is called with a lookup's key when readers that received `undefined` for it should read again. */
-  constructor(endpoint: Endpoint, onChange: (key: string) => void) {
-    this.#log = internalsOf(endpoint).log;
-    this.#clock = internalsOf(endpoint).clock;
-    this.#isOffline = () => endpoint.state.connection.state === "offline";
+  constructor(store: Pick<OwnedStore, "log" | "clock" | "state">, onChange: (key: string) => void) {
+    this.#log = store.log;
+    this.#clock = store.clock;
+    this.#isOffline = () => store.state.connection.state === "offline";
     this.#onChange = onChange;
   }
 

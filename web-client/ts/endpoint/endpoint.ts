@@ -22,7 +22,6 @@ import type {
   Content,
   ContentPart,
   Conversation,
-  Delivery,
   Ed25519Jwk,
   Invitation,
   SendOptions,
@@ -38,7 +37,7 @@ import { forget } from "./forget.js";
 import { attachInternals, EndpointInternals } from "./internals.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/export_conversation.js";
 import { type Excerpt, type ExcerptOptions, exportExcerpt } from "./history/excerpt.js";
-import { History, type HistoryOptions, HistorySnapshotCache } from "./history/history.js";
+import { History, type HistoryOptions, HistorySnapshotCache } from "../store/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
 import { DeviceStateCache } from "./opening/device_state_cache.js";
 import { toInvitation } from "./opening/invitations.js";
@@ -49,15 +48,16 @@ import type { KeyedPost, StoreInspection } from "../wasm/result_types.js";
 import { SelectedStore, type StoreOptions } from "./opening/store_maintenance.js";
 import { UserActivityWatcher } from "./user_activity_watcher.js";
 import { checkOptions } from "./option_checks.js";
-import { deploymentClock } from "./posts/deployment_clock.js";
+import { deploymentClock } from "../store/deployment_clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
+import type { Delivery } from "./posts/delivery.js";
 import { DeliveryIterator, type MessagesOptions } from "./posts/delivery_iterator.js";
 import { findSent, send, sendOnce } from "./posts/sending.js";
 import { drain, type SettledOptions, throwIfNewlyUnsent, waitUntilIdle } from "./posts/wait_until_idle.js";
 import { withPushLock } from "./push/browser_subscription.js";
 import { runServiceWorkerBridge } from "./push/service_worker_bridge.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push/targets.js";
-import { type Values, createValues } from "./key_value_store.js";
+import { type Values, createValues } from "../store/key_value_store.js";
 
 /** The options of `Endpoint.open`. */
 export type OpenOptions = DeploymentOptions & EndpointOptions;
@@ -91,8 +91,9 @@ export interface EndpointOptions extends SetupOptions {
  * ```ts
  * const alice = await Endpoint.open({ url: "https://conclave.example", name: "alice" });
  * await alice.send("agent:bob", "hello"); // certified when it resolves
- * for await (const { message, acknowledge } of alice.messages({ takeOver: true })) {
- *   console.log(message.sender, message.content);
+ * for await (const { message, checkAuthor, acknowledge } of alice.messages({ takeOver: true })) {
+ *   const { from, device } = await checkAuthor();
+ *   console.log(from, device, message.content);
  *   await acknowledge();
  * }
  * ```
@@ -331,6 +332,9 @@ export class Endpoint {
    * Iterates over other members' messages: first the unacknowledged ones, then new ones as they are certified. Across
    * all tabs, only one iterator receives messages at a time; see {@link MessagesOptions.takeOver}. After that iterator
    * ends or its `signal` aborts, the next one starts at the oldest unacknowledged message.
+   *
+   * The posts of retired and suspended authors are delivered too, so call {@link Delivery.checkAuthor} before acting on
+   * one.
    *
    * Iteration can throw {@link ConclaveError}.
    */

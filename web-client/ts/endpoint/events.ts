@@ -4,14 +4,13 @@
  */
 import { withLazyContent } from "../rules/content/lazy_content.js";
 import type { EndpointEvent, EndpointState, PostEvent } from "../rules/events.js";
-import { type CertifiedRecord, toHistoryEntry, readDescriptor } from "../rules/evidence/history_lines.js";
 import { logEvent } from "../rules/log/events.js";
 import { errorFields } from "../rules/log/line.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { LiveStateCache, MISSED_EVENT } from "../owner/live_state_cache.js";
-import type { RawPostEvent, RawViewEvent, ViewEvent, EventWatcher } from "../owner/raw_events.js";
+import type { RawPostEvent, EventWatcher } from "../owner/raw_events.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** @internal */
@@ -19,7 +18,6 @@ export class EventDispatcher {
   readonly #live = new LiveStateCache();
   readonly #readers = new Broadcast<EndpointEvent>(MISSED_EVENT);
   readonly #listeners = new Set<(event: EndpointEvent) => void>();
-  #viewListener: ((event: ViewEvent) => void) | undefined;
 
   /**
    * Subscribes to the engine's events until the endpoint ends, and then ends every reader. `own` is the endpoint's
@@ -29,10 +27,6 @@ export class EventDispatcher {
     const { log } = client;
     const stopWatching = client.watch((events) => {
       for (const raw of events) {
-        if (raw.kind === "view") {
-          this.#viewListener?.(toViewEvent(raw));
-          continue;
-        }
         const event = copyEvent(raw, isLazy);
         if (event.kind === "log") {
           log.forward(event);
@@ -71,26 +65,13 @@ export class EventDispatcher {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Sets the sole listener for `ViewEvent`s, which tell conversation views what each commit has stored. */
-  setViewEventListener(listener: (event: ViewEvent) => void): void {
-    this.#viewListener = listener;
-  }
-
   state(): EndpointState {
     return this.#live.state();
   }
 }
 
-function toViewEvent(raw: RawViewEvent): ViewEvent {
-  if (raw.stored !== "record") return raw;
-  const [descriptor = "", record] = raw.entry?.split("\n") ?? [];
-  if (record === undefined) return { ...raw, entry: undefined };
-  const { members } = readDescriptor(descriptor);
-  return { ...raw, entry: toHistoryEntry(JSON.parse(record) as CertifiedRecord, raw.position, members) };
-}
-
 /** Copies an event, so that a reader that mutates it cannot affect what other tabs receive. */
-function copyEvent(raw: Exclude<Parameters<EventWatcher>[0][number], RawViewEvent>, isLazy: boolean) {
+function copyEvent(raw: Parameters<EventWatcher>[0][number], isLazy: boolean) {
   if (raw.kind === "post") return toPostEvent(raw, isLazy);
   if (raw.kind === "preview") return { ...raw, posts: raw.posts.map((post) => toPostEvent(post, isLazy)) };
   return structuredClone(raw);

@@ -3,7 +3,7 @@ import { checkAgentAddress } from "../rules/addresses.js";
 import { conversationValueKeys } from "../rules/conversation_keys.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { EndpointInternals } from "./internals.js";
-import { createValues } from "./key_value_store.js";
+import { createValues } from "../store/key_value_store.js";
 
 /**
  * @internal With `bars`, also deletes any block, and bars future posts with the agent even if no conversation has

@@ -15,19 +15,20 @@ import { Clock } from "../time/clock.js";
 import { ConversationCache } from "./conversation_cache.js";
 import { EventDispatcher } from "./events.js";
 import { FileTransfers } from "./files/files.js";
-import { createValues, type Values } from "./key_value_store.js";
+import { createValues, type Values } from "../store/key_value_store.js";
 import type { LoginWatcher } from "./login/login_watcher.js";
-import { EarlyReadClient, type UnverifiedStore } from "./opening/early_read_client.js";
+import { OpeningGate } from "./opening/opening_gate.js";
 import { watchReconnectTriggers } from "./opening/reconnect_triggers.js";
 import { PendingSends } from "./posts/pending_sends.js";
 import { UnloadPrompt } from "./posts/unload_prompt.js";
-import { UserRegistry } from "./user_registry.js";
+import { UserRegistry } from "../users/user_registry.js";
 
 /** @internal */
 export class EndpointInternals {
   /** The storage and locks of the current platform: a browser, Node or a Durable Object. */
   readonly host: StorageHost;
   readonly settings: EndpointSettings;
+  readonly address: AgentAddress;
   /** Sends calls to the engine, in whichever tab or worker it runs. */
   readonly client: EndpointClient;
   /** Tracks the user's login. `undefined` for a named agent and a read-only endpoint. */
@@ -35,8 +36,8 @@ export class EndpointInternals {
   readonly log: Log;
   readonly clock = new Clock();
   readonly limits = LIMITS;
-  /** The store while it is still being checked. `undefined` unless the app received the endpoint in `onReadable`. */
-  readonly early: UnverifiedStore | undefined;
+  /** The progress of opening. `undefined` unless the app received the endpoint in `onReadable`. */
+  readonly early: OpeningGate | undefined;
   /** Settles when `Endpoint.open` does. With `onReadable`, the app receives the endpoint before that. */
   readonly opened: Promise<void>;
   /** `Endpoint.values` without the storage quota, for writes that finish work which has already passed its check. */
@@ -48,6 +49,9 @@ export class EndpointInternals {
   /** Controls which conversations are in memory. `undefined` unless they are loaded lazily, as in a Durable Object. */
   readonly conversationCache: ConversationCache | undefined;
 
+  /** The functions that cancel the running timers of `startTimer`. `undefined` once the endpoint has ended. */
+  #timers: Set<() => void> | undefined = new Set();
+
   constructor(
     host: StorageHost,
     settings: EndpointSettings,
@@ -55,17 +59,17 @@ export class EndpointInternals {
     connection: Connection,
     login?: LoginWatcher,
   ) {
-    const address: AgentAddress = `agent:${settings.name}`;
+    const address = (this.address = `agent:${settings.name}`);
     this.host = host;
     this.settings = settings;
     this.client = client;
     this.login = login;
     this.log = client.log;
-    this.early = client instanceof EarlyReadClient ? client : undefined;
+    this.early = client instanceof OpeningGate ? client : undefined;
     this.opened = this.early?.opened ?? Promise.resolve();
     this.exemptValues = createValues(client, true);
     this.events = new EventDispatcher(client, address, host.lazy !== undefined);
-    this.userRegistry = new UserRegistry(client, connection, address, settings.asksAboutNewDevices === true);
+    this.userRegistry = new UserRegistry(client, connection, address);
     this.pendingSends = new PendingSends(client, { canRetire: settings.user !== undefined });
     this.files = new FileTransfers(host, settings.store, client, connection);
     this.conversationCache = host.lazy && new ConversationCache(client);
@@ -73,8 +77,21 @@ export class EndpointInternals {
     this.events.listen((event) => event.kind === "post" && this.pendingSends.onStored(event.postId));
     const unloadPrompt = new UnloadPrompt(() => this.events.state());
     this.events.listen((event) => unloadPrompt.onEvent(event));
-    void client.closed.then(() => unloadPrompt.reset());
+    void client.closed.then(() => {
+      unloadPrompt.reset();
+      for (const cancel of this.#timers ?? []) cancel();
+      this.#timers = undefined;
+    });
     if (isPlatformHost(host)) watchReconnectTriggers(client);
+  }
+
+  /** Starts a timer that ends with the endpoint, so that it cannot keep a program alive. Returns its cancel function. */
+  startTimer(run: () => void, delayMs: number): () => void {
+    const timers = this.#timers;
+    if (timers === undefined) return () => undefined;
+    const cancel = this.clock.startTimer(() => timers.delete(cancel) && run(), delayMs);
+    timers.add(cancel);
+    return () => void (timers.delete(cancel) && cancel());
   }
 }
 

@@ -10,7 +10,7 @@ import type { SendOptions } from "../rules/types.js";
 import { createOptionCheck } from "../rules/util/options.js";
 import type { ExportOptions } from "./history/export_conversation.js";
 import type { ExcerptOptions } from "./history/excerpt.js";
-import type { HistoryOptions } from "./history/history.js";
+import type { HistoryOptions } from "../store/history.js";
 import type { InboxOptions } from "./posts/inbox.js";
 import type { ProofOptions } from "./history/proof.js";
 import type { PushOptions } from "./push/targets.js";

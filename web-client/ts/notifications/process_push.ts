@@ -4,7 +4,7 @@
  * placeholder with one notification per post. Start reading at `processPush`.
  */
 import { openExisting } from "../endpoint/open_variants.js";
-import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
+import type { OpenOptions } from "../endpoint/endpoint.js";
 import { internalsOf } from "../endpoint/internals.js";
 import { syncPushSubscription } from "../endpoint/push/browser_subscription.js";
 import { waitUntilIdle } from "../endpoint/posts/wait_until_idle.js";
@@ -13,7 +13,7 @@ import { excerptText } from "../rules/display/excerpt.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { PostEvent } from "../rules/events.js";
 import { abortable } from "../rules/util/abort.js";
-import { type InboxServices, showUnseenPosts } from "./unseen_posts.js";
+import { showUnseenPosts } from "./unseen_posts.js";
 import { scope } from "./service_worker_scope.js";
 import { Tray } from "./tray.js";
 import type { AgentAddress, Message, UserAddress } from "../rules/types.js";
@@ -35,7 +35,6 @@ const UNFINISHED_QUIET_MS = 5_000;
 export async function processPush(
   event: PushMessageEvent,
   given: OpenOptions | Promise<OpenOptions>,
-  getServices: (endpoint: Endpoint) => InboxServices,
   describe: DescribePost = defaultPostDescription,
 ): Promise<void> {
   // Show the notification before anything else can fail, because browsers penalise a push that shows none.
@@ -58,7 +57,7 @@ export async function processPush(
       await waitUntilIdle(internalsOf(endpoint), { ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
-      await showUnseenPosts(getServices(endpoint), (unseen) => tray.update(unseen, describe, endpoint.address));
+      await showUnseenPosts(endpoint, (unseen) => tray.update(unseen, describe, endpoint.address));
     };
     await fetchAndShow({});
     if (endpoint.state.connection.reason === "retired") {

@@ -13,9 +13,8 @@ import type { PostEvent } from "../rules/events.js";
 import { groupStates, isHiddenState, type StoredGroupChoice } from "../rules/group_states.js";
 import { strangerConversations } from "../rules/stranger_conversations.js";
 import type { AgentAddress, Contact, Message, Party } from "../rules/types.js";
-import type { PostReader } from "../endpoint/posts/reader.js";
+import { checkPostAuthor } from "../endpoint/posts/delivery.js";
 import { isLookupFailure } from "../users/device_directory.js";
-import type { AuthorChecker } from "../users/author_checker.js";
 
 const SEEN = "notifications/seen";
 
@@ -46,27 +45,20 @@ export interface UnseenPosts {
   readonly hasOthers: boolean;
 }
 
-/** An endpoint, together with the components that read its posts and check who they are from. */
-export interface InboxServices {
-  readonly endpoint: Endpoint;
-  readonly reader: PostReader;
-  readonly authorChecker: AuthorChecker;
-}
-
 /** Passes the posts that no earlier push has shown to `show`, and then records them as seen. */
-export async function showUnseenPosts(
-  { endpoint, reader, authorChecker }: InboxServices,
-  show: (unseen: UnseenPosts) => Promise<void>,
-): Promise<void> {
+export async function showUnseenPosts(endpoint: Endpoint, show: (unseen: UnseenPosts) => Promise<void>): Promise<void> {
   const contacts = await endpoint.contacts();
   const known = contacts.filter(({ contactStatus }) => contactStatus === "known").map(({ agent }) => agent);
   const seen = (await endpoint.values.get<SeenCursor>(SEEN)) ?? { from: 0, hashes: [] };
   // Take the uncertified posts before reading the inbox, so that a post that is certified in between is found twice
   // instead of being missed.
   const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
-  const cursor = reader.cursor(seen.from);
+  let { from } = seen;
   const certified: Message[] = [];
-  for await (const { message } of cursor.read({ inPages: true })) certified.push(message);
+  for await (const { message, sequence } of endpoint.inbox({ from, inPages: true })) {
+    certified.push(message);
+    from = sequence + 1;
+  }
 
   const passed = new Set(seen.hashes);
   const conversations = await endpoint.conversations();
@@ -84,7 +76,9 @@ export async function showUnseenPosts(
     if (passed.has(post.hash)) continue;
     passed.add(post.hash);
     // Only check posts from trusted authors, so that a stranger's post triggers no lookup.
-    const judgement = trusted.has(post.author) ? await authorChecker.check(post.address, post) : undefined;
+    const judgement = trusted.has(post.author)
+      ? await checkPostAuthor(internalsOf(endpoint).client, post.address, post)
+      : undefined;
     // If the Registry has not identified the author's user, show only the generic notification, because the device's
     // generated name would mean nothing to the recipient.
     if (judgement?.device === "ok" && !looksLikeDevice(judgement.from)) described.push([post, judgement.from]);
@@ -96,7 +90,7 @@ export async function showUnseenPosts(
   const chosen = new Set(ranked.slice(-POSTS_MAX));
   await show({ posts: new Map(described.filter((entry) => chosen.has(entry))), hasOthers });
   await endpoint.values.put(SEEN, {
-    from: cursor.position,
+    from,
     hashes: unfinished.map(({ hash }) => hash),
   } satisfies SeenCursor);
 }

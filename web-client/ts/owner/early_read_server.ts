@@ -1,7 +1,6 @@
 /**
  * Serves the few reads that a page needs to show its conversations while the store is still being verified (decision
  * 0085). Verifying a long history takes seconds, and the engine only starts afterwards.
- * `endpoint/opening/early_read_client.ts` is the page's side.
  */
 import type { EarlyReadHandle } from "../conclave_web_client.js";
 import type { Address, OpeningProgress } from "../rules/types.js";
@@ -16,6 +15,9 @@ import { ValueRowStore } from "./key_value_row_store.js";
  * `longest` ms after the store was reported readable.
  */
 const YIELD_MS = { quiet: 30, longest: 1_000 };
+
+/** The operations that return the same results before the engine has started, so that any caller may use them. */
+export const EARLY_OPERATIONS: readonly string[] = ["arrivals", "listValues", "readValue"];
 
 /**
  * A call to one of the `OPERATIONS` that can be served while the store is still being verified. An early `history`
@@ -34,18 +36,18 @@ export interface EarlyReadAccess {
   readonly name: string;
   /** The conversations that can be read, each with its number of posts. */
   readonly posts: readonly (readonly [Address, number])[];
-  /**
-   * Runs an early read. Resolves with `undefined` if only the engine can serve the call. Never rejects, and never
-   * settles if the worker that serves it has died.
-   */
+  /** Runs an early read. Resolves with `undefined` if only the engine can serve the call. Never rejects. */
   readonly read: (call: EarlyReadCall) => Promise<unknown>;
 }
 
+/** Tells a tab that the store owner already serves views, and under which name the agent is registered. */
+export type StoreReadable = Pick<EarlyReadAccess, "phase" | "name">;
+
 /**
- * A callback that receives progress while an endpoint opens. It receives an `EarlyReadAccess` only if the `readsEarly`
- * setting is enabled.
+ * A callback that receives progress while an endpoint opens. It receives a `Readable` only if the `readsEarly` setting
+ * is enabled.
  */
-export type OpeningListener = (progress: OpeningProgress | EarlyReadAccess) => void;
+export type OpeningListener<Readable = StoreReadable> = (progress: OpeningProgress | Readable) => void;
 
 export class EarlyReadServer {
   readonly #database: Database;

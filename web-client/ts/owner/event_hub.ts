@@ -10,7 +10,7 @@ import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Database, StorageHost } from "../hosts/host.js";
 import { KnownAgentKeys } from "../hosts/keys/known_keys.js";
-import type { RawEvent, RawPostEvent, RawViewEvent, EventWatcher } from "./raw_events.js";
+import type { RawEvent, RawPostEvent, ViewEvent, EventWatcher } from "./raw_events.js";
 import { LiveStateCache } from "./live_state_cache.js";
 import type { EarlyReadHandle } from "../conclave_web_client.js";
 import type { Address, AgentAddress } from "../rules/types.js";
@@ -26,6 +26,7 @@ import { StorageUseMonitor } from "./storage_use.js";
  */
 export class EventHub {
   readonly watchers = new Set<EventWatcher>();
+  readonly viewListeners = new Set<(event: ViewEvent) => void>();
   readonly ended = new Deferred<ConclaveError | undefined>();
   /** The error that ended the endpoint, if any. This is the value of `ended`, for code that cannot await it. */
   failure: ConclaveError | undefined;
@@ -41,19 +42,23 @@ export class EventHub {
    * progress.
    */
   readonly nextTask = nextTask;
-  readonly opening: OpeningListener;
+  readonly opening: OpeningListener<EarlyReadAccess>;
   /** Returns whether the wasm module should call `onStoreReadable` to allow reads while the store is being verified. */
   readonly wantsEarlyReads: () => boolean;
   /** Called when the set of topics that need a push subscription may have changed. Set by `PushReconciler`. */
   topicsChanged: () => void = () => undefined;
-  /** Whether any tab has requested `ViewEvent`s. The wasm module produces none until then. */
-  hasViews = false;
   /** Present in a Durable Object, whose engine loads conversations on demand. */
   readonly #lazy: StorageHost["lazy"];
   #connection: ConnectionEvent | undefined;
   #earlyReads: EarlyReadServer | undefined;
 
-  constructor(host: StorageHost, store: string, onOpening: OpeningListener | undefined, log: Log, readsEarly = false) {
+  constructor(
+    host: StorageHost,
+    store: string,
+    onOpening: OpeningListener<EarlyReadAccess> | undefined,
+    log: Log,
+    readsEarly = false,
+  ) {
     this.log = log;
     this.#lazy = host.lazy;
     this.storage = new StorageUseMonitor(host, store, (event) => this.#emit(event));
@@ -61,6 +66,11 @@ export class EventHub {
     this.wantsEarlyReads = () => readsEarly;
     this.#emitConnection("connecting");
     void this.storage.refresh();
+  }
+
+  /** Whether anything listens for `ViewEvent`s. The wasm module produces none otherwise. */
+  get hasViews(): boolean {
+    return this.viewListeners.size > 0;
   }
 
   onStoreReadable(name: string, posts: EarlyReadAccess["posts"], database: Database, handle: EarlyReadHandle): void {
@@ -110,19 +120,19 @@ export class EventHub {
   }
 
   onArrivalStored(address: Address, hash: string, at: number): void {
-    this.#notifyViews({ kind: "view", address, stored: "arrival", hash, at });
+    this.#notifyViews({ address, stored: "arrival", hash, at });
   }
 
   onRecordStored(address: Address, position: number, entry: string | undefined): void {
-    this.#notifyViews({ kind: "view", address, stored: "record", position, entry });
+    this.#notifyViews({ address, stored: "record", position, entry });
   }
 
   onDeliveryStored(address: Address, id: string, sequence: number, author: AgentAddress, hash: string): void {
-    this.#notifyViews({ kind: "view", address, stored: "delivery", id, sequence, author, hash });
+    this.#notifyViews({ address, stored: "delivery", id, sequence, author, hash });
   }
 
   onInvited(address: Address): void {
-    this.#notifyViews({ kind: "view", address, stored: "invitation" });
+    this.#notifyViews({ address, stored: "invitation" });
   }
 
   onStoreChange(change: StoreChange): void {
@@ -193,8 +203,8 @@ export class EventHub {
     this.#emit(this.#connection);
   }
 
-  #notifyViews(event: RawViewEvent): void {
-    for (const watcher of this.watchers) watcher([event]);
+  #notifyViews(event: ViewEvent): void {
+    for (const listener of this.viewListeners) listener(event);
   }
 
   #emit(event: RawEvent): void {

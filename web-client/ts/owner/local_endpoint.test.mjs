@@ -6,7 +6,7 @@ import { EventHub } from "./event_hub.ts";
 import { LocalEndpoint } from "./local_endpoint.ts";
 import { RetirementSendGate } from "./retirement_send_gate.ts";
 import { CallFailure, localStatus } from "../backend/transport/status.ts";
-import { createValues } from "../endpoint/key_value_store.ts";
+import { createValues } from "../store/key_value_store.ts";
 import { ConclaveError } from "../rules/errors.ts";
 
 /** The failure with which the transport ends the calls of a retired device. */

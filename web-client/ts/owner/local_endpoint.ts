@@ -12,7 +12,14 @@ import type { UserActivityKind } from "../rules/users/activity_report_throttle.j
 import type { StorageHost } from "../hosts/host.js";
 import { loadStoreCore } from "../hosts/load_core.js";
 import { sleep } from "../time/timer.js";
-import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type EventWatcher } from "./raw_events.js";
+import {
+  INBOX_PAGE_MAX,
+  OWNER_ENDED,
+  type RawDelivery,
+  type EventWatcher,
+  type RawState,
+  type ViewEvent,
+} from "./raw_events.js";
 import { START_EVENT } from "./live_state_cache.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { CallFailure } from "../backend/transport/status.js";
@@ -23,7 +30,7 @@ import { CoreTransport } from "./wasm_core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { fetchUserId, listAgents } from "./registry_queries.js";
 import { OBJECT_BACKLOG_BYTES } from "./envelope_backlog.js";
-import type { OpeningListener } from "./early_read_server.js";
+import type { EarlyReadAccess, OpeningListener } from "./early_read_server.js";
 import { EventHub } from "./event_hub.js";
 import { addStoreLocation } from "./name_taken_error.js";
 import { ValueRowStore, type WriteOptions } from "./key_value_row_store.js";
@@ -70,15 +77,15 @@ interface OperationContext {
  * Defines an operation. `checks` contains one function per argument, which coerces any value to that argument's type.
  * Arguments may come from another tab, and the wasm bindings do not check their types.
  */
-function defineOperation<Args extends unknown[], Result>(
+export function defineOperation<Args extends unknown[], Result, Context = OperationContext>(
   checks: { [Index in keyof Args]: (value: unknown) => Args[Index] },
-  run: (context: OperationContext, ...args: Args) => Result,
-): (context: OperationContext, args: Args) => Result {
+  run: (context: NoInfer<Context>, ...args: Args) => Result,
+): (context: Context, args: Args) => Result {
   return (context, args) => run(context, ...(checks.map((check, index) => check(args[index])) as Args));
 }
 
-const toFlag = (value: unknown): boolean => value === true;
-const toStrings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
+export const toFlag = (value: unknown): boolean => value === true;
+export const toStrings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
 const toActivity = (value: unknown): UserActivityKind =>
   value === "look" || value === "write" || value === "start" ? value : "leave";
@@ -141,7 +148,6 @@ export const OPERATIONS = {
     return result;
   }),
   history: defineOperation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
-  startViewEvents: defineOperation([], ({ events }) => void (events.hasViews = true)),
   arrivals: defineOperation([String, toStrings], ({ handle }, ...posts) =>
     readArrivalTimes(handle.database(), ...posts),
   ),
@@ -218,16 +224,23 @@ export const OPERATIONS = {
   unloadAll: defineOperation([], ({ handle }) => handle.unload_all()),
 };
 
-export type Operation = keyof typeof OPERATIONS;
-export type ArgumentsOf<O extends Operation> = Parameters<(typeof OPERATIONS)[O]>[1];
-export type ResultOf<O extends Operation> = Exclude<Awaited<ReturnType<(typeof OPERATIONS)[O]>>, typeof OWNER_ENDED>;
+/** Calls the operations in `Table`. A call rejects with a typed error, or with the signal's reason when that aborts. */
+export interface Caller<Table extends Record<string, (context: never, args: never) => unknown>> {
+  call<O extends keyof Table & string>(
+    operation: O,
+    args: Parameters<Table[O]>[1],
+    signal?: AbortSignal,
+  ): Promise<Exclude<Awaited<ReturnType<Table[O]>>, typeof OWNER_ENDED>>;
+}
+
+export type EngineCaller = Caller<typeof OPERATIONS>;
 
 /** Opens the store and starts the engine on it. The caller must hold the store's lock. */
 export async function openLocalEndpoint(
   host: StorageHost,
   settings: EndpointSettings,
   connection: Connection,
-  onOpening: OpeningListener | undefined,
+  onOpening: OpeningListener<EarlyReadAccess>,
   signal: AbortSignal,
 ): Promise<LocalEndpoint> {
   const { name, principalId, store, wasm } = settings;
@@ -237,10 +250,10 @@ export async function openLocalEndpoint(
   );
   const rejection = findVersionRejection(values);
   if (rejection !== undefined) throw new ConclaveError(rejection.code, rejection.message);
-  const log = connection.log.child(settings.user ?? name);
+  const { log } = connection;
   const events = new EventHub(host, store, onOpening, log, settings.readsEarly && isCurrent(values));
   const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;
-  const transport = new CoreTransport(connection.withLog(log), (event) => events.onEvent(event), backlogBytes);
+  const transport = new CoreTransport(connection, (event) => events.onEvent(event), backlogBytes);
   // Not raced against `signal`: the wasm module handles the abort itself, and has closed the store by the time this
   // promise rejects.
   const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
@@ -333,6 +346,17 @@ export class LocalEndpoint {
     };
   }
 
+  /** Calls `listener` with what each later commit stores, until the returned function is called. */
+  watchCommits(listener: (event: ViewEvent) => void): () => void {
+    const { viewListeners } = this.#parts.events;
+    viewListeners.add(listener);
+    return () => viewListeners.delete(listener);
+  }
+
+  state(): RawState {
+    return this.#parts.events.live.state();
+  }
+
   /** Closes the endpoint, and resolves once the store is closed. */
   async close(): Promise<void> {
     await this.#parts.handle.close();
@@ -346,7 +370,7 @@ export class LocalEndpoint {
         `the tab that owns this store is running a release that does not support ${name}`,
       );
     }
-    const run = OPERATIONS[name as Operation] as (context: OperationContext, args: readonly unknown[]) => unknown;
+    const run = OPERATIONS[name as keyof typeof OPERATIONS] as (context: OperationContext, args: readonly unknown[]) => unknown;
     return run({ ...this.#parts, signal }, args);
   }
 }

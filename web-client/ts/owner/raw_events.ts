@@ -6,8 +6,8 @@
 import type { PostEvent } from "../rules/events.js";
 import type { LogRecord } from "../rules/log/logger.js";
 import type { ContactStatus } from "../rules/types.js";
-import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
-import type { START_EVENT, EventWithPostType, ConversationUnloadedEvent } from "./live_state_cache.js";
+import type { Address, AgentAddress } from "../rules/types.js";
+import type { START_EVENT, EventWithPostType, LiveStateCache, ConversationUnloadedEvent } from "./live_state_cache.js";
 
 /**
  * A `Delivery` in its stored form. `token` is its id, which is used to acknowledge it. The message stays as JSON until
@@ -29,18 +29,20 @@ export type RawPostEvent = Omit<PostEvent, "content"> & { readonly content: stri
 
 export type RawEvent = EventWithPostType<RawPostEvent>;
 
+export type RawState = ReturnType<LiveStateCache<RawPostEvent>["state"]>;
+
 /**
- * Tells a page's views what a commit has stored, so that they need not read it back. It precedes the commit's other
- * events. The owning tab sends none until a tab has called `startViewEvents`, and apps never see these events.
+ * Tells the views what a commit has stored, so that they need not read it back. It precedes the commit's other events,
+ * and never leaves the store owner.
  */
-export type ViewEvent<Entry = HistoryEntry> = { readonly kind: "view"; readonly address: Address } & (
+export type ViewEvent = { readonly address: Address } & (
   | /** When the backend received another member's post, in milliseconds since the epoch. */
   { readonly stored: "arrival"; readonly hash: string; readonly at: number }
   /**
    * A post has been certified, or has received a late signature or vote. `entry` is only set for the last four posts of
-   * a history.
+   * a history, and consists of two lines of a serialised history: one with the members, and one with the record.
    */
-  | { readonly stored: "record"; readonly position: number; readonly entry: Entry | undefined }
+  | { readonly stored: "record"; readonly position: number; readonly entry: string | undefined }
   /** The inbox has a new delivery. */
   | {
       readonly stored: "delivery";
@@ -54,12 +56,6 @@ export type ViewEvent<Entry = HistoryEntry> = { readonly kind: "view"; readonly 
 );
 
 /**
- * A `ViewEvent` whose `entry` is still unparsed: two lines of a serialised history, the first with the members and the
- * second with the record.
- */
-export type RawViewEvent = ViewEvent<string>;
-
-/**
  * The sentinel result of a call that was still waiting when its endpoint ended. It is never sent to the calling tab.
  * The call stays pending there, so the tab reissues it to the next store owner, or rejects it if the tab ends too.
  */
@@ -70,5 +66,5 @@ export const OWNER_ENDED = Symbol("the owner's endpoint has ended");
  * subscribed to.
  */
 export type EventWatcher = (
-  events: readonly (RawEvent | RawViewEvent | typeof START_EVENT | ConversationUnloadedEvent | LogRecord)[],
+  events: readonly (RawEvent | typeof START_EVENT | ConversationUnloadedEvent | LogRecord)[],
 ) => void;

@@ -5,7 +5,7 @@
 import { invalidOptionsError } from "../rules/errors.js";
 import { useMemo } from "react";
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { type Live, LiveValue } from "../conversations/live_value.js";
+import { type Live, LiveValue } from "../views/live_value.js";
 import type { LoadState } from "../conversations/rules/load_state.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { Device } from "../rules/users/device_list.js";

@@ -3,7 +3,7 @@
  * one that has failed to open. A lint rule stops other hooks from subscribing directly.
  */
 import { useMemo, useSyncExternalStore } from "react";
-import { type Live, withError } from "../conversations/live_value.js";
+import { type Live, withError } from "../views/live_value.js";
 import type { LoadState } from "../conversations/rules/load_state.js";
 import { useSession } from "./provider.js";
 

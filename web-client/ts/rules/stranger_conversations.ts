@@ -7,7 +7,7 @@ import type { Address, Conversation, Invitation } from "./types.js";
  */
 export function strangerConversations(
   conversations: readonly Conversation[],
-  invitations: readonly Invitation[],
+  invitations: readonly Pick<Invitation, "address">[],
 ): Set<Address> {
   const started = conversations.filter(({ isFromStranger }) => isFromStranger);
   return new Set([...started, ...invitations].map(({ address }) => address));

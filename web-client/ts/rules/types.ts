@@ -77,26 +77,6 @@ export type Message = Post & { readonly sender: AgentAddress } & (
       }
   );
 
-/** A received message. It is redelivered, even after a reload, until you acknowledge it. */
-export interface Delivery {
-  /** An id that stays the same each time this message is delivered. Use it to detect redeliveries. */
-  readonly id: string;
-  /** A number that increases with each message this agent receives, across all conversations. */
-  readonly sequence: number;
-  readonly message: Message;
-  /**
-   * The sender's current contact status with this agent. Posts from a `blocked` agent still arrive in existing groups,
-   * so you may want to hide them.
-   */
-  readonly contactStatus: ContactStatus;
-  /**
-   * Marks the message as handled. Safe to call more than once.
-   *
-   * @throws {@link ConclaveError}
-   */
-  acknowledge(): Promise<void>;
-}
-
 /** The result of a successful send. */
 export interface SentPost {
   /** The post's id, unique among its author's posts. The same id appears in history and in events. */

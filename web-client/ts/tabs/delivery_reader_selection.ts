@@ -6,7 +6,7 @@
  * active until it requests the next one, so two tabs never handle the same message concurrently.
  */
 import { whenSettled } from "../rules/util/when_settled.js";
-import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import type { StoreServices } from "../services/store_services.js";
 import { Deferred } from "../rules/util/deferred.js";
 
 /** One loop over `Endpoint.messages`. */
@@ -19,7 +19,7 @@ export interface DeliveryReader {
 }
 
 export class DeliveryReaders {
-  readonly #endpoint: LocalEndpoint;
+  readonly #endpoint: StoreServices;
   /** The readers, at most one per tab, in ascending order of rank and then of arrival. */
   #readers: DeliveryReader[] = [];
   #active: { readonly reader: DeliveryReader; isHandling: boolean } | undefined;
@@ -27,7 +27,7 @@ export class DeliveryReaders {
   #subscription: Promise<unknown> = Promise.resolve();
   #changed = new Deferred();
 
-  constructor(endpoint: LocalEndpoint) {
+  constructor(endpoint: StoreServices) {
     this.#endpoint = endpoint;
   }
 

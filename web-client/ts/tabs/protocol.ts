@@ -14,7 +14,7 @@
  * when an operation changes, or when the format of this package's entries in `Endpoint.values` does. Otherwise a tab
  * could write the new format through a store owner that has not migrated the store.
  */
-export const PROTOCOL = 19;
+export const PROTOCOL = 20;
 
 /** The maximum number of in-flight calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;
@@ -32,10 +32,10 @@ const FIELDS = {
   response: { epoch: "string", number: "number", result: "any" },
   failure: { epoch: "string", number: "number", failure: "object" },
   /**
-   * A batch of events for one watch. `offset` is the number of events sent before it, which lets a tab detect a lost
-   * message.
+   * What the tab's watches have reported, as `WatchReport`s. `offset` is the number of reports sent to the tab before
+   * these, which lets it detect a lost message.
    */
-  events: { epoch: "string", number: "number", offset: "number", events: "array" },
+  events: { epoch: "string", offset: "number", events: "array" },
 } as const;
 
 interface FieldTypes {
@@ -56,6 +56,12 @@ export type TabMessage = {
       : never;
   };
 }[keyof FieldsByMessageKind];
+
+/** The number of a watch's `call` message, and the events or the change to a view that the watch reports. */
+export type WatchReport = readonly [number: number, report: unknown];
+
+/** The operations that report to the tab until it aborts them, instead of responding. */
+export type WatchOperation = "watch" | "watchView";
 
 /** Sends a message to the other end. */
 export type SendMessage = (message: TabMessage) => void;

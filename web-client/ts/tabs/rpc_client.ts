@@ -3,11 +3,9 @@
  * runs the engine, so every endpoint call is a remote procedure call, even in the owning tab. Each new owner gets a new
  * client.
  */
-import type { Level } from "../rules/log/logger.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { Deferred } from "../rules/util/deferred.js";
-import type { EventWatcher } from "../owner/raw_events.js";
-import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
+import { IN_FLIGHT_MAX, type SendMessage, type TabMessage, type WatchOperation, type WatchReport } from "./protocol.js";
 import { tooManyCallsError } from "./call_errors.js";
 
 /** The rejection reason for a call whose store owner went away. The call should be resent to the next owner. */
@@ -19,6 +17,14 @@ export const DISCONNECTED = Symbol("the owner is gone");
  */
 let lastNumber = 0;
 
+/** A subscription to the store owner's events or to a view. */
+export interface Watcher {
+  readonly operation: WatchOperation;
+  /** Returns the arguments with which to start the watch, or to start it again. */
+  readonly getArguments: () => readonly unknown[];
+  readonly onReport: (report: never) => void;
+}
+
 export class RpcClient {
   /** The id of the store owner's term of ownership. */
   readonly epoch: string;
@@ -26,7 +32,10 @@ export class RpcClient {
   /** Sends a message to the store owner. `undefined` after `disconnect`. */
   #post: SendMessage | undefined;
   readonly #pending = new Map<number, Deferred<unknown>>();
-  readonly #watchers = new Map<number, (message: TabMessage & { kind: "events" }) => void>();
+  /** The running watches, by the number of their call. */
+  readonly #watchers = new Map<number, Watcher>();
+  /** The number of reports that the store owner has sent so far. */
+  #reports = 0;
 
   constructor(epoch: string, post: SendMessage) {
     this.epoch = epoch;
@@ -54,39 +63,41 @@ export class RpcClient {
     return response.promise.finally(() => signal.removeEventListener("abort", abort));
   }
 
-  /**
-   * Subscribes `watcher` to the store owner's events, and returns a function that unsubscribes it. If a gap in the
-   * offsets reveals a lost message, the watch restarts as it would with a new owner.
-   */
-  watch(watcher: EventWatcher, logLevels: readonly Level[] = []): () => void {
-    const { epoch } = this;
-    let number: number;
-    const stop = (): void => {
-      this.#watchers.delete(number);
-      this.#post?.({ kind: "abort", epoch, number });
-    };
-    const start = (): void => {
-      let received = 0;
-      number = ++lastNumber;
-      this.#watchers.set(number, ({ offset, events }) => {
-        if (offset !== received) {
-          stop();
-          return start();
-        }
-        received += events.length;
-        watcher(events as Parameters<EventWatcher>[0]);
-      });
-      this.#post?.({ kind: "call", epoch, number, operation: "watch", args: logLevels });
-    };
-    start();
-    return stop;
+  /** Starts a watch, which first reports the current state. */
+  watch(watcher: Watcher): void {
+    const number = ++lastNumber;
+    this.#watchers.set(number, watcher);
+    this.#post?.({
+      kind: "call",
+      epoch: this.epoch,
+      number,
+      operation: watcher.operation,
+      args: watcher.getArguments(),
+    });
+  }
+
+  unwatch(watcher: Watcher): void {
+    const [number] = [...this.#watchers].find(([, running]) => running === watcher) ?? [];
+    if (number !== undefined && this.#watchers.delete(number))
+      this.#post?.({ kind: "abort", epoch: this.epoch, number });
   }
 
   /** Handles a message from the store owner. */
   receive(message: TabMessage): void {
     if (message.kind === "response") this.#remove(message.number)?.resolve(message.result);
     else if (message.kind === "failure") this.#remove(message.number)?.reject(deserializeError(message.failure));
-    else if (message.kind === "events") this.#watchers.get(message.number)?.(message);
+    else if (message.kind === "events") this.#receiveReports(message);
+  }
+
+  /** Passes reports to their watchers. If a message has been lost, restarts every watch as a new owner would. */
+  #receiveReports({ offset, events }: TabMessage & { kind: "events" }): void {
+    const hasGap = offset !== this.#reports;
+    this.#reports = offset + events.length;
+    for (const watcher of hasGap ? [...this.#watchers.values()] : []) {
+      this.unwatch(watcher);
+      this.watch(watcher);
+    }
+    for (const [number, report] of events as WatchReport[]) this.#watchers.get(number)?.onReport(report as never);
   }
 
   /**

@@ -3,7 +3,7 @@
  * same path. `rpc_client.ts` is the other side.
  */
 import { serializeError } from "../wasm/core_errors.js";
-import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import type { StoreServices } from "../services/store_services.js";
 import { OWNER_ENDED } from "../owner/raw_events.js";
 import { whenAborted } from "../rules/util/abort.js";
 import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
@@ -18,7 +18,7 @@ export interface RpcSession {
 }
 
 export class RpcServer {
-  readonly #endpoint: LocalEndpoint;
+  readonly #endpoint: StoreServices;
   /**
    * A random id for this tab's term as store owner. Every response carries it, so that tabs can drop responses from an
    * earlier owner.
@@ -28,7 +28,7 @@ export class RpcServer {
   /** Resolves once any tab that died before the call has been detected as dead. */
   readonly #flushLocks: () => Promise<unknown>;
 
-  constructor(endpoint: LocalEndpoint, epoch: string, flushLocks: () => Promise<unknown>) {
+  constructor(endpoint: StoreServices, epoch: string, flushLocks: () => Promise<unknown>) {
     this.#endpoint = endpoint;
     this.#epoch = epoch;
     this.#readers = new DeliveryReaders(endpoint);
@@ -39,6 +39,7 @@ export class RpcServer {
   accept(post: SendMessage): RpcSession {
     const open = new Map<number, AbortController>();
     let isClosed = false;
+    let reports = 0;
     const epoch = this.#epoch;
     // Keep only the tab's latest subscription, so that one cancelled while still subscribing cannot block the next.
     let subscription: (DeliveryReader & { readonly id: number }) | undefined;
@@ -80,12 +81,9 @@ export class RpcServer {
         if (!signal.aborted) post(message);
       };
       try {
-        if (operation === "watch") {
-          let sent = 0;
-          const stop = this.#endpoint.watch((events) => {
-            const offset = sent;
-            sent += events.length;
-            respond({ kind: "events", epoch, number, offset, events });
+        if (operation === "watch" || operation === "watchView") {
+          const stop = this.#endpoint[operation]((report: unknown) => {
+            if (!signal.aborted) post({ kind: "events", epoch, offset: reports++, events: [[number, report]] });
           }, args);
           await whenAborted(signal);
           stop();

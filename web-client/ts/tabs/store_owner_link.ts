@@ -5,29 +5,21 @@
  * Resending a call is safe: posts carry their own id, acknowledgements are idempotent, and the subscription skips
  * duplicate deliveries.
  */
-import type { RoleEvent } from "../rules/events.js";
-import type { Level } from "../rules/log/logger.js";
+import type { ConnectionEvent, RoleEvent } from "../rules/events.js";
 import { Deferred } from "../rules/util/deferred.js";
-import type { EventWatcher } from "../owner/raw_events.js";
 import type { EndpointEndReason } from "./call_errors.js";
 import { CallQueue } from "./call_queue.js";
 import type { TabMessage } from "./protocol.js";
-import type { RpcClient } from "./rpc_client.js";
+import type { RpcClient, Watcher } from "./rpc_client.js";
 
 type TabRole = RoleEvent["role"];
-
-interface WatcherRegistration {
-  readonly logLevels: readonly Level[];
-  /** Cancels the watch on the store owner that it was last registered with. */
-  stop: (() => void) | undefined;
-}
 
 export class StoreOwnerLink {
   #current: { readonly rpc: RpcClient; readonly role: TabRole } | undefined;
   #connected = new Deferred<RpcClient>();
   #wasEverConnected = false;
   readonly #calls = new CallQueue();
-  readonly #watches = new Map<EventWatcher, WatcherRegistration>();
+  readonly #watchers = new Set<Watcher>();
 
   /**
    * Resolves with the current connection to the store owner, or with the next one if there is none. Rejects with
@@ -45,13 +37,14 @@ export class StoreOwnerLink {
     return this.#calls.call(operation, args, signal);
   }
 
-  /** Reports this tab's role and the store owner's events to `watcher`. Returns a function that stops watching. */
-  watch(watcher: EventWatcher, logLevels: readonly Level[]): () => void {
-    watcher([{ kind: "role", role: this.#current?.role ?? "waiting" }]);
-    this.#watches.set(watcher, { logLevels, stop: this.#current?.rpc.watch(watcher, logLevels) });
+  /** Runs a watch with each store owner, until the returned function is called. A watch of events also gets the role. */
+  watch(watcher: Watcher): () => void {
+    this.#report({ kind: "role", role: this.#current?.role ?? "waiting" }, [watcher]);
+    this.#watchers.add(watcher);
+    this.#current?.rpc.watch(watcher);
     return () => {
-      this.#watches.get(watcher)?.stop?.();
-      this.#watches.delete(watcher);
+      this.#watchers.delete(watcher);
+      this.#current?.rpc.unwatch(watcher);
     };
   }
 
@@ -65,8 +58,8 @@ export class StoreOwnerLink {
     this.#current = { rpc, role };
     this.#wasEverConnected = true;
     this.#connected.resolve(rpc);
-    this.#reportRole(role);
-    for (const [watcher, watch] of this.#watches) watch.stop = rpc.watch(watcher, watch.logLevels);
+    this.#report({ kind: "role", role });
+    for (const watcher of [...this.#watchers]) rpc.watch(watcher);
     this.#calls.connect(rpc);
   }
 
@@ -77,7 +70,7 @@ export class StoreOwnerLink {
     this.#connected = new Deferred<RpcClient>();
     this.#calls.disconnect();
     rpc.disconnect();
-    this.#reportRole("waiting");
+    this.#report({ kind: "role", role: "waiting" });
   }
 
   /**
@@ -89,8 +82,7 @@ export class StoreOwnerLink {
     const since = Date.now();
     const times = { since, nextAttemptAt: since + delayMs };
     const detail = String(full.failure?.message);
-    for (const watcher of this.#watches.keys())
-      watcher([{ kind: "connection", state: "offline", detail, ...times, reason: "storage-full" }]);
+    this.#report({ kind: "connection", state: "offline", detail, ...times, reason: "storage-full" });
   }
 
   /** Disconnects, and rejects all pending and future calls. */
@@ -100,7 +92,8 @@ export class StoreOwnerLink {
     this.#calls.end(endReason);
   }
 
-  #reportRole(role: TabRole): void {
-    for (const watcher of this.#watches.keys()) watcher([{ kind: "role", role }]);
+  /** Reports an event that concerns this tab alone. */
+  #report(event: RoleEvent | ConnectionEvent, watchers: Iterable<Watcher> = this.#watchers): void {
+    for (const { operation, onReport } of watchers) if (operation === "watch") onReport([event] as never);
   }
 }

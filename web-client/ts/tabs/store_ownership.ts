@@ -5,7 +5,7 @@
 import type { ConclaveError } from "../rules/errors.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { type PeerConnector, TABS_MAX } from "../hosts/host.js";
-import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import type { StoreServices } from "../services/store_services.js";
 import { EventBatcher } from "./event_batcher.js";
 import { parseTabMessage, withVersion } from "./protocol.js";
 import { RpcClient } from "./rpc_client.js";
@@ -13,8 +13,7 @@ import { RpcServer } from "./rpc_server.js";
 import { encodeAgentField, type SharingOptions, TOO_MANY_TABS } from "./welcome_message.js";
 
 export class StoreOwnership {
-  readonly #endpoint: LocalEndpoint;
-  readonly #agentName: string;
+  readonly #endpoint: StoreServices;
   /** A random id for this term as store owner. Messages with a different epoch were meant for an earlier owner. */
   readonly #epoch: string;
   readonly #peers: PeerConnector;
@@ -24,15 +23,8 @@ export class StoreOwnership {
   readonly #sessions = new Map<string, () => void>();
   readonly #failedToClose = new Deferred<never>();
 
-  constructor(
-    endpoint: LocalEndpoint,
-    agentName: string,
-    epoch: string,
-    peers: PeerConnector,
-    sharing: SharingOptions,
-  ) {
+  constructor(endpoint: StoreServices, epoch: string, peers: PeerConnector, sharing: SharingOptions) {
     this.#endpoint = endpoint;
-    this.#agentName = agentName;
     this.#epoch = epoch;
     this.#peers = peers;
     this.#sharing = sharing;
@@ -50,7 +42,7 @@ export class StoreOwnership {
   startTabSession(tab: string): void {
     this.#sessions.get(tab)?.();
     const epoch = this.#epoch;
-    const name = this.#agentName;
+    const { name } = this.#endpoint;
     const channel = this.#peers.channel(tab, (data) => {
       const message = parseTabMessage(data);
       if (typeof message !== "object" || !("epoch" in message) || message.epoch !== epoch) return;
@@ -61,7 +53,10 @@ export class StoreOwnership {
       channel.postMessage(withVersion({ kind: "welcome", epoch, agent: TOO_MANY_TABS, name }));
       return channel.close();
     }
-    const batcher = new EventBatcher((message) => channel.postMessage(withVersion(message)));
+    const batcher = new EventBatcher(
+      (message) => channel.postMessage(withVersion(message)),
+      () => this.#endpoint.whenViewsAreCurrent(),
+    );
     const session = this.#server.accept((message) => batcher.send(message));
     const gone = new AbortController();
     const closeSession = (): void => {

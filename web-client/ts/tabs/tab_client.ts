@@ -20,7 +20,9 @@ import { storeLockedError } from "../hosts/locked_error.js";
 import { resetTakeoverBackoff } from "../hosts/browser/owner_watchdog.js";
 import { onResume, onSuspend, onVisible } from "../hosts/browser/page_lifecycle.js";
 import { isPlatformHost } from "../hosts/select_host.js";
-import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
+import type { ViewChange, ViewQuery } from "../conversations/rules/served.js";
+import { toWireArguments } from "../services/operations.js";
+import type { StoreServices } from "../services/store_services.js";
 import type { EventWatcher } from "../owner/raw_events.js";
 import { EndpointEndReason, storeDeletedError } from "./call_errors.js";
 import { isAlsoSentByPort, type PagePort } from "./direct_worker_port.js";
@@ -45,6 +47,8 @@ export interface TabOptions extends SharingOptions {
   /** The store's name. */
   readonly store: string;
   readonly log: Log;
+  /** Whether this tab was opened with `newDevices: "ask"`. */
+  readonly asksAboutNewDevices: boolean;
   /** Overrides the host's `PeerConnector`. Used by a worker that has a direct port to its page. */
   readonly peers?: PeerConnector;
   /**
@@ -56,7 +60,7 @@ export interface TabOptions extends SharingOptions {
    * Opens the endpoint in this JavaScript context. Called with the store's lock held. `isTakeover` is true if the tab
    * has been connected to a store owner before.
    */
-  readonly run: (signal: AbortSignal, isTakeover: boolean) => Promise<LocalEndpoint>;
+  readonly run: (signal: AbortSignal, isTakeover: boolean) => Promise<StoreServices>;
   /**
    * Starts a worker that queues for the store's lock on this context's behalf. Resolves with `undefined` if no worker
    * can run.
@@ -136,19 +140,27 @@ export class TabClient implements EndpointClient {
     }
   }
 
-  async call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
-    const result = await this.#link.call(operation, args, signal);
-    if (operation === "acknowledge")
-      for (const id of result as ResultOf<"acknowledge">) this.#subscription.forgetDelivery(id);
-    return result as ResultOf<O>;
-  }
+  readonly call: EndpointClient["call"] = async (operation, args, signal) => {
+    const result = await this.#link.call(
+      operation,
+      toWireArguments(operation, args, this.#options.asksAboutNewDevices),
+      signal,
+    );
+    if (operation === "acknowledge") for (const id of result as string[]) this.#subscription.forgetDelivery(id);
+    return result as never;
+  };
 
   subscribe(takesOver: boolean): DeliverySubscription {
     return this.#subscription.subscribe(takesOver, () => this.#link.connected);
   }
 
   watch(watcher: EventWatcher, logLevels: readonly Level[] = []): () => void {
-    return this.#link.watch(watcher, logLevels);
+    return this.#link.watch({ operation: "watch", getArguments: () => logLevels, onReport: watcher });
+  }
+
+  watchView(getQuery: () => ViewQuery, onReport: (change: ViewChange) => void): () => void {
+    const getArguments = () => [this.#options.asksAboutNewDevices, getQuery()];
+    return this.#link.watch({ operation: "watchView", getArguments, onReport });
   }
 
   async close(): Promise<void> {
@@ -245,16 +257,15 @@ export class TabClient implements EndpointClient {
     this.#peers.onFault?.(signal, (reason) => this.#restart(reason));
     if (this.#link.wasEverConnected && this.#peers.onFault) await requireStore(this.#options);
     const endpoint = await this.#options.run(signal, this.#link.wasEverConnected);
-    const name = (await endpoint.call("name", [])) as string;
     // The tab left while the endpoint was still opening.
     if (signal.aborted) return endpoint.close();
-    if (!this.#election.acceptsAgent(name)) {
+    if (!this.#election.acceptsAgent(endpoint.name)) {
       await endpoint.close();
       throw storeDeletedError();
     }
 
     this.#restarts.recordStart(Date.now());
-    const ownership = new StoreOwnership(endpoint, name, epoch, this.#peers, this.#options);
+    const ownership = new StoreOwnership(endpoint, epoch, this.#peers, this.#options);
     this.#election.onEndpointOpened(ownership);
     this.#link.connect(ownership.startLocalSession(), "owner");
     this.#runElectionSteps(this.#election.announce("open"));

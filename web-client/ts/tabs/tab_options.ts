@@ -5,7 +5,7 @@
 import type { StorageHost } from "../hosts/host.js";
 import type { OpeningListener } from "../owner/early_read_server.js";
 import type { EndpointSettings } from "../owner/settings.js";
-import { openLocalEndpoint } from "../owner/local_endpoint.js";
+import { openStoreServices } from "../services/store_services.js";
 import type { Connection } from "../backend/transport/connection.js";
 import type { TabOptions } from "./tab_client.js";
 
@@ -23,16 +23,17 @@ export function inProcessTabOptions(
   connection: Connection,
   onOpening: OpeningListener | undefined,
 ): TabOptions {
-  const { name, principalId, fingerprint, store, isShared } = settings;
+  const { name, principalId, fingerprint, store, isShared, asksAboutNewDevices } = settings;
   const run: TabOptions["run"] = (signal, isTakeover) => {
     const guarded = connection.withGuard(() => host.confirmOwnership?.(store));
-    return openLocalEndpoint(host, engineSettingsFor(settings, isTakeover), guarded, onOpening, signal);
+    return openStoreServices(host, engineSettingsFor(settings, isTakeover), guarded, onOpening, signal);
   };
   return {
     host,
     store,
     agent: { name: principalId ?? name, registryKey: fingerprint },
     isShared,
+    asksAboutNewDevices,
     log: connection.log,
     run,
   };

@@ -10,7 +10,6 @@ import { resetTakeoverBackoff } from "../hosts/browser/owner_watchdog.js";
 import { requireKeyStorage } from "../hosts/browser/seed_vault.js";
 import type { OpeningListener } from "../owner/early_read_server.js";
 import { type DirectPortMessage, withDirectPort } from "./direct_worker_port.js";
-import { serveEarlyReads } from "./early_read_port.js";
 import { inProcessTabOptions } from "./tab_options.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { TabClient } from "./tab_client.js";
@@ -41,14 +40,7 @@ async function servePage(
       resolveToken = resolve;
     });
   };
-  const onOpening: OpeningListener = (progress) => {
-    if (progress.phase !== "readable") return post({ kind: "opening", progress });
-    const { read, ...offer } = progress;
-    const { port1: own, port2: theirs } = new MessageChannel();
-    serveEarlyReads(own, read);
-    ending.signal.addEventListener("abort", () => own.close());
-    port.postMessage({ kind: "readable", offer, port: theirs } satisfies WorkerMessage, [theirs]);
-  };
+  const onOpening: OpeningListener = (progress) => post({ kind: "opening", progress });
   onReleased(page, ending.signal, () => ending.abort());
   // The page waits for this lock to detect that the worker is gone.
   await acquireLock(workerLockName(page), ending.signal).then(

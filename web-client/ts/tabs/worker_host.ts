@@ -7,7 +7,7 @@ import type { Log } from "../rules/log/log.js";
 import type { Level, LogRecord } from "../rules/log/logger.js";
 import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
-import type { EarlyReadAccess, OpeningListener } from "../owner/early_read_server.js";
+import type { OpeningListener, StoreReadable } from "../owner/early_read_server.js";
 import type { EndpointSettings } from "../owner/settings.js";
 import { checkToken, type Credential } from "../backend/transport/credential.js";
 import type { HttpSettings } from "../backend/transport/http_options.js";
@@ -19,7 +19,6 @@ import { isError } from "../rules/util/type_guards.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { onSuspend, onVisible } from "../hosts/browser/page_lifecycle.js";
 import type { DirectPortMessage, PagePort } from "./direct_worker_port.js";
-import { createEarlyReadClient } from "./early_read_port.js";
 
 /**
  * A worker that the app manages itself, or a function that starts one for this endpoint. Only a worker started through
@@ -54,8 +53,7 @@ export interface WorkerStartMessage {
 export type WorkerMessage =
   | { readonly kind: "started" | "ready" | "closed" }
   | { readonly kind: "failed"; readonly failure: object }
-  | { readonly kind: "opening"; readonly progress: OpeningProgress }
-  | { readonly kind: "readable"; readonly offer: Omit<EarlyReadAccess, "read">; readonly port: MessagePort }
+  | { readonly kind: "opening"; readonly progress: OpeningProgress | StoreReadable }
   | { readonly kind: "credential" }
   | DirectPortMessage
   | LogRecord;
@@ -168,7 +166,6 @@ export async function runInWorker(
     else if (data.kind === "ready") ready.resolve();
     else if (data.kind === "closed") closed.resolve();
     else if (data.kind === "opening") onOpening(data.progress);
-    else if (data.kind === "readable") onOpening({ ...data.offer, read: createEarlyReadClient(data.port) });
     else if (data.kind === "log") log.forward(data);
     else if (data.kind === "failed") fail(deserializeError(data.failure));
     else if (data.kind === "credential" && typeof credential === "function") {

@@ -4,16 +4,17 @@
  *
  * Only suspensions are persisted. Their number is bounded by the Registry, whereas anyone can register an agent.
  */
-import type { Endpoint } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
+import type { OwnedStore } from "../store/owned_store.js";
 import type { AgentAddress } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 import { isRegistryUnreachable, type RegistryLookups } from "./registry_lookups.js";
+import type { UserRegistry } from "./user_registry.js";
 
 /** The maximum number of answers kept in memory. */
 const ANSWERS_MAX = 1_024;
 
-const suspensionKey = (agent: AgentAddress): string => `users/suspended/${agent}`;
+/** The key prefix under which a suspended agent's address is stored. */
+export const SUSPENDED_PREFIX = "users/suspended/";
 
 interface Answer {
   readonly isSuspended: boolean;
@@ -22,12 +23,14 @@ interface Answer {
 
 /** Looks up and caches the suspensions of agents. */
 export class AgentSuspensions {
-  readonly #endpoint: Endpoint;
+  readonly #store: OwnedStore;
+  readonly #registry: UserRegistry;
   readonly #lookups: RegistryLookups;
   readonly #answers = new PromiseCache<AgentAddress, Answer>(ANSWERS_MAX);
 
-  constructor(endpoint: Endpoint, lookups: RegistryLookups) {
-    this.#endpoint = endpoint;
+  constructor(store: OwnedStore, registry: UserRegistry, lookups: RegistryLookups) {
+    this.#registry = registry;
+    this.#store = store;
     this.#lookups = lookups;
   }
 
@@ -38,7 +41,7 @@ export class AgentSuspensions {
   async check(agent: AgentAddress, maxAgeMs: number): Promise<{ isSuspended: boolean; isUnreachable: boolean }> {
     try {
       const answer = maxAgeMs === 0 ? undefined : await this.#answers.peek(agent);
-      if (answer !== undefined && Math.abs(internalsOf(this.#endpoint).clock.now() - answer.askedAt) < maxAgeMs)
+      if (answer !== undefined && Math.abs(this.#store.clock.now() - answer.askedAt) < maxAgeMs)
         return { isSuspended: answer.isSuspended, isUnreachable: false };
       if (maxAgeMs === 0 || !this.#lookups.isCoolingDown) {
         this.#answers.invalidate((one) => one === agent);
@@ -48,19 +51,22 @@ export class AgentSuspensions {
     } catch (thrown) {
       if (maxAgeMs === 0 || !isRegistryUnreachable(thrown)) throw thrown;
     }
-    return { isSuspended: await this.#isStoredAsSuspended(agent), isUnreachable: true };
+    return { isSuspended: await this.isStoredAsSuspended(agent), isUnreachable: true };
   }
 
   async #ask(agent: AgentAddress): Promise<Answer> {
-    const { clock, userRegistry, exemptValues } = internalsOf(this.#endpoint);
+    const { clock, exemptValues } = this.#store;
     const askedAt = clock.now();
-    const isSuspended = await this.#lookups.run((signal) => userRegistry.isSuspended(agent, signal));
-    if (isSuspended !== (await this.#isStoredAsSuspended(agent)))
-      await (isSuspended ? exemptValues.put(suspensionKey(agent), true) : exemptValues.delete(suspensionKey(agent)));
+    const isSuspended = await this.#lookups.run((signal) => this.#registry.isSuspended(agent, signal));
+    if (isSuspended !== (await this.isStoredAsSuspended(agent)))
+      await (isSuspended
+        ? exemptValues.put(SUSPENDED_PREFIX + agent, true)
+        : exemptValues.delete(SUSPENDED_PREFIX + agent));
     return { isSuspended, askedAt };
   }
 
-  async #isStoredAsSuspended(agent: AgentAddress): Promise<boolean> {
-    return (await this.#endpoint.values.get(suspensionKey(agent))) === true;
+  /** Returns whether the Registry last reported the agent as suspended. Does not query it. */
+  async isStoredAsSuspended(agent: AgentAddress): Promise<boolean> {
+    return (await this.#store.values.get(SUSPENDED_PREFIX + agent)) === true;
   }
 }

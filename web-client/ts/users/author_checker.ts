@@ -7,12 +7,12 @@
  * A stored high-water mark per author and conversation keeps posts valid if they were checked before their device was
  * retired.
  */
-import type { Endpoint } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
+import type { OwnedStore } from "../store/owned_store.js";
+import type { Values } from "../store/key_value_store.js";
 import { addressHash } from "../rules/address_hash.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
-import { AgentSuspensions } from "./agent_suspensions.js";
+import type { AgentSuspensions } from "./agent_suspensions.js";
 import { type DeviceDirectory, ErasedUserError, isLookupFailure } from "./device_directory.js";
 import {
   type AuthorInfo,
@@ -27,22 +27,22 @@ import type { ValueCache } from "./key_value_cache.js";
 import { isRegistryUnreachable } from "./registry_lookups.js";
 
 export class AuthorChecker {
-  readonly #endpoint: Endpoint;
+  readonly #store: OwnedStore;
   readonly #directory: DeviceDirectory;
   readonly #cache: ValueCache;
   readonly #suspensions: AgentSuspensions;
 
-  constructor(endpoint: Endpoint, directory: DeviceDirectory, cache: ValueCache) {
-    this.#endpoint = endpoint;
+  constructor(store: OwnedStore, directory: DeviceDirectory, suspensions: AgentSuspensions, cache: ValueCache) {
+    this.#store = store;
     this.#directory = directory;
     this.#cache = cache;
-    this.#suspensions = new AgentSuspensions(endpoint, directory.lookups);
+    this.#suspensions = suspensions;
   }
 
   /**
    * Returns who a post is from, and whether its device is retired, suspended or not yet accepted. See `checkAuthor`.
    */
-  async check(conversation: Address, post: AuthoredPost, maxAgeMs = LIST_AGE_MS_MAX): Promise<AuthorCheck> {
+  async check(conversation: Address, post: AuthoredPost, maxAgeMs: number): Promise<AuthorCheck> {
     return checkAuthor(post, await this.#resolveAuthor(conversation, post, maxAgeMs));
   }
 
@@ -67,8 +67,8 @@ export class AuthorChecker {
     { author: agent, position }: AuthoredPost,
     maxAgeMs: number,
   ): Promise<AuthorInfo> {
-    const endpoint = this.#endpoint;
-    if (agent === endpoint.address) return { kind: "cleared", user: endpoint.user };
+    const store = this.#store;
+    if (agent === store.address) return { kind: "cleared", user: store.user };
     const directory = this.#directory;
     const mark = position === undefined ? undefined : { key: await highWaterMarkKey(conversation, agent), position };
     try {
@@ -76,9 +76,7 @@ export class AuthorChecker {
       if (mark && mark.position <= ((await this.#cache.get<number>(mark.key)) ?? -1)) return { kind: "cleared", user };
       const author = await this.#lookUp(agent, user, maxAgeMs);
       if (mark && !isProvisional(author) && checkAuthorDevice(author) === "ok")
-        await this.#cache
-          .storeMax(mark.key, mark.position)
-          .catch(internalsOf(endpoint).log.failureHandler("recording a checked post"));
+        await this.#cache.storeMax(mark.key, mark.position).catch(store.log.failureHandler("recording a checked post"));
       return author;
     } catch (thrown) {
       if (!isLookupFailure(thrown)) throw thrown;
@@ -104,7 +102,7 @@ export class AuthorChecker {
 const highWaterMarkPrefix = (author: AgentAddress): string => `users/counted/${author}/`;
 
 /** Deletes the high-water marks that record which of an author's posts have passed the device check. */
-export async function deleteHighWaterMarks({ values }: Endpoint, author: AgentAddress): Promise<void> {
+export async function deleteHighWaterMarks(values: Values, author: AgentAddress): Promise<void> {
   for (const [key] of await values.list(highWaterMarkPrefix(author))) await values.delete(key);
 }
 

@@ -7,18 +7,15 @@
  * fails. Before a device's user is cached, it is checked against the device's *agent card*, the Registry's signed
  * record of it. The cache lives in `Endpoint.values`, the agent's key-value store, whose entries are called *values*.
  */
-import type { Endpoint } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
-import type { UserRegistry } from "../endpoint/user_registry.js";
-import type { UserLookupResponse } from "../endpoint/user_registry.js";
-import type { Values } from "../endpoint/key_value_store.js";
+import type { OwnedStore } from "../store/owned_store.js";
+import type { UserLookupResponse, UserRegistry } from "./user_registry.js";
+import type { Values } from "../store/key_value_store.js";
 import type { Clock } from "../time/clock.js";
 import { checkAgentAddress, toUserId, isUserId, looksLikeDevice } from "../rules/addresses.js";
 import type { Log } from "../rules/log/log.js";
 import { computePrincipalId, deviceUserCacheKey } from "../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
-import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
-import { abortable } from "../rules/util/abort.js";
+import type { AgentAddress, UserAddress } from "../rules/types.js";
 import { whenSettled } from "../rules/util/when_settled.js";
 import {
   type Device,
@@ -29,13 +26,14 @@ import {
   withDeviceAccepted,
   mergeRegistryResponse,
 } from "../rules/users/device_list.js";
+import { checkDevice } from "./rules/author_check.js";
 import type { ValueCache } from "./key_value_cache.js";
 import { isRegistryUnreachable, RegistryLookups } from "./registry_lookups.js";
 
 /** The key prefix of an index over the stored device lists, which maps each retired device to its user. */
 const RETIRED_PREFIX = "users/retired/";
 
-const LIST_PREFIX = "users/list/";
+export const LIST_PREFIX = "users/list/";
 /**
  * Returns the key of a user's stored device list. The id is escaped because it may contain characters that a key may
  * not.
@@ -73,7 +71,9 @@ export class ErasedUserError extends ConclaveError {
 export class DeviceDirectory {
   /** Runs the lookups. Other users of the Registry share it, so that one failure starts a common cooldown. */
   readonly lookups: RegistryLookups;
-  readonly #endpoint: Endpoint;
+  /** Whether a user's new devices must be accepted by the app (`newDevices: "ask"`). */
+  readonly requiresAcceptance: boolean;
+  readonly #store: OwnedStore;
   readonly #values: Values;
   readonly #cache: ValueCache;
   readonly #log: Log;
@@ -83,24 +83,16 @@ export class DeviceDirectory {
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
   /** The users that have been erased since the endpoint opened, with their devices. */
   readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
-  /** The address whose users `addressWith` looked up most recently; see `markLookedUp`. */
-  #lookedUp: Address | undefined;
 
-  /** Creates a directory whose lookups are cancelled when `closed` aborts. */
-  constructor(endpoint: Endpoint, cache: ValueCache, closed: AbortSignal) {
-    this.#endpoint = endpoint;
-    // Exempt these writes from the store's quota, because work in progress may need a lookup in order to finish.
-    this.#values = internalsOf(endpoint).exemptValues;
+  constructor(store: OwnedStore, registry: UserRegistry, cache: ValueCache, requiresAcceptance: boolean) {
+    this.requiresAcceptance = requiresAcceptance;
+    this.#store = store;
+    this.#values = store.exemptValues;
     this.#cache = cache;
-    this.#log = internalsOf(endpoint).log;
-    this.#clock = internalsOf(endpoint).clock;
-    this.#registry = internalsOf(endpoint).userRegistry;
-    this.lookups = new RegistryLookups(endpoint, closed);
-  }
-
-  /** Whether a user's new devices must be accepted by the app (`newDevices: "ask"`). */
-  get requiresAcceptance(): boolean {
-    return this.#registry.asksAboutNewDevices;
+    this.#log = store.log;
+    this.#clock = store.clock;
+    this.#registry = registry;
+    this.lookups = new RegistryLookups(store);
   }
 
   /**
@@ -134,31 +126,26 @@ export class DeviceDirectory {
     }
   }
 
-  /** Queries the Registry, bypassing the cache, and returns a user's devices with the most recently used first. */
-  async fetchDevicesByLastUse(user: UserAddress): Promise<Device[]> {
+  /**
+   * Queries the Registry, bypassing the cache, and returns the user's most recently used device that can take part in a
+   * conversation.
+   *
+   * @throws `unknown-agent` if there is none.
+   */
+  async lastUsedDevice(user: UserAddress): Promise<AgentAddress> {
     const askedAt = this.#clock.now();
     const response = await this.#queryRegistry(user);
-    const devices = toPublicDevices(
-      await this.#applyResponse(user, undefined, response, askedAt),
-      user,
-      this.requiresAcceptance,
-    );
-    return response.devices.flatMap(({ agent }) => devices.find((device) => device.agent === agent) ?? []);
-  }
-
-  /**
-   * Records that `addressWith` has just looked up the users of this address, so that the conversation's view can skip
-   * its own initial lookup. Only the latest address is remembered.
-   */
-  markLookedUp(address: Address): void {
-    this.#lookedUp = address;
-  }
-
-  /** Returns whether `address` is the one last passed to `markLookedUp`, and if so clears it. */
-  consumeLookedUpFlag(address: Address): boolean {
-    if (this.#lookedUp !== address) return false;
-    this.#lookedUp = undefined;
-    return true;
+    const list = await this.#applyResponse(user, undefined, response, askedAt);
+    const known = toPublicDevices(list, user, this.requiresAcceptance);
+    const devices = response.devices.flatMap(({ agent }) => known.find((device) => device.agent === agent) ?? []);
+    const device = devices.find((one) => checkDevice(one) === "ok");
+    if (device === undefined) {
+      const states = [...new Set(devices.map(checkDevice))].join(" or ");
+      const reason = devices.length === 0 ? "has never opened the app" : `has only devices that are ${states}`;
+      throw new ConclaveError("unknown-agent", `${user} ${reason}`);
+    }
+    await this.#requireDeviceOf(user, device.agent);
+    return device.agent;
   }
 
   /**
@@ -170,13 +157,13 @@ export class DeviceDirectory {
   }
 
   async #cachedUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
-    if (agent === this.#endpoint.address) return this.#endpoint.user;
+    if (agent === this.#store.address) return this.#store.user;
     return looksLikeDevice(agent) ? this.storedUserOf(agent) : undefined;
   }
 
   /** Fetches a device's agent card and its user's device list concurrently, stores the list, and returns the user. */
   async #fetchUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
-    if (agent === this.#endpoint.address || !looksLikeDevice(agent)) return undefined;
+    if (agent === this.#store.address || !looksLikeDevice(agent)) return undefined;
     const askedAt = this.#clock.now();
     const response = this.#queryRegistry(agent);
     // The agent card is checked first, and this method may return without awaiting `response`, so prevent an unhandled
@@ -188,7 +175,7 @@ export class DeviceDirectory {
     if (indicatesErasedUser(agent, { userId, devices })) throw new ErasedUserError(agent);
     if (!isUserId(userId) || (await computePrincipalId(userId)) !== principal) throw untrustedRegistryError(agent);
     const user: UserAddress = `user:${userId}`;
-    await this.#store(user, devices, askedAt);
+    await this.#storeList(user, devices, askedAt);
     return this.#isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(deviceUserCacheKey(agent), user);
   }
 
@@ -202,18 +189,13 @@ export class DeviceDirectory {
     return devices.find((device) => device.agent === agent);
   }
 
-  /** Returns whether an agent's signed card identifies it as a device of `user`. */
-  async isDeviceOf(user: UserAddress, agent: AgentAddress): Promise<boolean> {
-    return (await this.#registry.getPrincipal(agent)) === (await computePrincipalId(toUserId(user)));
-  }
-
   /**
    * Throws `registry-untrusted` unless the signed card of an agent from the Registry's list identifies it
    * as a device of `user`. Caches a successful check.
    */
-  async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
+  async #requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
     if ((await this.#values.get(deviceUserCacheKey(agent))) === user) return;
-    if (!(await this.isDeviceOf(user, agent))) throw untrustedRegistryError(agent);
+    if (!(await this.#registry.isDeviceOf(user, agent))) throw untrustedRegistryError(agent);
     if (!this.#isErased(user, [{ agent }])) await this.#values.put(deviceUserCacheKey(agent), user);
   }
 
@@ -226,16 +208,10 @@ export class DeviceDirectory {
     await this.#values.update<DeviceList>(deviceListKey(user), (list) => list && withDeviceAccepted(list, agent));
     // In a Durable Object, the messages held back from this device are available only while their conversation is
     // loaded.
-    internalsOf(this.#endpoint)
-      .conversationCache?.load(agent)
-      .catch(this.#log.failureHandler("loading a conversation", { conversation: agent }));
-  }
-
-  /** Retires one of the local user's devices at the Registry, then refreshes the stored list. */
-  async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
-    await this.#registry.retire(agent, signal);
-    // The device is retired even if this refresh fails, in which case the next lookup updates the list.
-    await abortable(this.#refresh(user, agent).catch(this.#log.failureHandler("looking up devices", { user })), signal);
+    if (this.#store.isLazy)
+      this.#store
+        .call("load", [agent])
+        .catch(this.#log.failureHandler("loading a conversation", { conversation: agent }));
   }
 
   /** Returns a user's stored devices without querying the Registry. */
@@ -258,23 +234,17 @@ export class DeviceDirectory {
   }
 
   /**
-   * Returns every device whose agent card has been verified as belonging to `user`, including those no longer on the
-   * user's list. Scans the entries of all users.
+   * Marks a user as erased, so that a lookup in flight cannot store their values again, and returns their devices. These
+   * are the `listed` ones and all that the store knows, because a restored Registry omits those registered after its
+   * backup, and so does any list cached since the restore. Scans the entries of all users.
    */
-  async verifiedDeviceAddresses(user: UserAddress): Promise<AgentAddress[]> {
+  async markErased(user: UserAddress, listed: readonly AgentAddress[]): Promise<AgentAddress[]> {
+    const devices = new Set([...listed, ...((await this.storedDevices(user)) ?? []).map(({ agent }) => agent)]);
     const prefix = deviceUserCacheKey("");
-    const devices = [] as AgentAddress[];
     for await (const [key, owner] of this.#values.scan<UserAddress>(prefix))
-      if (owner === user) devices.push(key.slice(prefix.length) as AgentAddress);
-    return devices;
-  }
-
-  /**
-   * Marks a user and their devices as erased. Call it before deleting the user's stored values, or a lookup in flight
-   * would store them again.
-   */
-  markErased(user: UserAddress, devices: readonly AgentAddress[]): void {
+      if (owner === user) devices.add(key.slice(prefix.length) as AgentAddress);
     this.#erased.set(user, [...new Set([...(this.#erased.get(user) ?? []), ...devices])]);
+    return [...devices];
   }
 
   /**
@@ -291,11 +261,6 @@ export class DeviceDirectory {
     return [...this.#erased.values()].some((devices) => devices.includes(agent as AgentAddress));
   }
 
-  /** Deletes the stored mapping from a device to its user. */
-  async forgetDevice(agent: AgentAddress): Promise<void> {
-    await this.#values.delete(deviceUserCacheKey(agent));
-  }
-
   /** Deletes a user's stored device list, along with its index entries. */
   async forgetUser(user: UserAddress): Promise<void> {
     await this.#values.updateIndexed<DeviceList>(
@@ -303,11 +268,6 @@ export class DeviceDirectory {
       () => undefined,
       (list) => retiredIndexEntries(user, list),
     );
-  }
-
-  /** Returns the users that have a stored device list. */
-  async users(): Promise<UserAddress[]> {
-    return (await this.#values.list(LIST_PREFIX)).flatMap(([key]) => userOfDeviceListKey(key) ?? []);
   }
 
   /**
@@ -329,13 +289,13 @@ export class DeviceDirectory {
     const { userId, devices } = response;
     // If the device's user was erased, store the response with a request time of 0, so that it counts as outdated and
     // only its retirements are applied. The same user id may have new devices by now.
-    if (indicatesErasedUser(wanted, { userId, devices })) return this.#store(user, devices, 0);
+    if (indicatesErasedUser(wanted, { userId, devices })) return this.#storeList(user, devices, 0);
     if (devices.length > 0 && `user:${userId}` !== user) throw untrustedRegistryError(wanted ?? "a device");
     if (wanted !== undefined && !devices.some(({ agent }) => agent === wanted)) throw untrustedRegistryError(wanted);
-    return this.#store(user, devices, askedAt);
+    return this.#storeList(user, devices, askedAt);
   }
 
-  async #store(user: UserAddress, devices: readonly ListedDevice[], askedAt: number): Promise<DeviceList> {
+  async #storeList(user: UserAddress, devices: readonly ListedDevice[], askedAt: number): Promise<DeviceList> {
     const mergeResponse = (before: DeviceList | undefined) =>
       mergeRegistryResponse(before, devices, askedAt, this.#clock.now());
     const list = await this.#values.updateIndexed<DeviceList>(

@@ -1,12 +1,10 @@
 /**
- * A read cache over `Endpoint.values`. Checking a post's device needs three stored values, and each read costs a call
- * to another thread and a transaction there. A value stays cached until an event reports that some tab has written it,
- * and that event arrives before the write resolves. Index entries produce no events, so do not read them through this
- * cache.
+ * A read cache over the store's values, because checking a post's device needs three of them, and each read costs a
+ * transaction. A value stays cached until an event reports that it was written, and that event arrives before the write
+ * resolves. Index entries produce no events, so do not read them through this cache.
  */
-import type { Endpoint } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
-import type { Values } from "../endpoint/key_value_store.js";
+import type { OwnedStore } from "../store/owned_store.js";
+import type { Values } from "../store/key_value_store.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 
 /** The cache's capacity: three values for each member of the largest possible group. */
@@ -16,17 +14,9 @@ export class ValueCache {
   readonly #values: Values;
   readonly #reads = new PromiseCache<string, unknown>(VALUES_MAX);
 
-  constructor(endpoint: Endpoint) {
-    this.#values = endpoint.values;
-    const clear = (): void => this.#reads.invalidate(() => true);
-    internalsOf(endpoint).events.listen((event) => {
-      if (event.kind === "value") this.#reads.invalidate((key) => key === event.key);
-      // Clear the cache if writes may have gone unnoticed: either events were missed, or this tab's role changed, since
-      // a tab receives no events between one store owner and the next.
-      if (event.kind === "missed" || event.kind === "role") clear();
-    });
-    // Clear the cache when the endpoint closes, so that later reads fail.
-    void endpoint.closed.then(clear);
+  constructor(store: OwnedStore) {
+    this.#values = store.values;
+    store.listen((event) => event.kind === "value" && this.#reads.invalidate((key) => key === event.key));
   }
 
   /**
@@ -35,16 +25,6 @@ export class ValueCache {
    */
   get<T>(key: string): Promise<T | undefined> {
     return this.#reads.get(key, () => this.#values.get(key)) as Promise<T | undefined>;
-  }
-
-  /**
-   * Like `Values.update`, but guarantees that the next `get` sees the result even if this tab misses the event for its
-   * own write. Otherwise a caller that writes whenever it reads a stale value would loop forever.
-   */
-  async update<T>(key: string, change: (current: T | undefined) => T | undefined): Promise<T | undefined> {
-    const written = await this.#values.update(key, change);
-    this.#reads.invalidate((one) => one === key);
-    return written;
   }
 
   /** Stores `wanted` under `key`, unless a larger number is already stored. */

@@ -1,6 +1,5 @@
 /** Applies one timeout and one cooldown to all the Registry lookups that check who is behind a post. */
-import type { Endpoint } from "../endpoint/endpoint.js";
-import { internalsOf } from "../endpoint/internals.js";
+import type { OwnedStore } from "../store/owned_store.js";
 import { hasCode } from "../rules/errors.js";
 
 /** The timeout for a Registry lookup, including any time spent waiting out a rate limit. */
@@ -13,21 +12,18 @@ const COOLDOWN_MS = 10_000;
 
 /** Runs Registry lookups, and remembers when one last failed. */
 export class RegistryLookups {
-  readonly #endpoint: Endpoint;
-  readonly #closed: AbortSignal;
+  readonly #store: OwnedStore;
   #failedAt = -Infinity;
 
-  /** Creates a runner whose lookups are cancelled when `closed` aborts. */
-  constructor(endpoint: Endpoint, closed: AbortSignal) {
-    this.#endpoint = endpoint;
-    this.#closed = closed;
+  constructor(store: OwnedStore) {
+    this.#store = store;
   }
 
   /** Runs a lookup with the timeout. A failure starts the cooldown. */
   async run<T>(lookUp: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const { clock } = internalsOf(this.#endpoint);
+    const { clock, ended } = this.#store;
     try {
-      return await clock.withDeadline(LOOKUP_TIMEOUT, this.#closed, lookUp);
+      return await clock.withDeadline(LOOKUP_TIMEOUT, ended, lookUp);
     } catch (thrown) {
       this.#failedAt = clock.now();
       throw thrown;
@@ -36,9 +32,9 @@ export class RegistryLookups {
 
   /** Whether a lookup failed too recently to retry. Reconnecting ends the cooldown early. */
   get isCoolingDown(): boolean {
-    const { state, since } = this.#endpoint.state.connection;
+    const { state, since } = this.#store.state.connection;
     const hasReconnected = state === "online" && since > this.#failedAt;
-    return Math.abs(internalsOf(this.#endpoint).clock.now() - this.#failedAt) < COOLDOWN_MS && !hasReconnected;
+    return Math.abs(this.#store.clock.now() - this.#failedAt) < COOLDOWN_MS && !hasReconnected;
   }
 }
 

@@ -12,6 +12,9 @@ const MEMBERS_MAX = 32;
 
 export const isGroup = (address: string): address is GroupAddress => address.startsWith("group:");
 
+/** A predicate that matches the conversations that may have changed. */
+export type AddressFilter = (address: Address) => boolean;
+
 /** Returns the agents that an address lists explicitly. */
 export const agentsInAddress = (address: Address): AgentAddress[] =>
   agentNamesIn(address).map((name) => `agent:${name}` as const);

@@ -3,9 +3,16 @@
  * long to keep in memory. Does no I/O.
  */
 
+/** How many pages of new posts a window may have missed before it stops catching up and jumps to the last page. */
+const PAGES_BEHIND_MAX = 10;
+
 /** A range of history positions, from `start` (inclusive) to `end` (exclusive). */
 export interface HistoryWindow {
   readonly start: number;
+  /** The first position to load. The posts before `start` are not displayed, but the displayed ones refer to them. */
+  readonly from: number;
+  /** The length of the history when the window was placed. */
+  readonly total: number;
   /** The exclusive end of the range, or `Infinity` while the window extends to include new posts as they arrive. */
   readonly end: number;
 }
@@ -34,11 +41,19 @@ export function moveWindow(
   pageSize: number,
 ): HistoryWindow {
   const newest = { start: total - pageSize, end: total };
-  const { start, end } = moveUnclamped(window ?? newest, move, pageSize) ?? newest;
-  return { start: Math.max(start, 0), end: end >= total ? Infinity : end };
+  const isFarBehind = window?.end === Infinity && total - window.total > PAGES_BEHIND_MAX * pageSize;
+  // Only `Endpoint.forget` makes a history shorter.
+  const last = isFarBehind || total < (window?.total ?? 0) ? undefined : window;
+  const moved = moveUnclamped(last ?? newest, move, pageSize) ?? newest;
+  const start = Math.max(moved.start, 0);
+  // Keep the earlier posts if the window moves up, or a reply to a very old post would load them again for each page.
+  const from = last !== undefined && start <= last.start ? Math.min(last.from, start) : start;
+  return { start, end: moved.end >= total ? Infinity : moved.end, from, total };
 }
 
-function moveUnclamped({ start, end }: HistoryWindow, move: WindowMove, pageSize: number): HistoryWindow | undefined {
+type Range = Pick<HistoryWindow, "start" | "end">;
+
+function moveUnclamped({ start, end }: Range, move: WindowMove, pageSize: number): Range | undefined {
   switch (move) {
     case "stay":
       return { start, end };

@@ -48,7 +48,7 @@ export function pickLastPost(rows: readonly RowHeader[], now: number): RowHeader
 }
 
 /** Returns whether these trailing rows are enough for {@link pickLastPost} to choose a post. */
-export const canPickLastPost = ({ rows, hasOlder }: { rows: readonly RowHeader[]; hasOlder: boolean }): boolean =>
+export const canPickLastPost = (rows: readonly RowHeader[], hasOlder: boolean): boolean =>
   !hasOlder || rows.some(({ status }) => status === "certified");
 
 /** A conversation's sort position in the list. */

@@ -31,6 +31,10 @@ export const distinctParties = (members: readonly StoredMemberInfo[]): Party[] =
 export const isViewerDevice = ({ agent, user }: StoredMemberInfo, viewer: Viewer): boolean =>
   agent === viewer.address || (user !== undefined && user === viewer.user);
 
+/** Returns the distinct parties among `members`, except for the viewer's. */
+export const otherParties = (members: readonly StoredMemberInfo[], viewer: Viewer): Party[] =>
+  distinctParties(members.filter((member) => !isViewerDevice(member, viewer)));
+
 /**
  * Returns whether the viewer is a device and `rawAddress` is a `group:` address that does not include it. This needs
  * checking because the specification implicitly adds the local agent to such an address, so a phone that opened a link

@@ -4,13 +4,12 @@
  * without seeing the missing ones, so the page must tell the user how to close the gap. Does no I/O.
  */
 import type { StoredMemberInfo } from "./membership.js";
+import type { ServedConversation } from "./served.js";
 import type { ConversationSnapshot, Row } from "./types.js";
 import { type ReceivedPost, unacceptedDevices } from "./unread.js";
 
 interface LoadedPosts<Delivery extends ReceivedPost = ReceivedPost> {
-  readonly rows: readonly Pick<Row, "followsGap">[];
   readonly entries: readonly ReceivedPost[];
-  readonly preview: readonly ReceivedPost[];
   readonly hasOlder: boolean;
   readonly members: readonly StoredMemberInfo[];
   readonly unread: ReadonlySet<string>;
@@ -31,15 +30,13 @@ export function findUnloadedUnread<Delivery extends ReceivedPost>(
   return first && entries.findLast(({ hash }) => hash === first.hash) ? undefined : first;
 }
 
-/**
- * Returns the cause of the gap in the rows, if they have one. `unloadedUnread` is the result of
- * `findUnloadedUnread`, if that post is older than the rows.
- */
+/** Returns the cause of the gap in a conversation's rows, if they have one. */
 export function gapReason(
-  loaded: LoadedPosts & { readonly unloadedUnread: ReceivedPost | undefined },
+  { unloaded, members, posts }: Pick<ServedConversation, "unloaded" | "members" | "posts">,
+  rows: readonly Pick<Row, "followsGap">[],
 ): ConversationSnapshot["gap"] {
-  if (loaded.unloadedUnread === undefined && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
-  if (loaded.unloadedUnread && findUnloadedUnread(loaded, [])) return "unread";
+  if (unloaded === undefined && !rows.some(({ followsGap }) => followsGap)) return undefined;
+  if (unloaded?.hasUnread) return "unread";
   // A gap left by an unaccepted device's posts is not closed by waiting or by loading an older page.
-  return unacceptedDevices(loaded.members).length === 0 && loaded.preview.length > 0 ? "loading" : "hidden";
+  return unacceptedDevices(members).length === 0 && posts.at(-1)?.isPreview ? "loading" : "hidden";
 }

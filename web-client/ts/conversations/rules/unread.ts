@@ -5,10 +5,8 @@
  * A certified post is unread until its *delivery* (its entry in the inbox) is acknowledged, unless it was read earlier.
  * An uncertified, or *announced*, post has no delivery yet, so it is unread until its hash is stored as *seen*.
  */
-import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isViewerDevice, type StoredMemberInfo, type Viewer } from "./membership.js";
-import type { Row } from "./types.js";
 
 /** The fields of a received post that are needed to decide whether it is unread. */
 export interface ReceivedPost {
@@ -43,7 +41,7 @@ export function withoutUnacceptedAuthors<Post extends Pick<ReceivedPost, "author
 /** Returns the hashes of the unread posts. */
 export function unreadHashes(
   { deliveries, seen }: ReadState<ReceivedPost>,
-  pending: readonly PostEvent[],
+  pending: readonly ReceivedPost[],
   members: readonly StoredMemberInfo[],
   viewer: Viewer,
 ): Set<string> {
@@ -54,28 +52,17 @@ export function unreadHashes(
   return new Set(unread.map(({ hash }) => hash));
 }
 
-/** The loaded rows, and the deliveries that were in the inbox before the history was read. */
-interface LoadedRows<Delivery> {
-  readonly rows: readonly Row[];
-  /** The hashes of the unread posts, whether or not they are loaded. */
-  readonly unread: ReadonlySet<string>;
-  readonly deliveries: readonly Delivery[];
-}
-
 /**
- * Returns the hashes to store as seen and the deliveries to acknowledge once the user has read the rows whose hashes
+ * Returns the hashes to store as seen and the deliveries to acknowledge once the user has read the posts whose hashes
  * are in `read`. Every other unread post stays unread, or the user's next post would claim that they had seen it.
  */
 export function planMarkRead<Delivery extends ReceivedPost>(
   read: ReadonlySet<string>,
-  { rows, unread, deliveries }: LoadedRows<Delivery>,
+  { unread, deliveries }: { readonly unread: ReadonlySet<string>; readonly deliveries: readonly Delivery[] },
 ): { see: string[]; acknowledge: Delivery[] } {
   const delivered = new Set(deliveries.map(({ hash }) => hash));
-  // Find the newly read posts that have no inbox delivery to acknowledge: uncertified posts, and posts that were
-  // certified between loading the inbox and loading the history.
-  const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
   return {
-    see: undelivered.map(({ hash }) => hash),
+    see: [...read].filter((hash) => unread.has(hash) && !delivered.has(hash)),
     // Include the deliveries that do not count as unread, such as those from the user's other devices.
     acknowledge: deliveries.filter(({ hash }) => read.has(hash) || !unread.has(hash)),
   };

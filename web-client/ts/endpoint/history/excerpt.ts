@@ -11,7 +11,7 @@ import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { headerLine, fetchTimestampLine } from "./export_metadata_lines.js";
-import { exportRange, isNonNegativeInteger } from "./history.js";
+import { exportRange, isNonNegativeInteger } from "../../store/history.js";
 import { type ExportingAgent, resolveUserIds } from "./member_user_ids.js";
 
 /** Options for `Endpoint.excerpt`. A position counts from 0, as in a history entry or a proof. */

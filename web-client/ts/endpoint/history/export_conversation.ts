@@ -19,7 +19,7 @@ import {
 import { sleepOrThrow } from "../../time/timer.js";
 import type { SignedHistoryHeads } from "../../wasm/result_types.js";
 import { headerLine, fetchTimestampLine } from "./export_metadata_lines.js";
-import { exportHistory, readLines } from "./history.js";
+import { exportHistory, readLines } from "../../store/history.js";
 import { type ExportingAgent, resolveUserIds } from "./member_user_ids.js";
 
 /** Options for exporting a conversation. */

@@ -15,7 +15,7 @@ import {
   parseJwsPayload,
   readDescriptor,
 } from "../../rules/evidence/history_lines.js";
-import { readLines } from "./history.js";
+import { readLines } from "../../store/history.js";
 
 /**
  * The statement that a member signs for an action (a proposal to append a post): "I checked this exact action and sign

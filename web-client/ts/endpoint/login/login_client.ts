@@ -2,14 +2,13 @@
  * Applies the state of the login to an endpoint's calls and events. While the user is signed out, the endpoint reports
  * itself as offline for that reason, and a browser rejects what the next person might do in the user's name.
  */
-import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
 import type { EventWatcher } from "../../owner/raw_events.js";
 import { signedOutError } from "../../rules/errors.js";
 import { readContext, withoutContext } from "../../rules/content/read.js";
 import type { ConnectionEvent } from "../../rules/events.js";
-import type { Level } from "../../rules/log/logger.js";
 import type { Content } from "../../rules/types.js";
-import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import type { Operation } from "../../services/operations.js";
+import { ClientDecorator, type EndpointClient } from "../../tabs/endpoint_client.js";
 import type { LoginWatcher } from "./login_watcher.js";
 import { typedTextOf } from "./rules/typed_text.js";
 
@@ -21,12 +20,8 @@ function typedTextOfJson(contentJson: string): string | undefined {
   return typedTextOf(withoutContext(content), readContext(content)?.replyTo !== undefined);
 }
 
-export class LoginClient implements EndpointClient {
-  readonly log: EndpointClient["log"];
-  readonly closed: EndpointClient["closed"];
-  readonly subscribe: EndpointClient["subscribe"];
-  readonly close: EndpointClient["close"];
-  readonly #client: EndpointClient;
+export class LoginClient extends ClientDecorator {
+  override readonly closed: EndpointClient["closed"];
   readonly #login: LoginWatcher;
   readonly #guardsActions: boolean;
   readonly #watchers = new Set<EventWatcher>();
@@ -37,12 +32,9 @@ export class LoginClient implements EndpointClient {
 
   /** `guardsActions` is false outside a browser, where no other person takes over a running program. */
   constructor(client: EndpointClient, login: LoginWatcher, guardsActions: boolean) {
-    this.#client = client;
+    super(client);
     this.#login = login;
     this.#guardsActions = guardsActions;
-    this.log = client.log;
-    this.subscribe = (takesOver) => client.subscribe(takesOver);
-    this.close = () => client.close();
     this.closed = client.closed.then((failure) => {
       // The engine stops with this code when its calls carry another user's login.
       if (failure?.code === "unauthenticated") login.dispatch({ kind: "rejected" });
@@ -52,15 +44,15 @@ export class LoginClient implements EndpointClient {
     login.onChange(() => this.#onLoginChange());
   }
 
-  call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
-    if (!this.#guardsActions || !USER_ACTIONS.includes(operation)) return this.#client.call(operation, args, signal);
+  override readonly call: EndpointClient["call"] = (operation, args, signal) => {
+    if (!this.#guardsActions || !USER_ACTIONS.includes(operation)) return this.inner.call(operation, args, signal);
     const typedText = operation === "send" ? typedTextOfJson(args[1] as string) : undefined;
-    return this.#login.guard(() => this.#client.call(operation, args, signal), typedText, signal);
-  }
+    return this.#login.guard(() => this.inner.call(operation, args, signal), typedText, signal);
+  };
 
-  watch(watcher: EventWatcher, logLevels?: readonly Level[]): () => void {
+  override readonly watch: EndpointClient["watch"] = (watcher, logLevels) => {
     this.#watchers.add(watcher);
-    const stop = this.#client.watch((events) => {
+    const stop = this.inner.watch((events) => {
       for (const event of events) {
         if (event.kind !== "connection") continue;
         this.#reported = event;
@@ -75,7 +67,7 @@ export class LoginClient implements EndpointClient {
       this.#watchers.delete(watcher);
       stop();
     };
-  }
+  };
 
   #onLoginChange(): void {
     const { isSignedOut } = this.#login;
@@ -87,7 +79,7 @@ export class LoginClient implements EndpointClient {
     for (const watcher of this.#watchers) watcher([this.#signedOut ?? this.#reported]);
     // The engine may run in another tab or a worker, whose WebSocket still has the login that has just ended.
     // Expected: the call fails if the engine has stopped, and then it has no socket either.
-    if (isSignedOut) this.#client.call("doubtLogin", []).catch(() => undefined);
-    else this.#client.call("wake", []).catch(this.log.failureHandler("waking the endpoint"));
+    if (isSignedOut) this.inner.call("doubtLogin", []).catch(() => undefined);
+    else this.inner.call("wake", []).catch(this.log.failureHandler("waking the endpoint"));
   }
 }

@@ -8,7 +8,7 @@ import { hasCode } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { PromiseCache } from "../../rules/util/promise_cache.js";
 import { sleep, withDeadline } from "../../time/timer.js";
-import type { UserLookupResponse, UserRegistry } from "../user_registry.js";
+import type { UserLookupResponse, UserRegistry } from "../../users/user_registry.js";
 
 /** The timeout for one lookup, including its retries. */
 const LOOKUP_LIMIT = { ms: 30_000 };

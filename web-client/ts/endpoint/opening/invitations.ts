@@ -13,7 +13,7 @@ import type { Address, AgentAddress, Invitation, UserAddress } from "../../rules
 import { toUserId, isAgent, isUser, parseUserId } from "../../rules/addresses.js";
 import { computePrincipalId } from "../../rules/users/principal.js";
 import type { RawInvitation } from "../../wasm/result_types.js";
-import type { UserRegistry } from "../user_registry.js";
+import type { UserRegistry } from "../../users/user_registry.js";
 import { DeviceStateCache } from "./device_state_cache.js";
 
 /** The maximum number of concurrent calls to the app's `accept` function. */

@@ -9,7 +9,7 @@ import { ConclaveError, invalidOptionsError, signedOutError } from "../../rules/
 import { browser } from "../../hosts/browser/browser.js";
 import type { StorageHost } from "../../hosts/host.js";
 import { isPlatformHost, selectHost } from "../../hosts/select_host.js";
-import type { EarlyReadAccess, OpeningListener } from "../../owner/early_read_server.js";
+import type { OpeningListener, StoreReadable } from "../../owner/early_read_server.js";
 import type { EndpointSettings } from "../../owner/settings.js";
 import { engineSettingsFor, inProcessTabOptions } from "../../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
@@ -37,7 +37,7 @@ import { admitLogin } from "../login/admit_login.js";
 import { LoginClient } from "../login/login_client.js";
 import { LoginWatcher } from "../login/login_watcher.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
-import { EarlyReadClient } from "./early_read_client.js";
+import { OpeningGate } from "./opening_gate.js";
 import { applyInvitationOptions, parseAdmissionPolicy } from "./invitations.js";
 import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
 import { internalsOf } from "../internals.js";
@@ -125,7 +125,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   // login.
   let log = createLog(options.logger);
   const phases = new Set<OpeningProgress["phase"]>();
-  const offered = new Deferred<EarlyReadAccess>();
+  const offered = new Deferred<StoreReadable>();
   const onOpening: OpeningListener = (progress) => {
     if (progress.phase === "readable") return offered.resolve(progress);
     if (!phases.has(progress.phase)) log.debug("opening", { phase: progress.phase });
@@ -190,6 +190,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
     isShared: share !== false,
     policy,
     asksAboutNewDevices: newDevices === "ask",
+    isReadOnly: options.readOnly === true,
     wasm,
   };
   onOpening({ phase: "waiting-for-store" });
@@ -211,7 +212,8 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   const finish = async (early?: Opened): Promise<Opened> => {
     await opened;
     try {
-      const registered = name ?? (await client.call("name", [], signal));
+      // The store owner responds once it has verified the store.
+      const registered = await client.call("name", [], signal);
       const endpoint = early ?? createEndpoint(registered, client);
       // If the site's data was cleared and the engine restarted while the store was being verified, a new device has
       // been registered.
@@ -238,15 +240,15 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
 
   const offer = await Promise.race([offered.promise, opened]);
   if (!offer) return finish();
-  const earlyClient = new EarlyReadClient(client, offer);
-  const early = createEndpoint(offer.name, earlyClient);
+  const gate = new OpeningGate(client);
+  const early = createEndpoint(offer.name, gate);
   // Run the callback in its own microtask, so that an exception from the app is reported without aborting the opening.
   queueMicrotask(() => signal.aborted || onReadable?.(early));
   await finish(early).catch((thrown: unknown) => {
-    earlyClient.markFailed(thrown);
+    gate.markFailed(thrown);
     throw thrown;
   });
-  earlyClient.markOpen();
+  gate.markOpen();
   return early;
 }
 

@@ -7,7 +7,6 @@
  */
 import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
-import type { Level } from "../../rules/log/logger.js";
 import { parseLogin } from "../../deployment/login.js";
 import type { OpeningOptions } from "./open_options.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
@@ -16,15 +15,14 @@ import { MemoryDatabase } from "../../hosts/memory_database.js";
 import { NO_PEERS } from "../../hosts/noop_peers.js";
 import { withDatabase } from "../../hosts/row_access.js";
 import { HOST, PASSED_STORE, selectHost } from "../../hosts/select_host.js";
-import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
-import type { EventWatcher } from "../../owner/raw_events.js";
-import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import type { Operation } from "../../services/operations.js";
+import { ClientDecorator, type EndpointClient } from "../../tabs/endpoint_client.js";
 
 const REASON = "the endpoint is read-only";
 
 /**
- * The operations allowed on a read-only endpoint. All others, including any added later, are rejected, except for
- * writes under `DERIVED_PREFIX`. Allowed operations that query the Registry fail as they would offline.
+ * The operations allowed on a read-only endpoint. All others, including any added later, are rejected. Allowed
+ * operations that query the Registry fail as they would offline, and what they record affects only the snapshot.
  */
 const READS: readonly Operation[] = [
   "arrivals",
@@ -43,15 +41,18 @@ const READS: readonly Operation[] = [
   "readValue",
   "registryKey",
   "safetyNumber",
-  "startViewEvents",
   "statistics",
+  "checkAuthor",
+  "conversationStatus",
+  "deliveryPosition",
+  "deviceOf",
+  "devices",
+  "findRetired",
+  "lastUsedDevice",
+  "storedDevices",
+  "updateView",
+  "userOf",
 ];
-
-/**
- * The prefix of the keys in `Endpoint.values` that views write while reading a history. These writes are allowed, and
- * affect only the snapshot.
- */
-const DERIVED_PREFIX = "users/counted/";
 
 const readOnlyError = (): ConclaveError =>
   new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);
@@ -131,13 +132,8 @@ const withoutWrites = (database: Database): Database => ({
 });
 
 /** A client that forwards read-only calls, rejects all others, and reports the endpoint as permanently offline. */
-export class ReadOnlyClient implements EndpointClient {
+export class ReadOnlyClient extends ClientDecorator {
   readonly isReadOnly = true;
-  readonly log: EndpointClient["log"];
-  readonly closed: EndpointClient["closed"];
-  readonly subscribe: EndpointClient["subscribe"];
-  readonly close: EndpointClient["close"];
-  readonly #client: EndpointClient;
   readonly #connection: ConnectionEvent = {
     kind: "connection",
     state: "offline",
@@ -147,25 +143,13 @@ export class ReadOnlyClient implements EndpointClient {
     reason: "read-only",
   };
 
-  constructor(client: EndpointClient) {
-    this.#client = client;
-    this.log = client.log;
-    this.closed = client.closed;
-    this.subscribe = (takesOver) => client.subscribe(takesOver);
-    this.close = () => client.close();
-  }
+  override readonly call: EndpointClient["call"] = (operation, args, signal) =>
+    READS.includes(operation) ? this.inner.call(operation, args, signal) : Promise.reject(readOnlyError());
 
-  call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
-    const isDerived = operation === "writeValue" && String(args[0]).startsWith(DERIVED_PREFIX);
-    return isDerived || READS.includes(operation)
-      ? this.#client.call(operation, args, signal)
-      : Promise.reject(readOnlyError());
-  }
-
-  watch(watcher: EventWatcher, logLevels?: readonly Level[]): () => void {
-    return this.#client.watch((events) => {
+  override readonly watch: EndpointClient["watch"] = (watcher, logLevels) => {
+    return this.inner.watch((events) => {
       const others = events.filter(({ kind }) => kind !== "connection");
       watcher(events[0]?.kind === "begin" ? [...others, this.#connection] : others);
     }, logLevels);
-  }
+  };
 }

@@ -5,13 +5,11 @@
  *
  * It yields *deliveries*: messages that are redelivered until the app acknowledges them.
  */
-import { ConclaveError } from "../../rules/errors.js";
 import { whenSettled } from "../../rules/util/when_settled.js";
 import type { EndpointClient, DeliverySubscription } from "../../tabs/endpoint_client.js";
-import type { RawDelivery } from "../../owner/raw_events.js";
-import type { Delivery, Message } from "../../rules/types.js";
 import type { AsyncReader } from "../../rules/util/async_reader.js";
 import { bindMembers } from "../../rules/util/proxy.js";
+import { type Delivery, toDelivery } from "./delivery.js";
 
 /** Options for `Endpoint.messages`. */
 export interface MessagesOptions {
@@ -95,18 +93,4 @@ export class DeliveryIterator implements AsyncReader<Delivery> {
     this.#ended = true;
     this.#removeAbortListener();
   }
-}
-
-/** @internal */
-export function toDelivery(
-  client: EndpointClient,
-  [id, messageJson, contactStatus, sequence, hash]: RawDelivery,
-): Delivery {
-  const acknowledge = async (): Promise<void> => {
-    const acknowledged = await client.call("acknowledge", [[id]]);
-    if (acknowledged.length === 0) throw new ConclaveError("not-found", "there is no such delivery");
-  };
-  const projection = JSON.parse(messageJson) as Message;
-  const message = { ...projection, hash, author: projection.sender };
-  return { id, sequence: Number(sequence), message, contactStatus, acknowledge };
 }

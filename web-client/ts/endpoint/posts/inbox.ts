@@ -6,8 +6,7 @@
 import { invalidOptionsError } from "../../rules/errors.js";
 import { INBOX_PAGE_MAX } from "../../owner/raw_events.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-import type { Delivery } from "../../rules/types.js";
-import { toDelivery } from "./delivery_iterator.js";
+import { type Delivery, toDelivery } from "./delivery.js";
 
 /** Options for `Endpoint.inbox`. */
 export interface InboxOptions {

@@ -14,7 +14,7 @@ import {
   conversationsWithUnsent,
 } from "../../rules/unsent_posts.js";
 import type { EndpointInternals } from "../internals.js";
-import type { Values } from "../key_value_store.js";
+import type { Values } from "../../store/key_value_store.js";
 
 const QUIET_MS_DEFAULT = 1_000;
 /** How long `close` waits for outgoing messages to be sent. */

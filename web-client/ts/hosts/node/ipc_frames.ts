@@ -2,7 +2,7 @@
  * The wire format for messages between processes that share a store: one line of JSON per message, over a local socket.
  * Node, Bun and Deno have no common serialisation format for structured clones.
  *
- * JSON cannot represent `undefined`, bytes or errors, so these are encoded as arrays whose first element is a type tag.
+ * JSON cannot represent `undefined`, infinity, bytes or errors, so these are encoded as arrays whose first element is a type tag.
  * Real arrays are tagged in the same way.
  */
 import { Buffer } from "node:buffer";
@@ -48,6 +48,7 @@ export function readFrames(socket: Socket, onFrame: (value: unknown) => void): v
 
 function toTaggedJson(value: unknown): unknown {
   if (value === undefined) return ["undefined"];
+  if (value === Infinity) return ["infinity"];
   if (isError(value)) return ["error", value.message];
   if (isBytes(value)) return ["bytes", Buffer.from(value).toString("base64")];
   return Array.isArray(value) ? ["array", value.map(toTaggedJson)] : mapMembers(value, toTaggedJson);
@@ -57,6 +58,7 @@ function fromTaggedJson(value: unknown): unknown {
   if (!Array.isArray(value)) return mapMembers(value, fromTaggedJson);
   const [type, content] = value as unknown[];
   if (type === "undefined") return undefined;
+  if (type === "infinity") return Infinity;
   if (type === "error") return new Error(String(content));
   if (type === "bytes") return new Uint8Array(Buffer.from(String(content), "base64"));
   if (type === "array" && Array.isArray(content)) return content.map(fromTaggedJson);

@@ -6,7 +6,7 @@ import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
 import { excerptWithDescriptions } from "../../rules/display/app_rendered_parts.js";
 import type { Address, GroupAddress, Party } from "../../rules/types.js";
 import { splitIntoSections } from "../../conversations/rules/list.js";
-import { shouldLabelEarlierDevice } from "../../conversations/rules/device_switches.js";
+import { shouldLabelEarlierDevice } from "../../views/rules/device_switches.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";

@@ -8,7 +8,7 @@ import { safeFileName } from "../../rules/content/file_name.js";
 import { fingerprintOf } from "../../rules/evidence/fingerprint.js";
 import { distinctParties } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
+import type { ConversationActions } from "../../views/types.js";
 import { useEndpoint } from "../provider.js";
 import type { ChatPresenter } from "./presenter.js";
 import { hasHistory } from "./rules/post.js";

@@ -5,7 +5,7 @@
 import type { ReactNode } from "react";
 import { isViewerDevice, distinctParties } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
+import type { ConversationActions } from "../../views/types.js";
 import { useReadableEndpoint } from "../provider.js";
 import { ExportPanel, useExport } from "./export.js";
 import { Avatars, PartyNames, ConversationTitle } from "./party_names.js";

@@ -1,6 +1,6 @@
 /** Renders the banners that `rules/notice_banners.ts` selects, each with its action buttons. */
 import type { ReactNode } from "react";
-import type { ConversationActions } from "../../conversations/types.js";
+import type { ConversationActions } from "../../views/types.js";
 import { useConnection } from "../provider.js";
 import type { ChatPresenter } from "./presenter.js";
 import type { Notice } from "./rules/notice_banners.js";

@@ -6,7 +6,7 @@ import { useEffect, useMemo } from "react";
 import type { Endpoint } from "../../endpoint/endpoint.js";
 import { internalsOf } from "../../endpoint/internals.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
-import { LiveValue, watchEvents } from "../../conversations/live_value.js";
+import { LiveValue, watchEvents } from "../../views/live_value.js";
 import { toConversationAddresses } from "../../conversations/rules/address.js";
 import type { LoadState } from "../../conversations/rules/load_state.js";
 import { postsNeedingAuthor } from "../../conversations/rules/posts_needing_author.js";

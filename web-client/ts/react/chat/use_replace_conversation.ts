@@ -3,7 +3,7 @@
  * conversation cannot follow a user to another device.
  */
 import { addressWith } from "../../app/address_with.js";
-import { replacementMembers } from "../../conversations/rules/device_switches.js";
+import { replacementMembers } from "../../views/rules/device_switches.js";
 import type { ConversationMember } from "../../conversations/rules/types.js";
 import type { GroupAddress } from "../../rules/types.js";
 import { useEndpoint } from "../provider.js";

@@ -4,7 +4,7 @@
  * state changes, and a `DraftSync` persists the text across reloads.
  */
 import type { Row } from "../../../conversations/rules/types.js";
-import type { ConversationActions } from "../../../conversations/types.js";
+import type { ConversationActions } from "../../../views/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
 import { internalsOf } from "../../../endpoint/internals.js";
 import { hasCode } from "../../../rules/errors.js";

@@ -5,7 +5,7 @@
  * Changes are written as often as a `SaveThrottle` allows. A tab adopts whatever another tab has written, even if its
  * own save is still scheduled. The last write therefore wins, and sending the text in one tab clears it in all of them.
  */
-import { watchEvents } from "../../../conversations/live_value.js";
+import { watchEvents } from "../../../views/live_value.js";
 import { conversationValueKey } from "../../../conversations/rules/conversation_key.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
 import { internalsOf } from "../../../endpoint/internals.js";

@@ -1,6 +1,6 @@
 /** Lets the sender keep the location that is stored in the attached photos and videos. */
 import { type ReactNode, useEffect, useId, useState } from "react";
-import { readMediaFormat } from "../../../conversations/remove_locations.js";
+import { readMediaFormat } from "../../../views/remove_locations.js";
 import type { ChatPresenter } from "../presenter.js";
 
 /** Returns whether any of `files` is a picture or video. It decides in the same way as a view's `send`. */

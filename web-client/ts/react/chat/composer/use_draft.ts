@@ -6,7 +6,7 @@ import { useEffect, useSyncExternalStore } from "react";
 import type { Address } from "../../../rules/types.js";
 import { toConversationAddresses } from "../../../conversations/rules/address.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import type { ConversationActions } from "../../../conversations/types.js";
+import type { ConversationActions } from "../../../views/types.js";
 import { useProvidedSession, useReadableEndpoint } from "../../provider.js";
 import type { EndpointSession } from "../../endpoint_session.js";
 import { DraftStore } from "./draft_store.js";

@@ -5,7 +5,7 @@
 import { useRef } from "react";
 import { sleep } from "../../../time/timer.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import type { ConversationActions } from "../../../conversations/types.js";
+import type { ConversationActions } from "../../../views/types.js";
 import { useLayoutEffect } from "../../use_layout_effect.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 

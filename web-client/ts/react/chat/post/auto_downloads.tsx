@@ -3,7 +3,7 @@
  * picture, so this file also loads the contacts.
  */
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useState } from "react";
-import { LiveValue, watchEvents } from "../../../conversations/live_value.js";
+import { LiveValue, watchEvents } from "../../../views/live_value.js";
 import type { LoadState } from "../../../conversations/rules/load_state.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";

@@ -6,7 +6,7 @@
  */
 import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
 import type { Content } from "../../../rules/types.js";
-import { type PostRef, lastCertifiedBeforeGap } from "../../../conversations/rules/post_context.js";
+import { type PostRef, lastCertifiedBeforeGap } from "../../../views/rules/post_context.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import type { SavedDraft, SavedPost } from "./saved_draft.js";
 

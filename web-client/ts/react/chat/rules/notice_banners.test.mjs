@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConclaveError, storageFullError } from "../../../rules/errors.ts";
-import { LOADING } from "../../../conversations/rules/loading_placeholders.ts";
+import { LOADING } from "../../../views/rules/loading_placeholders.ts";
 import {
   pendingNoticeInfo,
   selectNotices,

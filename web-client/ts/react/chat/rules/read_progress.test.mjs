@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { buildPostContext } from "../../../conversations/rules/post_context.ts";
+import { buildPostContext } from "../../../views/rules/post_context.ts";
 import { ReadProgress } from "./read_progress.ts";
 
 const row = (key, fields) => ({ key, hash: key, mine: false, isUnread: true, ...fields });

@@ -1,5 +1,5 @@
 /** The part of a draft that survives a reload, in the format used in the endpoint's store. Does no I/O. */
-import type { PostRef } from "../../../conversations/rules/post_context.js";
+import type { PostRef } from "../../../views/rules/post_context.js";
 
 export interface SavedDraft {
   /** The text in the message field. It is never blank. */

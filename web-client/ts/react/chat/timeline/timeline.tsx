@@ -6,7 +6,7 @@ import { Fragment, type KeyboardEvent, type ReactNode, useMemo } from "react";
 import type { AgentAddress } from "../../../rules/types.js";
 import { partyOfMember } from "../../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
-import type { ConversationActions } from "../../../conversations/types.js";
+import type { ConversationActions } from "../../../views/types.js";
 import { AppErrorBoundary, useGuardedCallback } from "../callback_guards.js";
 import { PostItem, type Signer } from "../post/post.js";
 import type { ChatPresenter } from "../presenter.js";

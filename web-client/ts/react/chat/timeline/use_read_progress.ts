@@ -4,7 +4,7 @@
  */
 import { useEffect, useMemo, useRef, useState } from "react";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
-import type { ConversationActions } from "../../../conversations/types.js";
+import type { ConversationActions } from "../../../views/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useLayoutEffect } from "../../use_layout_effect.js";
 import { useStableCallback } from "../../use_stable_callback.js";

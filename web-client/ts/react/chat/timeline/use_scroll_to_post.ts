@@ -1,7 +1,7 @@
 /** Scrolls to a quoted post, first loading older pages until that post has a row. */
 import { useEffect, useRef } from "react";
 import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
-import type { ConversationActions } from "../../../conversations/types.js";
+import type { ConversationActions } from "../../../views/types.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 import type { Scroller } from "./scroller.js";
 

@@ -1,0 +1,89 @@
+/**
+ * The operations that the store owner offers on top of its engine's: who is behind a device or a post, and what a
+ * conversation's view shows. After changing any name, argument or result, increment `PROTOCOL` in `tabs/protocol.ts`.
+ */
+import type { ViewQuery } from "../conversations/rules/served.js";
+import type { ViewServer } from "../conversations/view_server.js";
+import { type Caller, defineOperation, type OPERATIONS, toStrings } from "../owner/local_endpoint.js";
+import { ConclaveError } from "../rules/errors.js";
+import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
+import { deviceUserCacheKey } from "../rules/users/principal.js";
+import type { OwnedStore } from "../store/owned_store.js";
+import { deleteHighWaterMarks } from "../users/author_checker.js";
+import type { Users } from "../users/users.js";
+
+export interface ServiceContext extends Users {
+  readonly store: OwnedStore;
+  /** Returns the server of views, which is created on first use because it makes every commit report what it stores. */
+  readonly views: () => ViewServer;
+}
+
+const define: <Args extends unknown[], Result>(
+  ...definition: Parameters<typeof defineOperation<Args, Result, ServiceContext>>
+) => (context: ServiceContext, args: Args) => Result = defineOperation;
+
+const toAddress = String as (value: unknown) => Address;
+const toAgent = String as (value: unknown) => AgentAddress;
+const toAgents = toStrings as (value: unknown) => AgentAddress[];
+const toUser = String as (value: unknown) => UserAddress;
+/** Coerces an argument to an object. Its fields reach the wasm module only through the engine's own operations. */
+const toQuery = Object as (value: unknown) => ViewQuery;
+const optional =
+  <T>(check: (value: unknown) => T) =>
+  (value: unknown): T | undefined =>
+    value === undefined ? undefined : check(value);
+
+export const SERVICE_OPERATIONS = {
+  checkAuthor: define(
+    [toAddress, toAgent, optional(Number), Number],
+    ({ checker }, address, author, position, maxAgeMs) => checker.check(address, { author, position }, maxAgeMs),
+  ),
+  devices: define(
+    [toUser, Number, optional(toAgent)],
+    async ({ directory }, ...query) => (await directory.devices(...query)).devices,
+  ),
+  deviceOf: define([toAgent, Number], ({ directory }, ...query) => directory.deviceOf(...query)),
+  userOf: define([toAgent], ({ directory }, agent) => directory.userOf(agent)),
+  lastUsedDevice: define([toUser], ({ directory }, user) => directory.lastUsedDevice(user)),
+  storedDevices: define([toUser], ({ directory }, user) => directory.storedDevices(user)),
+  findRetired: define([toAgent], ({ directory }, agent) => directory.findRetired(agent)),
+  acceptDevice: define([toAgent], ({ directory }, agent) => directory.accept(agent)),
+  markErased: define([toUser, toAgents], ({ directory }, ...erased) => directory.markErased(...erased)),
+  forgetUser: define([toUser], ({ directory }, user) => directory.forgetUser(user)),
+  forgetDevice: define([toAgent], async ({ store }, agent) => {
+    await deleteHighWaterMarks(store.values, agent);
+    await store.values.delete(deviceUserCacheKey(agent));
+  }),
+
+  updateView: define([toQuery], async ({ views }, query) => {
+    if (await views().update(query)) return;
+    throw new ConclaveError("resource-exhausted", "this tab has too many views and pending calls", { retryable: true });
+  }),
+  conversationStatus: define([toAddress], async ({ views }, address) =>
+    (await views().verified).loader.loadStatus(address),
+  ),
+  lookUpMembers: define([toAgents, Number], ({ views }, ...query) => views().members.lookUpDevices(...query)),
+  markRead: define([toAddress, toStrings], async ({ views }, address, hashes) => {
+    const { loader } = await views().verified;
+    await loader.unread.markRead(address, hashes, await views().members.membersOf(address));
+  }),
+  deliveryPosition: define([String], async ({ views }, id) => {
+    const { unread } = (await views().verified).loader;
+    await unread.load();
+    return unread.findPosition(id);
+  }),
+};
+
+/** Calls any operation of the store owner. */
+export type OwnerCaller = Caller<typeof OPERATIONS & typeof SERVICE_OPERATIONS>;
+export type Operation = keyof typeof OPERATIONS | keyof typeof SERVICE_OPERATIONS;
+
+export const isServiceOperation = (name: string): name is keyof typeof SERVICE_OPERATIONS =>
+  Object.hasOwn(SERVICE_OPERATIONS, name);
+
+/**
+ * Returns the arguments with which a tab sends a call. Those of a service start with the tab's own `newDevices` option,
+ * because the owner may be a tab or a service worker that was opened without it.
+ */
+export const toWireArguments = (operation: string, args: readonly unknown[], asks: boolean): readonly unknown[] =>
+  isServiceOperation(operation) ? [asks, ...args] : args;
