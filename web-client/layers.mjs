@@ -53,7 +53,7 @@ export const FEATURES = [
   "evidence", // Verifies an exported conversation, and reports whether it could mislead. Start at check_export.ts.
   "notifications", // Handles a push in a service worker, and shows the notification. Start at process_push.ts.
   "agents", // The loop in which an agent answers messages. Start at server.ts.
-  "app", // Wires up the features for one endpoint, and exposes their public functions. Start at client_services.ts.
+  "app", // The public functions of the features above. Start at conversations.ts.
   "react", // The provider, the hooks, <Chat> and <ConversationList>. Start at provider.tsx.
   "cloudflare", // Runs an agent in a Durable Object. Start at agent_object.ts.
 ];

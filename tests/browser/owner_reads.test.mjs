@@ -168,7 +168,7 @@ describe("reading an agent's own store", () => {
 
   test("the least recently used history snapshot is evicted when the limit is exceeded", async () => {
     const codes = await pages[1].evaluate(async () => {
-      const { HISTORY_SNAPSHOTS_MAX } = await import("/client/endpoint/history/history.js");
+      const { HISTORY_SNAPSHOTS_MAX } = await import("/client/store/history.js");
       const read = (options) => window.endpoint.history("agent:reader", { limit: 1, ...options });
       const code = (continuation) =>
         read({ continuation }).then(

@@ -56,7 +56,7 @@ test("every client module that calls endpoint.send() tracks the send in `Pending
   const senders = [
     "web-client/ts/agents/reply.ts",
     "web-client/ts/cloudflare/approvals/order_poster.ts",
-    "web-client/ts/conversations/send_post.ts",
+    "web-client/ts/views/send_post.ts",
   ];
   assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/).sort(), senders);
   // Saving a draft sends nothing, but it is tracked too, because `close` must wait for the last save.

@@ -20,7 +20,7 @@ use super::endpoint_handle::EndpointHandle;
 use crate::error_codes::Code;
 use crate::failure::{Failure, corrupt_failure};
 
-/// A request for one page of history. Mirrors `PageQuery` in `ts/endpoint/history/history.ts`. A history
+/// A request for one page of history. Mirrors `PageQuery` in `ts/store/history.ts`. A history
 /// cursor is a pair: the number of records and the number of re-anchors.
 #[derive(Deserialize)]
 pub(super) struct PageQuery {

@@ -1,5 +1,5 @@
 /**
- * The live list of conversations. Start at `LiveConversationList.#read`.
+ * The live list of conversations. Start at `createLiveList`.
  *
  * Strangers can start any number of conversations, and each may cost a read and a Registry lookup. Neither their number
  * nor that work must crowd out the people whom the user knows, so the list has two *sections*, each with its own limit.

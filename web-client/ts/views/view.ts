@@ -176,8 +176,9 @@ export class LiveConversationView implements ConversationView {
 
   async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
     // `shown` may not be an array, because `onClick={markRead}` passes an event.
-    const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
-    if (this.#loaded === undefined || read.size === 0) return;
+    const rows: readonly Row[] = Array.isArray(shown) ? shown : this.#shown;
+    if (this.#loaded === undefined || rows.length === 0) return;
+    const read = new Set(rows.map(({ hash }) => hash));
     // Rows that were loaded while the store was still being verified carry no unread state, so reload them first.
     await this.#reloadUnverifiedRows();
     const loaded = this.#loaded as LoadedConversation | undefined;
