@@ -3,7 +3,7 @@
  * conversation and its entry in the conversation list both use this class, so that they follow the same rules. Start at
  * `loadPosts`.
  */
-import type { RawEvent, RawPostEvent, ViewEvent } from "../owner/raw_events.js";
+import type { RawPostEvent } from "../owner/raw_events.js";
 import { isHiddenState } from "../rules/group_states.js";
 import type { Address, Content, HistoryEntry } from "../rules/types.js";
 import type { OwnedStore } from "../store/owned_store.js";
@@ -49,13 +49,6 @@ export class ConversationLoader {
     this.catalog = new Catalog(store, onChange);
     this.cache = new PostCache(store.unverified);
     this.unread = new UnreadTracker(store, onChange);
-  }
-
-  /** Applies an event to the caches. Returns whether the catalog must be read again. */
-  apply(event: RawEvent | ViewEvent): boolean {
-    if ("stored" in event) this.cache.apply(event);
-    this.unread.apply(event);
-    return this.catalog.apply(event);
   }
 
   /**

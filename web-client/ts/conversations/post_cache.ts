@@ -70,7 +70,8 @@ export class PostCache {
     uncertified: () => string[],
   ): void {
     const { entries, arrivals } = this.#cacheOf(address);
-    if (entries.size <= wanted.reduce((sum, [start, end]) => sum + end - start, SPARE_POSTS)) return;
+    if (Math.max(entries.size, arrivals.size) <= wanted.reduce((sum, [start, end]) => sum + end - start, SPARE_POSTS))
+      return;
     const kept = [...entries].filter(([position]) =>
       wanted.some(([start, end]) => position >= start && position < end),
     );
@@ -80,6 +81,10 @@ export class PostCache {
       entries: new Map(kept),
       arrivals: new Map([...arrivals].filter(([hash]) => hashes.has(hash))),
     });
+  }
+
+  has(address: Address): boolean {
+    return this.#conversations.has(address);
   }
 
   delete(address: Address): void {

@@ -89,7 +89,10 @@ export class ViewServer {
   }
 
   #apply(event: RawEvent | ViewEvent): void {
-    if (this.#sources.loader.apply(event)) this.#refresh(() => true);
+    const { cache, unread, catalog } = this.#sources.loader;
+    if ("stored" in event && (this.#watches.size > 0 || cache.has(event.address))) cache.apply(event);
+    unread.apply(event);
+    if (catalog.apply(event)) this.#refresh(() => true);
     if ("stored" in event || event.kind === "post" || event.kind === "preview")
       this.#onChange((address) => address === event.address);
     else if (event.kind === "connection" && event.reason === "retired") this.#onChange(() => true);
@@ -98,7 +101,8 @@ export class ViewServer {
 
   #onUnloaded(unloaded: Address): void {
     this.#sources.loader.cache.delete(unloaded);
-    this.#onChange((address) => address === unloaded);
+    // A Durable Object also reports evictions, which reading the conversation again would undo.
+    if (!this.#store.isLazy) this.#onChange((address) => address === unloaded);
   }
 
   #onChange(affected: AddressFilter): void {
@@ -142,6 +146,7 @@ export class ViewServer {
   /** Evicts the posts of a conversation that no view and no summary needs. */
   #trim(address: Address): void {
     const { catalog, cache } = this.#sources.loader;
+    if (!cache.has(address)) return;
     const total = catalog.posts.get(address) ?? 0;
     const windows = [...this.#watches.values()].map(({ query }) =>
       query.kind === "conversation" && query.address === address ? query.window : undefined,

@@ -5,6 +5,7 @@
 import type { ViewQuery } from "../conversations/rules/served.js";
 import type { ViewServer } from "../conversations/view_server.js";
 import { type Caller, defineOperation, type OPERATIONS, toStrings } from "../owner/local_endpoint.js";
+import { OWNER_ENDED } from "../owner/raw_events.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { deviceUserCacheKey } from "../rules/users/principal.js";
@@ -55,8 +56,8 @@ export const SERVICE_OPERATIONS = {
     await store.values.delete(deviceUserCacheKey(agent));
   }),
 
-  updateView: define([toQuery], async ({ views }, query) => {
-    if (await views().update(query)) return;
+  updateView: define([toQuery], async ({ store, views }, query) => {
+    if (await views().update(query)) return store.ended.aborted ? OWNER_ENDED : undefined;
     throw new ConclaveError("resource-exhausted", "this tab has too many views and pending calls", { retryable: true });
   }),
   conversationStatus: define([toAddress], async ({ views }, address) =>

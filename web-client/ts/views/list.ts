@@ -39,7 +39,12 @@ export function createLiveList(endpoint: Endpoint, limit: number, last = LOADING
   const read = async (): Promise<ConversationsSnapshot> => {
     const before = live.get();
     const kept = splitIntoSections(before.conversations, limit);
-    const served = known.current();
+    // The first batch of a restarted watch must not shorten a list that is already shown.
+    const servedBy = (replica: typeof known, shown: readonly unknown[]): ServedList | undefined => {
+      const list = replica.current();
+      return list && replica.isPartial && list.conversations.length < shown.length ? undefined : list;
+    };
+    const served = servedBy(known, kept.known);
     if (served === undefined) return before;
     const { conversations, ...unlisted } = served;
     const join = (others: readonly ServedSummary[] | undefined): ConversationsSnapshot => ({
@@ -50,7 +55,7 @@ export function createLiveList(endpoint: Endpoint, limit: number, last = LOADING
       conversations: joinSections(conversations.map(withExcerpt), others?.map(withExcerpt) ?? kept.strangers),
     });
     try {
-      return join(strangers.current()?.conversations);
+      return join(servedBy(strangers, kept.strangers)?.conversations);
     } catch (thrown) {
       return withError({ ...join(undefined), error: before.error }, thrown);
     }

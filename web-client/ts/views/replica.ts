@@ -46,6 +46,11 @@ export class Replica<Query extends ConversationQuery | ListQuery, State extends 
     return this.#latest && this.#state;
   }
 
+  /** Whether the state is only the first part of one that is still being read. */
+  get isPartial(): boolean {
+    return this.#latest?.serial === 0;
+  }
+
   /** Keeps the state up to date and calls `listener` after each change, until the returned function is called. */
   follow(listener = (): void => undefined): () => void {
     this.#listeners.add(listener);

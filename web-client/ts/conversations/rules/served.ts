@@ -37,7 +37,7 @@ export type ViewQuery = (ConversationQuery | ListQuery) & {
 
 /**
  * A change to a view's state, or the serialised error that has kept it from being read. A watch's first patch contains
- * the whole state. `serial` identifies the last query that has been answered in full.
+ * the whole state. `serial` identifies the last query that has been answered in full, and is 0 for a partial state.
  */
 export type ViewChange<State = object> = { readonly serial: number } & (
   | { readonly patch: Patch<State> }
