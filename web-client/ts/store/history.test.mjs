@@ -8,7 +8,7 @@ import { runInNewContext } from "node:vm";
 import { exportHistory, exportRange, History, HistorySnapshotCache } from "./history.ts";
 import { ConclaveError } from "../rules/errors.ts";
 
-const EXPORT = new URL("../../../../crates/conversation/tests/export/history.jsonl", import.meta.url);
+const EXPORT = new URL("../../../crates/conversation/tests/export/history.jsonl", import.meta.url);
 const file = fs.readFileSync(EXPORT, "utf8");
 const [descriptor, ...items] = file.trimEnd().split("\n");
 /**

@@ -44,11 +44,13 @@ async function pageWithWorker(t) {
   const { promise: closed, resolve: close } = Promise.withResolvers();
   const call = async (operation) => operation;
   const run = async () => ({
+    name: "ann",
     call,
     closed,
     close,
     waitForPendingCalls: async () => undefined,
     watch: () => () => undefined,
+    whenViewsAreCurrent: () => undefined,
   });
   const { port1: pagePort, port2: workerPort } = new MessageChannel();
   const startWorker = async (_signal, _isTakeover, { tab, receive }) => {

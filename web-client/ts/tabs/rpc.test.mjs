@@ -8,6 +8,7 @@ import { parseTabMessage, withVersion, IN_FLIGHT_MAX, PROTOCOL } from "./protoco
 import { RpcClient, DISCONNECTED } from "./rpc_client.ts";
 import { RpcServer } from "./rpc_server.ts";
 import { OPERATIONS } from "../owner/local_endpoint.ts";
+import { SERVICE_OPERATIONS } from "../services/operations.ts";
 import { currentValuesVersion } from "../rules/key_value_migrations.ts";
 import { OWNER_ENDED } from "../owner/raw_events.ts";
 import { DeliveryIterator } from "../endpoint/posts/delivery_iterator.ts";
@@ -63,7 +64,7 @@ describe("messages between tabs", () => {
       { kind: "bye", epoch: "e" },
       { kind: "response", epoch: "e", number: 1, result: "" },
       { kind: "failure", epoch: "e", number: 1, failure: { code: "closed" } },
-      { kind: "events", epoch: "e", number: 1, offset: 0, events: [] },
+      { kind: "events", epoch: "e", offset: 0, events: [] },
     ]) {
       const { protocol, ...read } = parseTabMessage(withVersion(message));
       assert.equal(protocol, PROTOCOL);
@@ -100,18 +101,26 @@ describe("messages between tabs", () => {
 
   test("the protocol version is pinned to the list of operations and the version of stored values", () => {
     assert.deepEqual(
-      { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
+      {
+        protocol: PROTOCOL,
+        values: currentValuesVersion(),
+        operations: Object.keys(OPERATIONS).sort(),
+        services: Object.keys(SERVICE_OPERATIONS).sort(),
+      },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 19,
+        protocol: 20,
         values: 5,
         operations:
-          `acknowledge admitAddress agents announceSends arrivals card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset
-          contacts conversations createUpload doubtLogin drain findSent forget history holdSends invitations isRegistered
-          listValues load markDue name next noteActivity nudge peek peekPage peerTopics preview principal principals pushRound pushServerKey pushTarget
-          readValue registryKey retire safetyNumber scrub send
-          sendOnce settled signHead startViewEvents statistics subscribe sweep timestamp unloadAll
+          `acknowledge admitAddress agents announceSends arrivals card catchUp checkRegistryKey choose choosePush
+          clearStatistics clockOffset contacts conversations createUpload doubtLogin drain findSent forget history
+          holdSends invitations isRegistered listValues load markDue name next noteActivity nudge peek peekPage
+          peerTopics preview principal principals pushRound pushServerKey pushTarget readValue registryKey retire
+          safetyNumber scrub send sendOnce settled signHead statistics subscribe sweep timestamp unloadAll
           unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
+        services:
+          `acceptDevice checkAuthor conversationStatus deliveryPosition deviceOf devices findRetired forgetDevice
+          forgetUser lastUsedDevice lookUpMembers markErased markRead storedDevices updateView userOf`.split(/\s+/),
       },
     );
   });
@@ -234,9 +243,10 @@ describe("RPC between a tab and the store owner", () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);
     const received = [];
-    const stop = rpc.watch((events) => received.push(events));
+    const watcher = { operation: "watch", getArguments: () => [], onReport: (events) => received.push(events) };
+    rpc.watch(watcher);
     for (const listener of endpoint.listeners) listener(["then"]);
-    stop();
+    rpc.unwatch(watcher);
     await turn();
     assert.deepEqual(received, [["now"], ["then"]]);
     assert.equal(endpoint.listeners.size, 0);

@@ -1,5 +1,4 @@
-// Tests that a snapshot shares unchanged objects with the previous one, so that a page re-renders only what changed,
-// and that a failure is never shown as loading.
+// Tests that a failure is never shown as loading.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,24 +6,8 @@ import { until } from "../../../tests/support/until.mjs";
 import { ConclaveError } from "../rules/errors.ts";
 import { Log } from "../rules/log/log.ts";
 import { Broadcast } from "../rules/util/broadcast.ts";
-import { reuseUnchanged, LiveValue } from "./live_value.ts";
+import { LiveValue } from "./live_value.ts";
 import { attachInternals } from "../endpoint/internals.ts";
-
-test("reuseUnchanged() preserves the identity of unchanged objects, even if they have moved", () => {
-  const before = {
-    rows: [
-      { key: "a", files: [] },
-      { key: "b", files: [] },
-    ],
-    unread: 1,
-  };
-  assert.equal(reuseUnchanged(before, structuredClone(before)), before);
-  const next = { rows: [{ key: "new" }, { key: "a", files: [] }, { key: "b", files: [], text: "" }], unread: 1 };
-  const kept = reuseUnchanged(before, next);
-  assert.deepEqual(kept, next);
-  assert.equal(kept.rows[1], before.rows[0]);
-  assert.equal(kept.rows[2].files, before.rows[1].files);
-});
 
 /** Returns a subscribed live value that reads through `read`, and a function that closes its endpoint. */
 function subscribed(read) {

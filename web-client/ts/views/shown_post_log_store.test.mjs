@@ -13,6 +13,22 @@ const OFFER = postOf("offer");
 const OTHER_OFFER = postOf("offer", "other");
 const QUESTION = postOf("question");
 
+/** Serialises a page of Ben's posts as the wasm module does, without signatures. */
+function historyPage(posts, query) {
+  const { start, limit } = JSON.parse(query);
+  const records = posts.slice(start.position, start.position + limit).map(({ postId, hash }) => ({
+    kind: "certified_record",
+    actionCertifiedRecord: {
+      recordCore: { action: { postIntentHash: hash, postIntent: { authorAgentId: "id", postId } } },
+      actionCertificate: { signatures: [] },
+    },
+    durabilityCertificate: { votes: [] },
+  }));
+  const header = { end: [posts.length, 0], from: [start.position, 0], next: [start.position + records.length, 0] };
+  const card = { payload: Buffer.from(JSON.stringify({ agentId: "id", agentName: "ben" })).toString("base64url") };
+  return [header, { members: [card] }, ...records].map((line) => JSON.stringify(line)).join("\n");
+}
+
 /** The state that Ann's tabs share: one stored value, and a clock that the test advances. */
 class Profile {
   entries;
@@ -37,7 +53,7 @@ class Profile {
    * Simulates a tab and returns its `show` function, which resolves with the changed rows. The tab's window contains
    * only the last certified post.
    */
-  openTab(closed = new AbortController().signal) {
+  openTab() {
     const update = async (_, change) => {
       await this.beforeWrite();
       const before = JSON.stringify(this.entries);
@@ -49,28 +65,30 @@ class Profile {
       this.timers.add(fire);
       return () => this.timers.delete(fire);
     };
+    let history = [];
+    const operations = {
+      conversationStatus: (address) => ({ exists: this.listed.has(address) }),
+      history: (_, query) => historyPage(history, query),
+    };
     const endpoint = {
       address: "agent:ann",
-      state: { posts: [], connection: this.connection },
+      state: { connection: this.connection },
+      values: { update, get: async () => this.entries, delete: async () => (this.entries = undefined) },
     };
     attachInternals(endpoint, {
-      clock: { startTimer },
+      startTimer,
+      client: { call: async (operation, args) => operations[operation](...args) },
       log: { failureHandler: () => (error) => this.failures.push(error) },
     });
-    const catalog = { get: async () => ({ posts: this.listed, invitations: new Map() }) };
-    const store = new ShownPostLogStore(
-      { endpoint, catalog, closed, values: { update }, shownLogChanges: { notify: () => undefined } },
-      BEN,
-    );
+    const store = new ShownPostLogStore(endpoint, BEN, () => undefined);
     return async (certified, pending = []) => {
-      const history = certified.map((post, position) => ({ ...post, position }));
+      history = certified.map((post, position) => ({ ...post, position }));
       const entries = history.slice(-1);
-      const source = {
-        loadShownLog: async () => this.entries ?? [],
-        history: async (_, after, limit) => ({ entries: history.slice(after, after + limit) }),
-      };
       const rows = [...entries.map((entry) => ({ ...entry, entry })), ...pending];
-      await store.recordShown({ source, rows, entries, total: history.length, pending, preview: [], hasNewer: false });
+      const total = history.length;
+      const window = { from: total - entries.length, end: Infinity };
+      store.handleEvent({ kind: "missed" });
+      await store.recordShown({ isVerified: true, rows, posts: [...entries, ...pending], total, window });
       return store.current.changedRowKeys;
     };
   }
@@ -146,14 +164,6 @@ test("a tab with a read-only store schedules no write but still detects a replac
   const show = profile.openTab();
   await show([], [OFFER]);
   assert.deepEqual([await show([OTHER_OFFER]), profile.timers.size], [[`${BEN} offer`], 0]);
-});
-
-test("closing the endpoint cancels the pending write timer", async () => {
-  const profile = new Profile();
-  const closing = new AbortController();
-  await profile.openTab(closing.signal)([], [OFFER]);
-  closing.abort();
-  assert.equal(profile.timers.size, 0);
 });
 
 test("a pending write is skipped if the conversation has been forgotten", async () => {

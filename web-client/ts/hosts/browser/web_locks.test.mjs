@@ -28,7 +28,7 @@ test("a store that tabs have open is deleted only by evicting their agent, once 
   async function run() {
     const { promise: closed, resolve } = Promise.withResolvers();
     const close = () => setImmediate().then(() => resolve(void steps.push("stopped")));
-    return { closed, close, call: async () => "ann", waitForPendingCalls: async () => undefined };
+    return { name: "ann", closed, close, waitForPendingCalls: async () => undefined };
   }
   const tabs = [1, 2, 3].map(() => TabClient.join({ host, store, agent: { name: "ann" }, isShared: true, run }));
   t.after(() => Promise.all(tabs.map((tab) => tab.close())));

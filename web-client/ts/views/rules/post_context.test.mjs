@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { ShownPostLog } from "./shown_post_log.ts";
 import { RowCache } from "./row_cache.ts";
-import { needsEarlierPosts } from "../../conversations/rules/post_rows.ts";
+import { needsEarlierPosts } from "./earlier_posts.ts";
 import { buildPostContext, lastCertifiedBeforeGap, START } from "./post_context.ts";
 import { isNoteMarkKind } from "../../rules/display/informational_post_marks.ts";
 import { buildReportMessages } from "../../evidence/report_messages.ts";
@@ -21,22 +21,17 @@ import { scaled } from "../../../../tests/support/scale.mjs";
 const ANN = "agent:ann";
 const BEN = "agent:ben";
 const CEM = "agent:cem";
-const FACTS = {
-  viewer: { address: ANN },
-  members: [],
-  start: 0,
-  checks: new Map(),
-  unread: new Set(),
-  arrivals: new Map(),
-};
+const FACTS = { viewer: { address: ANN }, members: [], start: 0 };
 
 const post = (author, text, context) => ({
   author,
   postId: text,
   hash: `pit_${createHash("sha256").update(`${author} ${text}`).digest("base64url")}`,
   content: context ? withContext(text, { at: 1, ...context }) : [{ type: "text", text }],
+  check: "ok",
 });
 const announced = (posts) => posts.map((one) => ({ ...one, stage: "sent" }));
+const previewed = (posts) => announced(posts).map((one) => ({ ...one, isPreview: true }));
 const certified = (posts) =>
   posts.map((one, position) => ({
     ...one,
@@ -162,15 +157,14 @@ test("a reply written below a failed post is marked `missing`", () => {
 
 test("a reply written below a gap is marked `crossed`, whatever caused the gap", () => {
   const history = [HELLO, ASIDE, ACCEPT];
-  const [preview] = announced([ACCEPT]);
   const held = rowsOf(certified(history), { members: [{ agent: CEM, device: "unaccepted" }] });
-  const previewed = rowsOf([...certified([HELLO]), preview], { belowGap: preview });
-  for (const rows of [held, previewed])
+  const catchingUp = rowsOf([...certified([HELLO]), ...previewed([ACCEPT])]);
+  for (const rows of [held, catchingUp])
     assert.deepEqual(
       rows.map(({ followsGap }) => followsGap),
       [false, true],
     );
-  for (const rows of [held, previewed, rowsOf(certified(history)).toSpliced(1, 1)])
+  for (const rows of [held, catchingUp, rowsOf(certified(history)).toSpliced(1, 1)])
     assert.deepEqual(marksOf(yesTo(rows), [...history, yesTo(rows)]), ["crossed"]);
 });
 
@@ -190,8 +184,8 @@ test("a reply's `crossed` mark starts at the first unread post, even if that pos
 });
 
 test("a previewed reply is marked `unchecked` if posts in its context may be in the gap", () => {
-  const preview = announced([ACCEPT, YES]);
-  assert.deepEqual(kindsOf(YES, rowsOf([...certified([HELLO]), ...preview], { belowGap: preview[0] })), ["unchecked"]);
+  const preview = previewed([ACCEPT, YES]);
+  assert.deepEqual(kindsOf(YES, rowsOf([...certified([HELLO]), ...preview])), ["unchecked"]);
 });
 
 test("a reply is marked `unchecked` if its context may list posts before the loaded page", () => {

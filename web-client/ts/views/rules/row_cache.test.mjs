@@ -10,15 +10,13 @@ const FACTS = {
   viewer: { address: "agent:own" },
   members: [{ agent: BOB, user: "user:bob", device: "ok" }],
   start: 0,
-  checks: new Map(),
-  unread: new Set(),
-  arrivals: new Map([["hash 0", 5]]),
 };
 const post = (name) => ({
   author: BOB,
   postId: `id-${name}`,
   hash: `hash ${name}`,
   content: [{ type: "text", text: "hi" }],
+  check: "ok",
 });
 const history = (length) => Array.from({ length }, (_, position) => ({ ...post(position), position }));
 
@@ -26,7 +24,7 @@ test("appending a post builds one new row and reuses all the others", () => {
   const cache = new RowCache();
   const posts = history(100);
   const before = new Set(cache.buildRows(posts.slice(0, -1), FACTS));
-  const after = [...cache.buildRows(posts, { ...FACTS, unread: new Set(["hash 99"]) })];
+  const after = [...cache.buildRows(posts, FACTS)];
   assert.deepEqual(
     after.filter((row) => !before.has(row)),
     [after[99]],
@@ -39,14 +37,14 @@ test("cached rows equal freshly built rows after any change to the inputs", () =
   const states = Object.entries({
     plain: [[a, b, c]],
     announced: [[a, b, announced]],
-    "a preview": [[a, b, announced], { belowGap: announced }],
+    "a preview": [[a, b, { ...announced, isPreview: true }]],
     "posts above the window": [[a, b, c], { start: 1 }],
     ended: [[a, b, announced], { endReason: "it has ended" }],
     "a later window": [[b, c]],
     "a late signature": [[a, { ...b, actionSigners: [BOB] }, c]],
-    unread: [[a, b, c], { unread: new Set([b.hash]) }],
-    retired: [[a, b, c], { checks: new Map([[b, "retired"]]) }],
-    hidden: [[a, b, c], { checks: new Map([[a, "unaccepted"]]) }],
+    unread: [[a, { ...b, isUnread: true }, c]],
+    retired: [[a, { ...b, check: "retired" }, c]],
+    hidden: [[{ ...a, check: "unaccepted" }, b, c]],
     "an unknown user": [[a, b, c], { members: [] }],
   });
   const cache = new RowCache();

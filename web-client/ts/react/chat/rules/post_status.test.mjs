@@ -15,10 +15,10 @@ function said(stage, { group = "abcd", signed = "", stored = "", retired = "", r
   const [own] = agents(reader);
   const members = agents(group).map((agent) => ({ agent, device: agents(retired).includes(agent) ? "retired" : "ok" }));
   const steps = { stage, signedBy: agents(signed), storedBy: agents(stored), votesNeeded: Math.min(group.length, 3) };
-  const facts = { viewer: { address: own }, members, start: 0, checks: new Map(), unread: new Set() };
+  const facts = { check: "ok", receivedAt: arrival || undefined };
   const row = buildRowHeader(
-    { author: "agent:a", hash: "h", content: [], ...steps, isSigning: more.isSigning },
-    { ...facts, arrivals: new Map([["h", arrival]]) },
+    { author: "agent:a", hash: "h", content: [], ...steps, isSigning: more.isSigning, ...facts },
+    { viewer: { address: own }, members, start: 0 },
   );
   const outcome = postDisplayStatus(row, { own, members, isFinal, isQueued: more.isQueued }, isOverdue);
   return [outcome.kind, ...(outcome.members ?? [])].join(" ").replaceAll("agent:", "");

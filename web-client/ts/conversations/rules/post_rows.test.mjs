@@ -1,13 +1,9 @@
-// Tests what a view shows of a conversation: its rows, its window of loaded posts, and its position in the conversation
-// list.
+// Tests the rows that a view shows for a conversation's posts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { pickLastPost, nextSortPosition, sortingTime } from "../../conversations/rules/list.ts";
-import { RowCache } from "./row_cache.ts";
-import { appendPending, parseRowKey, uncertifiedPosts } from "../../conversations/rules/post_rows.ts";
-import { planMarkRead, unreadHashes } from "../../conversations/rules/unread.ts";
-import { moveWindow } from "../../conversations/rules/history_window.ts";
+import { RowCache } from "../../views/rules/row_cache.ts";
+import { appendPending, parseRowKey, rowKey, uncertifiedPosts } from "./post_rows.ts";
 import { buildReportMessages } from "../../evidence/report_messages.ts";
 import { withContext } from "../../rules/content/post_context.ts";
 
@@ -27,10 +23,9 @@ function rows(entries, pending = [], more = {}) {
     { agent: OWN, user: "user:ann", device: "ok" },
     { agent: "agent:phone", user: "user:ann", device: "ok" },
   ];
-  const facts = { viewer: { address: OWN, user: "user:ann" }, members, checks: new Map(), unread: new Set() };
-  return [
-    ...new RowCache().buildRows(appendPending(entries, pending), { ...facts, start: 0, arrivals: new Map(), ...more }),
-  ];
+  const served = appendPending(entries, pending).map((one) => ({ key: rowKey(one), check: "ok", ...one }));
+  const inputs = { viewer: { address: OWN, user: "user:ann" }, members, start: 0, ...more };
+  return [...new RowCache().buildRows(served, inputs)];
 }
 
 const reportOf = (posts) =>
@@ -128,102 +123,20 @@ test("a post that can no longer be certified is shown as failed instead of pendi
 });
 
 test("rows name the author's user, flag retired devices and omit posts from unaccepted devices", () => {
-  const entries = history(post("a", { author: "agent:phone" }), post("b"), post("c"), post("d"));
-  const checks = new Map([
-    [entries[2], "retired"],
-    [entries[3], "unaccepted"],
-  ]);
+  const entries = history(
+    post("a", { author: "agent:phone" }),
+    post("b"),
+    post("c", { check: "retired" }),
+    post("d", { check: "unaccepted" }),
+  );
   assert.deepEqual(
-    rows(entries, [], { checks }).map(({ from, mine, isRetired }) => [from, mine, isRetired]),
+    rows(entries).map(({ from, mine, isRetired }) => [from, mine, isRetired]),
     [
       ["user:ann", true, false],
       ["user:bob", false, false],
       ["user:bob", false, true],
     ],
   );
-});
-
-test("unreadHashes() excludes seen posts, the user's own posts and posts from unaccepted devices", () => {
-  const members = [
-    { agent: BOB, user: undefined, device: "ok" },
-    { agent: "agent:held", user: "user:bob", device: "unaccepted" },
-    { agent: "agent:phone", user: "user:ann", device: "ok" },
-  ];
-  const delivery = (id, more) => ({ author: BOB, hash: hashOf(id), ...more });
-  const deliveries = [
-    delivery("a"),
-    delivery("seen"),
-    delivery("held", { author: "agent:held" }),
-    delivery("mine", { author: "agent:phone" }),
-  ];
-  const marks = { deliveries, seen: new Set([hashOf("seen")]) };
-  const unread = unreadHashes(marks, [post("a"), post("b")], members, { address: OWN, user: "user:ann" });
-  assert.deepEqual([...unread], [hashOf("a"), hashOf("b")]);
-});
-
-test("marking rows as read acknowledges neither unshown rows nor the unread posts of other pages", () => {
-  const unread = new Set(["older", "a", "b", "c", "newer", "announced"].map(hashOf));
-  const loaded = rows(history(post("a"), post("b"), post("c")), [post("announced", { stage: "sent" })], { unread });
-  const marks = (read, more = []) => {
-    const deliveries = ["older", "a", "b", "c", ...more].map((id) => ({ id, hash: hashOf(id) }));
-    const { see, acknowledge } = planMarkRead(new Set(read.map(hashOf)), { rows: loaded, unread, deliveries });
-    return [see, acknowledge.map(({ id }) => id)];
-  };
-  assert.deepEqual(marks(["a", "c"], ["newer"]), [[], ["a", "c"]]);
-  assert.deepEqual(marks(["announced"]), [[hashOf("announced")], []]);
-  assert.deepEqual(marks(["older"]), [[], ["older"]]);
-  assert.deepEqual(marks(["a"], ["from the user's other device"]), [[], ["a", "from the user's other device"]]);
-});
-
-test("marking a post as read stores its hash if its delivery has not been loaded yet", () => {
-  const loaded = rows(history(post("a")), [post("a", { stage: "sent" })], { unread: new Set([hashOf("a")]) });
-  const marks = planMarkRead(new Set([hashOf("a")]), { rows: loaded, unread: new Set(), deliveries: [] });
-  assert.deepEqual(marks, { see: [hashOf("a")], acknowledge: [] });
-});
-
-test("pickLastPost() prefers an announced post only if it is newer and not dated in the future", () => {
-  const last = (entries, at) => pickLastPost(rows(entries, [dated("announced", at, { stage: "sent" })]), 100)?.text;
-  const entries = history(dated("certified", 50));
-  assert.deepEqual(
-    [40, 60, 200].map((at) => last(entries, at)),
-    ["certified", "announced", "certified"],
-  );
-  assert.equal(last([], 200), "announced");
-});
-
-test("the conversation list uses a post's backend arrival time instead of its author's date", () => {
-  const arrivals = new Map([
-    [hashOf("postdated"), 50],
-    [hashOf("backdated"), 60],
-  ]);
-  const shown = rows(history(dated("postdated", 9_000)), [dated("backdated", 1, { stage: "sent" })], { arrivals });
-  assert.equal(pickLastPost(shown, 100).text, "backdated");
-  assert.equal(nextSortPosition(undefined, shown[1], 1, 100).time, 60);
-});
-
-test("the window tracks the newest posts except after a jump, and is clamped to the history", () => {
-  const after = (...moves) =>
-    Object.values(moves.reduce((window, move) => moveWindow(window, move, 100, 10), undefined));
-  assert.deepEqual(after("stay"), [90, Infinity]);
-  assert.deepEqual(after("older", "older"), [70, Infinity]);
-  assert.deepEqual(after({ at: 2 }), [0, 7]);
-  assert.deepEqual(after({ at: 80 }, "newer", "older"), [65, 95]);
-  assert.deepEqual(after({ at: 80 }, "newer", "newer"), [75, Infinity]);
-  assert.deepEqual(after({ at: 20 }, "newest"), [90, Infinity]);
-  assert.deepEqual(after("newest", "previous"), [80, 90]);
-  assert.deepEqual(moveWindow(undefined, "older", 0, 10), { start: 0, end: Infinity });
-});
-
-test("a false post date cannot pin a conversation to the top of the list or move it down", () => {
-  const first = nextSortPosition(undefined, { hash: "a", at: 9_000 }, 1, 100);
-  assert.deepEqual(first, { posts: 1, hash: "a", time: 100 });
-  assert.equal(nextSortPosition(first, { hash: "a", at: 9_000 }, 1, 500).time, 100);
-  assert.equal(nextSortPosition(first, undefined, 2, 500).time, 100);
-  assert.equal(nextSortPosition(first, { hash: "b", at: 1 }, 2, 500).time, 100);
-  assert.equal(nextSortPosition(first, { hash: "b", at: 300 }, 2, 500).time, 300);
-  assert.equal(nextSortPosition(first, { hash: "b", at: undefined }, 2, 500).time, 500);
-  assert.deepEqual([sortingTime(first, true), sortingTime(undefined, false)], [100, 0]);
-  assert.ok(sortingTime(undefined, true) > Date.now());
 });
 
 test("a preview omits posts from other conversations and posts that the endpoint already has", () => {
@@ -236,19 +149,8 @@ test("a preview omits posts from other conversations and posts that the endpoint
   assert.deepEqual(uncertifiedPosts({ posts: [read], previews }, BOB), { pending: [read], preview: [newest] });
 });
 
-test("marking rows as read after jumping to an older page does not acknowledge skipped posts", () => {
-  const deliveries = ["offer", "correction", "question"].map((hash) => ({ hash }));
-  const { acknowledge } = planMarkRead(new Set(["question"]), {
-    rows: [{ hash: "offer" }],
-    unread: new Set(["offer", "correction", "question"]),
-    deliveries,
-  });
-  assert.deepEqual(acknowledge, [{ hash: "question" }]);
-});
-
 test("a post by a suspended device is flagged like one by a retired device", () => {
-  const entries = history(post("a"), post("b"));
-  const shown = rows(entries, [], { checks: new Map([[entries[1], "suspended"]]) });
+  const shown = rows(history(post("a"), post("b", { check: "suspended" })));
   assert.deepEqual(
     shown.map(({ isRetired }) => isRetired),
     [false, true],

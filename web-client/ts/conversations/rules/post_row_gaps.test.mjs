@@ -2,9 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findUnloadedUnread, gapReason } from "../../conversations/rules/post_row_gaps.ts";
+import { findUnloadedUnread, gapReason } from "./post_row_gaps.ts";
 
-const gapIn = (page) => gapReason({ ...page, unloadedUnread: findUnloadedUnread(page) });
+function gapIn(page) {
+  const unloaded = findUnloadedUnread(page) && { hasUnread: findUnloadedUnread(page, []) !== undefined };
+  return gapReason({ unloaded, members: page.members, posts: [...page.entries, ...page.preview] }, page.rows);
+}
+
 const post = (hash, author = "agent:ben") => ({ hash, author });
 const PAGE = {
   rows: [{ followsGap: false }],
@@ -26,7 +30,8 @@ test("the user's own post does not close a gap of unread posts above it", () => 
 });
 
 test("the gap above a preview is reported as `loading`", () => {
-  assert.equal(gapIn({ ...PAGE, rows: [{ followsGap: true }], preview: [post("newest")] }), "loading");
+  const preview = [{ ...post("newest"), isPreview: true }];
+  assert.equal(gapIn({ ...PAGE, rows: [{ followsGap: true }], preview }), "loading");
 });
 
 test("a gap from an unaccepted device is reported as `hidden`, unless there are also unread posts", () => {
