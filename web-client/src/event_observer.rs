@@ -16,7 +16,7 @@ extern "C" {
     pub type Observer;
 
     #[wasm_bindgen(method, js_name = onEvent)]
-    fn on_event(this: &Observer, event: JsValue);
+    fn on_event(this: &Observer, event: JsValue) -> bool;
 
     #[wasm_bindgen(method, js_name = onOnline)]
     pub(crate) fn on_online(this: &Observer);
@@ -151,6 +151,11 @@ impl Observer {
     }
 
     pub(crate) fn emit(&self, event: &Event) {
-        self.on_event(to_js(event));
+        self.try_emit(event);
+    }
+
+    /// Emits an event, or returns `false` if it is a post without content that the observer cannot fill in.
+    pub(crate) fn try_emit(&self, event: &Event) -> bool {
+        self.on_event(to_js(event))
     }
 }

@@ -45,8 +45,10 @@ pub(crate) enum Event {
         hash: String,
         post_id: String,
         author: String,
-        /// The post's content as canonical JSON, which `ts/endpoint/events.ts` parses.
-        content: String,
+        /// The post's content as canonical JSON, which `ts/endpoint/events.ts` parses. If it is omitted, the
+        /// observer copies it from the post's previous event.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        content: Option<String>,
         stage: PostStage,
         signed_by: Vec<String>,
         stored_by: Vec<String>,
@@ -75,7 +77,7 @@ pub(crate) enum ConversationState {
 }
 
 /// The stage that a post has reached.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize)]
 #[cfg_attr(test, derive(serde::Deserialize))]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum PostStage {

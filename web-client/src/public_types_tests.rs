@@ -154,7 +154,8 @@ fn rust_events_have_the_same_variants_and_nullable_fields_as_the_typescript_type
                 .filter(|other| pointer == "/kind" || other["kind"] == event["kind"])
                 .filter_map(|other| other.pointer(&pointer))
                 .collect();
-            let is_nullable = read_with(event, &pointer, Value::Null).is_ok();
+            // A post's content is omitted rather than null, and the observer fills it in.
+            let is_nullable = pointer != "/content" && read_with(event, &pointer, Value::Null).is_ok();
             assert_eq!(
                 is_nullable,
                 public.contains(&&Value::Null),

@@ -9,6 +9,7 @@ export const KINDS = {
   request: "HTTP requests",
   broadcast: "broadcast messages",
   lock: "lock requests",
+  content: "copies of the content out of WebAssembly",
 };
 
 /** @typedef {{ scope: "page" | "worker", kind: string, detail: string }} Call */
@@ -68,6 +69,15 @@ export function countCalls() {
     kind: "request",
     detail: String(request.url ?? request).replace(/.*\//, ""),
   }));
+
+  // Every string leaves WebAssembly through `TextDecoder`, so count those that contain the text of a `postText`. Rows
+  // for the store and envelopes for the network leave as bytes, and are not counted.
+  const { decode } = TextDecoder.prototype;
+  TextDecoder.prototype.decode = function (...args) {
+    const text = decode.apply(this, args);
+    if (/Post \d+ x{20}/.test(text)) calls.push({ scope, kind: "content", detail: text.slice(0, 30) });
+    return text;
+  };
 }
 
 /**

@@ -24,8 +24,8 @@ impl Driver {
         }
     }
 
-    /// Reports the members' keys if the conversation has no certified post yet. Call this when a post is
-    /// recorded or signed. Every member signs the first post, so a changed key is reported before any post
+    /// Reports the members' keys if the conversation has no certified post yet. Call this when a
+    /// conversation is added. Every member signs the first post, so a changed key is reported before any post
     /// signed with that key is delivered.
     pub(super) fn report_new_member_keys(&self, id: &ConversationId) {
         if self.engine.conversation(id).is_some_and(|view| view.records == 0) {

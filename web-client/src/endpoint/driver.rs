@@ -27,7 +27,6 @@ use super::endpoint_handle::SharedState;
 use super::idle_state::LastReceivedTimes;
 use super::invitations::changes_invitations;
 use super::pending_calls::{PendingCalls, PendingSend, fatal_failure, send_failure};
-use super::post_progress::ProgressTracker;
 use super::registry::RegistryClient;
 use super::timers::{Timers, is_overdue_from_sleep};
 use super::view_events::view_changes;
@@ -106,7 +105,6 @@ pub(super) struct Driver {
     pub(super) deployment_check: DeploymentCheck,
     pub(super) shared: Rc<SharedState>,
     pub(super) observer: Observer,
-    pub(super) progress: ProgressTracker,
     pub(super) recent_times: RecentArrivalTimes,
     pub(super) scope: TaskScope,
     pub(super) inbox: DriverSender,
@@ -223,7 +221,6 @@ impl Driver {
 
     async fn commit_step(&mut self, mut step: EngineStep) -> Result<(), Failure> {
         let have_invitations_changed = changes_invitations(&step);
-        let new_posts = self.progress.track_transitions(&step.transitions);
         let changes = view_changes(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
@@ -234,16 +231,8 @@ impl Driver {
             self.observer.on_transitions_committed(stored);
         }
         self.report_to_views(&changes, &step);
-        for post in &new_posts {
-            self.report_new_member_keys(&post.0);
-            self.report_replaced_post_notice(post, &step.effects);
-            self.report_post_progress(post);
-        }
         for effect in step.effects {
             self.run_effect(effect)?;
-        }
-        for post in self.progress.posts_with_signing_change(&self.engine) {
-            self.report_post_progress(&post);
         }
         if have_invitations_changed {
             self.update_contact_statuses();
@@ -375,29 +364,18 @@ impl Driver {
                     reply(responder, result.map_err(failure));
                 }
             }
-            Effect::Notice(intent) => {
-                if let Some(post) = self.progress.track_notice(&intent) {
-                    self.report_post_progress(&post);
-                }
-            }
+            Effect::PostChanged(post) => self.report_post(&post),
             Effect::Preview {
                 conversation_id,
                 posts,
             } => self.report_post_previews(&conversation_id, &posts),
-            Effect::Progress {
-                conversation_id,
-                author_agent_id,
-                post_id,
-                stage,
-            } => {
-                let post = (conversation_id, author_agent_id, post_id);
-                self.progress.record_stage(&post, stage);
-                self.report_post_progress(&post);
-            }
             Effect::ConversationState {
                 conversation_id,
                 status,
-            } => self.report_conversation_status(&conversation_id, status),
+            } => {
+                self.report_new_member_keys(&conversation_id);
+                self.report_conversation_status(&conversation_id, status);
+            }
             Effect::Read { read_id, reads } => self.spawn_read(read_id, reads),
             Effect::Recovery {
                 conversation_id,

@@ -118,7 +118,6 @@ impl Driver {
         let step = self.step_engine(Input::Forget(name, card));
         for transition in &step.transitions {
             if let Transition::ForgetConversation(forget) = transition {
-                self.progress.untrack_conversation(&forget.conversation_id);
                 self.ids_by_address.borrow_mut().remove(&address);
                 self.shared
                     .deliveries

@@ -171,17 +171,11 @@ impl Driver {
 
     pub(super) fn on_cache_event(&mut self, event: CacheEvent) {
         match event {
-            CacheEvent::Loaded(id) => {
-                self.report_member_keys(&id);
-                for post in self.progress.track_stored(&self.engine, &id) {
-                    self.report_post_progress(&post);
-                }
-            }
+            CacheEvent::Loaded(id) => self.report_member_keys(&id),
             CacheEvent::Unloaded {
                 conversation_id,
                 address,
             } => {
-                self.progress.untrack_conversation(&conversation_id);
                 self.ids_by_address.borrow_mut().remove(&address);
                 self.waiting_invitations.unload(&conversation_id);
                 self.observer.on_unloaded(&address);

@@ -30,7 +30,6 @@ mod invitations;
 mod lazy_loading;
 mod opening;
 mod pending_calls;
-mod post_progress;
 mod push;
 mod reads_during_verification;
 mod registry;

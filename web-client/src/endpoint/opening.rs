@@ -19,7 +19,6 @@ use super::endpoint_handle::EndpointHandle;
 use super::identity::{RequestedIdentity, UnverifiedIdentity};
 use super::idle_state::LastReceivedTimes;
 use super::pending_calls::{PendingCalls, key_used_elsewhere_failure};
-use super::post_progress::ProgressTracker;
 use super::registry::RegistryClient;
 use super::resource_policy::JsPolicy;
 use super::seed_vault::SeedVault;
@@ -119,7 +118,6 @@ pub(crate) async fn open(
             VerifyError::Unreadable(failure) => failure.into(),
             VerifyError::Rejected(error) => engine_failure(&error, store.unverified_migration_from()),
         })?;
-    let (progress, unfinished_posts) = ProgressTracker::open(identity.card.agent_id(), &engine);
 
     let (inbox, messages) = mpsc::unbounded();
     let feed_inbox = DriverSender(inbox.clone());
@@ -135,7 +133,6 @@ pub(crate) async fn open(
         deployment_check: DeploymentCheck::new(identity.is_new),
         shared: Rc::default(),
         observer,
-        progress,
         recent_times: RecentArrivalTimes::default(),
         scope: TaskScope::new(),
         inbox: inbox.clone(),
@@ -151,9 +148,6 @@ pub(crate) async fn open(
     };
     driver.spawn_proof_signer(prover);
     driver.report_stored_keys(&identity.card);
-    for post in &unfinished_posts {
-        driver.report_post_progress(post);
-    }
     driver.commit().await?;
     driver.update_contact_statuses();
     driver.report_invitations();

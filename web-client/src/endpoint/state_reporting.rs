@@ -2,8 +2,8 @@
 
 use conclave_conversation::address::{agent_address, canonical_address};
 use conclave_conversation::engine::{
-    AwaitedMessageKind, ConversationStall, ConversationStatus, ConversationView, Effect, Feed, RecoveryPhase,
-    RecoveryState,
+    AwaitedMessageKind, ConversationStall, ConversationStatus, ConversationView, Feed, PostProgress,
+    PostStage, RecoveryPhase, RecoveryState,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{ConversationId, PostIntent};
@@ -11,35 +11,48 @@ use conclave_crypto::AgentId;
 use serde_json::json;
 
 use super::driver::Driver;
-use super::post_progress::PostKey;
 use crate::events::{self, ConversationState, Event, RecoveryProgress, StallDetails};
 
 impl Driver {
-    pub(super) fn report_post_progress(&mut self, key: &PostKey) {
-        if let Some(event) = self.progress.take_event(key, &self.engine) {
-            self.observer.emit(&event);
-        }
-    }
-
-    /// Emits an event with the content that a post's author originally announced, if different content has
-    /// since replaced it. Call this before `report_post_progress`. Otherwise a member that reads both the
-    /// announcement (the post notice) and its replacement in one batch would never report the original
-    /// content, which the other members saw.
-    pub(super) fn report_replaced_post_notice(&self, key: &PostKey, effects: &[Effect]) {
-        if let Some(notice) = self.progress.find_conflicting_notice(key, effects)
-            && let Some(membership) = self.engine.membership(&key.0)
-            && let Some(event) = self.progress.preview_event(notice, membership)
-        {
-            self.observer.emit(&event);
+    /// Emits a post's event. The content is passed to JavaScript only if the observer does not have it yet.
+    pub(super) fn report_post(&self, post: &PostProgress) {
+        for with_content in [false, true] {
+            let event = self.post_event(post, with_content);
+            if event.is_none_or(|event| self.observer.try_emit(&event)) {
+                return;
+            }
         }
     }
 
     pub(super) fn report_post_previews(&self, id: &ConversationId, posts: &[PostIntent]) {
-        if let Some((address, membership)) = self.address_and_members(id) {
-            let event = |post| self.progress.preview_event(post, membership);
+        if let Some((address, _)) = self.address_and_members(id) {
+            let event = |post| self.post_event(&PostProgress::unlocked(post, PostStage::Announced), true);
             let posts = posts.iter().filter_map(event).collect();
             self.observer.emit(&Event::Preview { address, posts });
         }
+    }
+
+    fn post_event(&self, post: &PostProgress, with_content: bool) -> Option<Event> {
+        let intent = &post.intent;
+        let (address, membership) = self.address_and_members(&intent.conversation_id)?;
+        Some(Event::Post {
+            address,
+            hash: intent.hash().to_string(),
+            post_id: intent.post_id.to_string(),
+            author: agent_address(membership.card(&intent.author_agent_id)?.agent_name()),
+            content: with_content.then(|| intent.content.as_str().to_owned()),
+            stage: to_public_stage(post.stage),
+            signed_by: addresses(membership, &post.signed_by),
+            stored_by: addresses(membership, &post.stored_by),
+            signatures_needed: if post.is_genesis {
+                membership.len()
+            } else {
+                membership.quorum()
+            },
+            votes_needed: membership.quorum(),
+            is_signing: intent.author_agent_id == self.local_id
+                && self.engine.post_with_unsent_signature(&intent.conversation_id) == Some(intent.post_id),
+        })
     }
 
     pub(super) fn report_conversation_status(&self, id: &ConversationId, status: ConversationStatus) {
@@ -140,6 +153,16 @@ fn to_public_state(status: ConversationStatus) -> (ConversationState, Option<Str
         ConversationStatus::Recovering { reason } => {
             (ConversationState::Unavailable, Some(reason.to_string()))
         }
+    }
+}
+
+fn to_public_stage(stage: PostStage) -> events::PostStage {
+    match stage {
+        PostStage::Recorded => events::PostStage::Recorded,
+        PostStage::Sent | PostStage::Announced => events::PostStage::Sent,
+        PostStage::Proposed => events::PostStage::Proposed,
+        PostStage::Stored => events::PostStage::Stored,
+        PostStage::Certified => events::PostStage::Certified,
     }
 }
 

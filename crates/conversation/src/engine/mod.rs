@@ -87,13 +87,13 @@ pub use io::{
     AcceptPolicy, AcknowledgeError, AttemptId, AwaitedMessageKind, CacheEvent, CacheInput, ConsentChoice,
     ConversationStall, ConversationStatus, CorruptRowError, DeliveredEnvelope, DeliveredMessage, Delivery,
     Effect, EngineStep, FatalError, Feed, IgnoreReason, Input, LocalAgent, OpenError, PostArrival,
-    ProgressTimestamp, ProtocolStage, PublishAttempt, ReadId, RecoveryPhase, RecoveryReason, RecoveryState,
-    RequestId, ResourcePolicy, RouterFault, RouterKind, SendError, SendKey, SendMode, SendOutcome,
-    SendRequest, SentPost, ShellState, StepContext, TimerId, UnreadEnvelopes, limits, timing,
+    PostProgress, PostStage, ProgressTimestamp, PublishAttempt, ReadId, RecoveryPhase, RecoveryReason,
+    RecoveryState, RequestId, ResourcePolicy, RouterFault, RouterKind, SendError, SendKey, SendMode,
+    SendOutcome, SendRequest, SentPost, ShellState, StepContext, TimerId, UnreadEnvelopes, limits, timing,
 };
 pub use lazy::IntegrityScrubCursor;
 pub use notices::AnnouncedPost;
-pub use protocol::{ConversationView, LockedPost};
+pub use protocol::ConversationView;
 pub use queries::{FeedActivity, MemoryUse, PendingMembers, WorkCounters};
 pub use startup::{
     EarlyHistoryPlan, EarlyHistoryReader, EarlyHistoryReaderBuilder, StartupVerifier, check_outbox_versions,
@@ -158,6 +158,9 @@ impl Engine {
             );
         }
         engine.update_read_statuses(builder);
+        for id in engine.conversations.keys() {
+            engine.report_loaded_posts(id, builder);
+        }
         engine
     }
 

@@ -6,7 +6,7 @@
 use super::Engine;
 use super::io::limits::DEFERRED_TRANSITIONS_MAX;
 use super::io::timing::COMMIT_DELAY_MS;
-use super::io::{Effect, EngineStep, StepContext, TimerId};
+use super::io::{Effect, EngineStep, PostStage, StepContext, TimerId};
 use crate::store::Transition;
 
 /// The steps accumulated since the last commit. The shell calls [`add`](Self::add) for each ready input's
@@ -44,13 +44,32 @@ impl StepBatch {
             }
             self.step.transitions.push(transition);
         }
-        self.step.effects.extend(step.effects);
+        for effect in step.effects {
+            match self.superseded_report(&effect) {
+                Some(earlier) => *earlier = effect,
+                None => self.step.effects.push(effect),
+            }
+        }
         self.step.arrivals.extend(step.arrivals);
         for advance in step.progress_times {
             let advances = &mut self.step.progress_times;
             advances.retain(|earlier| earlier.conversation_id != advance.conversation_id);
             advances.push(advance);
         }
+    }
+
+    /// Returns the batch's latest post report, if `effect` is about the same post and content and can take
+    /// its place. Reports keep their order, and a certification never overtakes another notification.
+    fn superseded_report(&mut self, effect: &Effect) -> Option<&mut Effect> {
+        let Effect::PostChanged(post) = effect else {
+            return None;
+        };
+        let is_barrier = |earlier: &&mut Effect| match post.stage {
+            PostStage::Certified => !is_timer(earlier),
+            _ => matches!(earlier, Effect::PostChanged(_)),
+        };
+        let latest = self.step.effects.iter_mut().rfind(is_barrier)?;
+        matches!(latest, Effect::PostChanged(earlier) if earlier.intent == post.intent).then_some(latest)
     }
 
     /// Forces the next [`end`](Self::end) to commit instead of deferring. Call it when [`TimerId::Commit`]
@@ -91,7 +110,11 @@ impl StepBatch {
 
 /// Returns whether a step's commit can be deferred, because nothing is waiting for it.
 fn can_defer_commit(step: &EngineStep) -> bool {
-    let is_quiet = |effect| is_timer(effect) || matches!(effect, &Effect::Progress { .. });
+    // A reader is waiting to see an announced post, but not its later progress.
+    let is_quiet = |effect: &Effect| match effect {
+        Effect::PostChanged(post) => post.stage != PostStage::Announced,
+        _ => is_timer(effect),
+    };
     step.is_behind || (step.transitions.iter().all(is_intermediate) && step.effects.iter().all(is_quiet))
 }
 

@@ -2,7 +2,7 @@
 
 use conclave_conversation::engine::limits::UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::{RESEND_BASE_MS, RESENDS_MAX};
-use conclave_conversation::engine::{IgnoreReason, ProtocolStage, SendError, TimerId};
+use conclave_conversation::engine::{IgnoreReason, PostStage, SendError, TimerId};
 use conclave_conversation::store::rows::{EvidenceRow, PostIntentRow, ProposalLockRow};
 use conclave_conversation::values::{
     ActionProposal, ClosedSchemaValue, DirectPacket, Plaintext, PostActionCore,
@@ -325,7 +325,7 @@ fn a_proposal_without_a_quorum_blocks_later_posts_until_enough_members_return() 
         world.members[1]
             .progress
             .iter()
-            .all(|(_, stage)| !matches!(stage, ProtocolStage::Certified { ordinal: 1 }))
+            .all(|post| post.is_genesis || post.stage != PostStage::Certified)
     );
     world.open(2);
     world.attach(2);

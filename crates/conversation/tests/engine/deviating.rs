@@ -1,7 +1,7 @@
 //! Tests Byzantine members that sign twice, seal messages to only some members, withhold messages or lie.
 //! Member 3 of four is Byzantine: it runs no engine, and the test builds its messages.
 
-use conclave_conversation::engine::{AwaitedMessageKind, IgnoreReason, ProtocolStage};
+use conclave_conversation::engine::{AwaitedMessageKind, IgnoreReason};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::store::rows::{
@@ -139,7 +139,7 @@ fn a_crash_right_after_a_lock_is_superseded_does_not_cause_double_signing() {
 
 /// Sets up a world in which member 2 locked the Byzantine member's action "A", and then received "B" with a
 /// certificate of three signatures.
-fn world_with_superseded_lock() -> (World, Membership, ActionCore, ActionCore) {
+pub(super) fn world_with_superseded_lock() -> (World, Membership, ActionCore, ActionCore) {
     let (mut world, everyone) = world_with_byzantine();
     let a = post(&world, &everyone, BYZANTINE, "A");
     let b = post(&world, &everyone, BYZANTINE, "B");
@@ -442,11 +442,8 @@ fn one_offline_member_of_four_blocks_a_genesis_but_not_later_posts() {
     let stall = world.members[0].stall(&everyone).expect("a stall");
     assert_eq!(stall.waiting_for, AwaitedMessageKind::Signatures);
     assert_eq!(stall.members, [world.members[BYZANTINE].id()]);
-    let signed = world.members[0]
-        .progress
-        .iter()
-        .filter(|(_, stage)| matches!(stage, ProtocolStage::ActionSigned { .. }));
-    assert_eq!(signed.count(), 3, "the others' signatures are visible");
+    let latest = world.members[0].progress.last().expect("a report");
+    assert_eq!(latest.signed_by.len(), 3, "the others' signatures are visible");
 }
 
 // CONV-B10

@@ -212,7 +212,10 @@ fn an_exhausted_quota_pauses_reading_partway_through_an_envelope_until_it_is_ren
     assert_eq!(world.chain(1, &everyone).len(), 2);
     let is_proposed = |world: &World| {
         let post = third.post_intent().post_id;
-        world.members[1].progress.iter().any(|(id, _)| *id == post)
+        world.members[1]
+            .progress
+            .iter()
+            .any(|report| report.intent.post_id == post)
     };
     assert!(!is_proposed(&world));
     world.choose(1, ConsentChoice::Accept(everyone.clone()));

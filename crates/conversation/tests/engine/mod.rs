@@ -35,6 +35,7 @@ mod pacing;
 mod packing;
 mod pages;
 mod post_ids;
+mod post_reports;
 mod previews;
 mod push_topics;
 mod quotas;

@@ -6,7 +6,7 @@ use conclave_conversation::engine::limits::{QUEUED_NOTICES_MAX, UNFINISHED_SENDS
 use conclave_conversation::engine::timing::STALL_WAIT_MS;
 use conclave_conversation::engine::{
     AwaitedMessageKind, ConsentChoice, ConversationStall, CorruptRowError, Engine, FatalError, IgnoreReason,
-    Input, OpenError, ProtocolStage, StepContext,
+    Input, OpenError, PostStage, StepContext,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::rows::NoticeRow;
@@ -105,8 +105,8 @@ fn members_that_are_never_online_together_see_each_others_announced_posts() {
         let sent = world.members[0]
             .progress
             .iter()
-            .filter(|(_, stage)| *stage == ProtocolStage::Sent);
-        assert_eq!(sent.count(), 5 + usize::from(has_started));
+            .filter(|post| post.stage == PostStage::Sent && FIVE.contains(&&*text(&post.intent)));
+        assert_eq!(sent.count(), 5);
 
         visit(&mut world, 1, &pair, &["b1"]);
         assert_eq!(
@@ -412,7 +412,7 @@ fn a_queued_notice_discarded_when_a_peer_is_unblocked_is_not_reported_as_sent() 
     world.choose(0, ConsentChoice::Unblock(peer));
     while world.transmit_one(0) {}
     let stages = &world.members[0].progress[before..];
-    assert!(stages.iter().all(|(_, stage)| *stage != ProtocolStage::Sent));
+    assert!(stages.iter().all(|post| post.stage != PostStage::Sent));
     world.restart(1);
     world.run_until_idle();
     assert_eq!(certified_texts(&world, 1, &pair), ["genesis", "never left"]);

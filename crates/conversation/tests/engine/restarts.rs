@@ -1,7 +1,7 @@
 //! Runs posts, crashes, feed gaps and Router restarts in random order. Once the faults stop, all members must
 //! have the same history with every post in it.
 
-use conclave_conversation::engine::{ConversationStatus, Engine, StepContext};
+use conclave_conversation::engine::{ConversationStatus, Engine, PostStage, StepContext};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::PostId;
 use conclave_crypto::randomness::{SeededRandomness, random_array};
@@ -173,7 +173,7 @@ fn head_locked_post(engine: &Engine, of: &Membership) -> LockedPost {
     assert!(!locked.is_genesis || engine.conversations().all(|view| view.records == 0));
     Some((
         locked.intent.post_id,
-        locked.is_stored,
+        locked.stage == PostStage::Stored,
         locked.signed_by,
         locked.stored_by,
     ))

@@ -3,7 +3,7 @@
 
 use conclave_conversation::engine::limits::SLEEPERS_UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::RESENDS_MAX;
-use conclave_conversation::engine::{Input, SendError};
+use conclave_conversation::engine::{Input, PostStage, SendError};
 use conclave_conversation::membership::Membership;
 
 use super::scenario::{are_recovered, inject, request, world_with_genesis};
@@ -199,7 +199,7 @@ fn a_sleeping_agent_recovers_a_first_post_that_its_peer_staged_before_a_router_r
     while world.transmit_one(0) | world.deliver_one(0) {}
     while world.deliver_one(1) {}
     let locked = world.engine(1).locked_post(direct.conversation_id());
-    assert!(locked.is_some_and(|post| post.is_stored));
+    assert!(locked.is_some_and(|post| post.stage == PostStage::Stored));
     world.restart_router(1);
     world.run_until_idle();
     assert_eq!(world.chain(0, &direct).len(), 1);

@@ -2,7 +2,7 @@
 
 use conclave_conversation::binding::{HintedMessage, MessageKindHint};
 use conclave_conversation::engine::limits::LOOK_AHEAD_OPENED_MAX;
-use conclave_conversation::engine::{ConsentChoice, Feed, Input, ProtocolStage, PublishAttempt, StepBatch};
+use conclave_conversation::engine::{ConsentChoice, Feed, Input, PublishAttempt, StepBatch};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::test_support::wire;
@@ -182,10 +182,9 @@ fn a_returning_member_signs_the_first_of_two_competing_proposals() {
     world.settle();
     assert_eq!(return_and_catch_up(&mut world, &everyone), usual_message_kinds(2));
     let post_id = world.members[1].bound[&first];
-    let own = ProtocolStage::ActionSigned {
-        by: world.members[AWAY].id(),
-    };
-    assert!(world.members[AWAY].progress.contains(&(post_id, own)));
+    let away = &world.members[AWAY];
+    let mut reports = away.progress.iter();
+    assert!(reports.any(|post| post.intent.post_id == post_id && post.signed_by == [away.id()]));
     assert_caught_up(&mut world, &everyone);
 }
 

@@ -396,8 +396,7 @@ impl World {
                 );
             }
             Effect::Cache(event) => self.on_cache_event(event),
-            Effect::Progress { .. }
-            | Effect::Notice(_)
+            Effect::PostChanged(_)
             | Effect::Preview { .. }
             | Effect::Recovery { .. }
             | Effect::Stalled { .. }

@@ -10,6 +10,7 @@
 //! | `post_preview` | the newest envelopes of a feed that is far behind, to show their posts early |
 //! | `invitations` | invitations, secrets and topic signatures |
 //! | `post_notices` | post notices and nudges |
+//! | `post_reports` | the changes to a post that the protocol does not report itself |
 //! | `send_requests` | the user's posts |
 //! | `consent` | the user's decisions about agents and invitations |
 //! | `deletion` | the user's deletion of a direct conversation |
@@ -23,6 +24,7 @@ mod deletion;
 mod invitations;
 mod post_notices;
 mod post_preview;
+mod post_reports;
 mod publishing;
 mod receiving;
 mod record_look_ahead;

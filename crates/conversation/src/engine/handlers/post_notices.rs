@@ -5,7 +5,7 @@ use conclave_crypto::{AgentCard, AgentId};
 
 use crate::engine::Engine;
 use crate::engine::io::limits::UNFINISHED_SENDS_MAX;
-use crate::engine::io::{DeliveredEnvelope, Effect, IgnoreReason, RouterKind, StepBuilder};
+use crate::engine::io::{DeliveredEnvelope, IgnoreReason, PostProgress, PostStage, RouterKind, StepBuilder};
 use crate::engine::notices::PostNoticeMatch;
 use crate::engine::protocol::ProtocolEvent;
 use crate::engine::topics::WatchedConversation;
@@ -50,7 +50,7 @@ impl Engine {
         }
         verify_intent(&post, conversation.membership())?;
         self.store_notice(&post, builder)?;
-        builder.emit(Effect::Notice(post));
+        builder.report_post(PostProgress::unlocked(&post, PostStage::Announced));
         Ok(())
     }
 

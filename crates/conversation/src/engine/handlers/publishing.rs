@@ -223,7 +223,9 @@ impl Engine {
     /// publish, or the bundle's echo on the topic.
     pub(super) fn on_bundle_stored(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         self.shared.outbox_mut().complete_bundle(id, builder);
-        self.notices.on_receipt(id, self.shared.outbox(), builder);
+        for post_id in self.notices.on_receipt(id, self.shared.outbox()) {
+            self.report_own_post(id, post_id, builder);
+        }
         if self.nudges.decide_late_wake_up_nudge(*id, builder.now_ms)
             && let Some(watched) = self.topics.get_mut(id)
         {

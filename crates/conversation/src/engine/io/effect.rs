@@ -159,31 +159,50 @@ pub enum DeliveredMessage {
     },
 }
 
-/// The stage that a post has reached, for progress reports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ProtocolStage {
-    /// The Router has stored the post notice of a local post, so the members can read the post even if the
-    /// author now goes offline.
+/// The stage that a post has reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PostStage {
+    /// A local post is in the store.
+    Recorded,
+    /// The Router has stored a local post's notice, so the members can read the post even if the author now
+    /// goes offline.
     Sent,
-    /// The post was proposed and its action verified.
+    /// Another member's post notice has arrived. Only its author vouches for the post.
+    Announced,
+    /// The post's proposal has been locked.
     Proposed,
-    /// A member signed the action.
-    ActionSigned {
-        /// The member that signed.
-        by: AgentId,
-    },
-    /// Enough members signed the action.
-    ActionComplete,
-    /// A member stored the record.
-    Stored {
-        /// The member that stored the record.
-        by: AgentId,
-    },
-    /// Enough members stored the record, and it is the head of the local history.
-    Certified {
-        /// The record's index in the history, from 0.
-        ordinal: u64,
-    },
+    /// Enough members have signed the post, and its record is staged.
+    Stored,
+    /// Enough members have stored the record, and it is part of the local history.
+    Certified,
+}
+
+/// A post's progress towards certification.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PostProgress {
+    /// The post's conversation, author, id and content.
+    pub intent: PostIntent,
+    /// The stage that the post has reached.
+    pub stage: PostStage,
+    /// Whether the post is proposed as a GENESIS, which every member must sign.
+    pub is_genesis: bool,
+    /// The members known to have signed the post at the current head.
+    pub signed_by: Vec<AgentId>,
+    /// The members known to have stored the post's record.
+    pub stored_by: Vec<AgentId>,
+}
+
+impl PostProgress {
+    /// Describes a post that is not locked, and so has no signatures or votes.
+    pub fn unlocked(intent: &PostIntent, stage: PostStage) -> Self {
+        PostProgress {
+            intent: intent.clone(),
+            stage,
+            is_genesis: false,
+            signed_by: Vec::new(),
+            stored_by: Vec::new(),
+        }
+    }
 }
 
 /// Whether a conversation accepts posts or is recovering.
@@ -344,10 +363,13 @@ pub enum Effect {
         /// Whether the acknowledgment succeeded.
         result: Result<(), AcknowledgeError>,
     },
-    /// Another member announced a post. The host may show it, but **must not act on it**: it is not
-    /// certified, and may never be. After a restart, it is available from
-    /// [`Engine::announced_posts`](crate::engine::Engine::announced_posts).
-    Notice(Box<PostIntent>),
+    /// A post is new, has advanced, or has started or stopped being the
+    /// [`post_with_unsent_signature`](crate::engine::Engine::post_with_unsent_signature). Also emitted for
+    /// each uncertified post when the engine opens or loads a conversation.
+    ///
+    /// The host may show an uncertified post, but **must not act on it**. It may never be certified, and a
+    /// dishonest author can get different content certified under the same id.
+    PostChanged(Box<PostProgress>),
     /// A preview of the newest posts in a conversation that is far behind. The host may show them below all
     /// other posts, but **must not act on them**. They are not stored. A post is removed from the preview
     /// once the engine has caught up to it and emitted its effects.
@@ -356,17 +378,6 @@ pub enum Effect {
         conversation_id: ConversationId,
         /// The previewed posts, oldest first. They replace the previous preview, and an empty list ends it.
         posts: Vec<PostIntent>,
-    },
-    /// A post reached a new stage.
-    Progress {
-        /// The conversation that the post belongs to.
-        conversation_id: ConversationId,
-        /// The post's author.
-        author_agent_id: AgentId,
-        /// The post's id.
-        post_id: PostId,
-        /// The stage reached.
-        stage: ProtocolStage,
     },
     /// A conversation was added to the engine, or its status changed.
     ConversationState {

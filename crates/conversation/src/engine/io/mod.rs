@@ -18,8 +18,8 @@ mod unread_envelopes;
 pub use cache_events::{CacheEvent, CacheInput, ShellState};
 pub use effect::{
     AwaitedMessageKind, ConversationStall, ConversationStatus, DeliveredMessage, Delivery, Effect,
-    EngineStep, PostArrival, ProgressTimestamp, ProtocolStage, PublishAttempt, RecoveryPhase, RecoveryReason,
-    RecoveryState, SendMode, SentPost,
+    EngineStep, PostArrival, PostProgress, PostStage, ProgressTimestamp, PublishAttempt, RecoveryPhase,
+    RecoveryReason, RecoveryState, SendMode, SentPost,
 };
 pub use error::{AcknowledgeError, CorruptRowError, FatalError, OpenError, RouterFault, SendError};
 pub use ignore_reason::IgnoreReason;

@@ -2,7 +2,7 @@
 
 use conclave_crypto::Randomness;
 
-use super::effect::{Effect, EngineStep, SentPost};
+use super::effect::{Effect, EngineStep, PostProgress, SentPost};
 use super::error::SendError;
 use super::ignore_reason::IgnoreReason;
 use super::input::{RequestId, StepContext, TimerId};
@@ -47,6 +47,11 @@ impl<'a> StepBuilder<'a> {
     /// Reports the result of a send after the commit.
     pub(crate) fn emit_send_result(&mut self, request_id: RequestId, result: Result<SentPost, SendError>) {
         self.emit(Effect::Sent { request_id, result });
+    }
+
+    /// Reports a post's progress after the commit.
+    pub(crate) fn report_post(&mut self, post: PostProgress) {
+        self.emit(Effect::PostChanged(Box::new(post)));
     }
 
     /// Records why the delivered envelope, or one of its messages, is ignored.

@@ -268,6 +268,7 @@ impl Engine {
         if exists {
             builder.emit(Effect::Cache(CacheEvent::Loaded(id)));
             self.update_read_statuses(builder);
+            self.report_loaded_posts(&id, builder);
             if self.topics.should_read(&id) {
                 self.wake_without_new_messages(&id, builder);
             }

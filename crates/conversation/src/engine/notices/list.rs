@@ -6,7 +6,7 @@ use litemap::LiteMap;
 
 use super::notice::{OpenPostNotice, PostNoticeState, notice_bytes};
 use crate::engine::io::limits::QUEUED_NOTICES_MAX;
-use crate::engine::io::{Effect, ProtocolStage, StepBuilder};
+use crate::engine::io::{PostStage, StepBuilder};
 use crate::engine::outbox::Outbox;
 use crate::engine::protocol::{Conversation, PostDependency, SharedState};
 use crate::store::transition::{ClosePostNotice, PutPostNotice};
@@ -18,8 +18,9 @@ use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
 pub struct AnnouncedPost<'a> {
     /// The post, written by the local agent or by another member.
     pub intent: &'a PostIntent,
-    /// Whether the Router has stored the post's notice.
-    pub is_sent: bool,
+    /// The furthest stage that the post has reached, up to `Proposed`. It does not fall back when the notice
+    /// must be resent or the post loses its lock.
+    pub stage: PostStage,
 }
 
 /// The result of comparing a locked or certified post with its earlier post notice.
@@ -37,6 +38,8 @@ pub(super) struct PostNoticeList {
     notices: Vec<OpenPostNotice>,
     /// The estimated stored bytes of the received notices, by author.
     bytes: LiteMap<AgentId, u64>,
+    /// The local post that was last reported as having an unsent signature.
+    pub(super) signing: Option<PostId>,
 }
 
 impl PostNoticeList {
@@ -45,6 +48,7 @@ impl PostNoticeList {
             id,
             notices: Vec::new(),
             bytes: LiteMap::new(),
+            signing: None,
         }
     }
 
@@ -54,6 +58,10 @@ impl PostNoticeList {
 
     pub(super) fn has(&self, author: AgentId, post_id: PostId) -> bool {
         self.index_of(author, post_id).is_some()
+    }
+
+    pub(super) fn stage(&self, author: AgentId, post_id: PostId) -> Option<PostStage> {
+        Some(self.notices[self.index_of(author, post_id)?].stage)
     }
 
     fn index_of(&self, author: AgentId, post_id: PostId) -> Option<usize> {
@@ -87,10 +95,7 @@ impl PostNoticeList {
             let own = || conversation.unfinished_post(notice.post_id);
             Some(AnnouncedPost {
                 intent: notice.received_post().or_else(own)?,
-                is_sent: matches!(
-                    notice.state,
-                    PostNoticeState::Sent | PostNoticeState::Received { .. }
-                ),
+                stage: notice.stage,
             })
         })
     }
@@ -143,24 +148,22 @@ impl PostNoticeList {
         notice
     }
 
-    /// Replaces a received notice's content with that of the locked post, if the two differ.
+    /// Marks the locked post as proposed, and replaces the content of its received notice if the two differ.
     pub(super) fn reconcile_with_locked_post(
         &mut self,
         locked: &PostIntent,
         builder: &mut StepBuilder<'_>,
     ) -> PostNoticeMatch {
-        let differs = |index: &usize| {
-            self.notices[*index]
-                .received_post()
-                .is_some_and(|post| post != locked)
-        };
-        let Some(index) = self
-            .index_of(locked.author_agent_id, locked.post_id)
-            .filter(differs)
-        else {
+        let Some(index) = self.index_of(locked.author_agent_id, locked.post_id) else {
             return PostNoticeMatch::Matches;
         };
-        let corrected = OpenPostNotice::new_received(self.remove(index).sequence, locked);
+        let notice = &mut self.notices[index];
+        notice.stage = PostStage::Proposed;
+        if notice.received_post().is_none_or(|post| post == locked) {
+            return PostNoticeMatch::Matches;
+        }
+        let mut corrected = OpenPostNotice::new_received(self.remove(index).sequence, locked);
+        corrected.stage = PostStage::Proposed;
         store_notice(self.id, &corrected, builder);
         self.insert(index, corrected);
         PostNoticeMatch::Differs
@@ -241,21 +244,21 @@ impl PostNoticeList {
         due.next().is_some()
     }
 
-    /// Marks the queued notices that have left the outbox as sent, and reports `ProtocolStage::Sent` for
-    /// their posts.
-    pub(super) fn on_receipt(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
+    /// Marks the queued notices that have left the outbox as sent, and returns the posts that thereby reach
+    /// [`PostStage::Sent`].
+    pub(super) fn on_receipt(&mut self, outbox: &Outbox) -> Vec<PostId> {
+        let mut sent = Vec::new();
         for notice in &mut self.notices {
             if matches!(notice.state, PostNoticeState::Queued(number) if !outbox.is_pending(&self.id, number))
             {
                 notice.state = PostNoticeState::Sent;
-                builder.emit(Effect::Progress {
-                    conversation_id: self.id,
-                    author_agent_id: notice.author,
-                    post_id: notice.post_id,
-                    stage: ProtocolStage::Sent,
-                });
+                if notice.stage == PostStage::Recorded {
+                    notice.stage = PostStage::Sent;
+                    sent.push(notice.post_id);
+                }
             }
         }
+        sent
     }
 }
 

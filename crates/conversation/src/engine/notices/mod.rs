@@ -18,7 +18,7 @@ use litemap::LiteMap;
 
 use self::list::PostNoticeList;
 use self::notice::OpenPostNotice;
-use crate::engine::io::{CorruptRowError, StepBuilder};
+use crate::engine::io::{CorruptRowError, PostStage, StepBuilder};
 use crate::engine::outbox::Outbox;
 use crate::engine::protocol::stored::corrupt_row_error;
 use crate::engine::protocol::{Conversation, Conversations, PostDependency, SharedState};
@@ -80,6 +80,17 @@ impl PostNoticeTracker {
     /// Returns whether a post has an open notice, meaning that it is announced but not yet certified.
     pub(crate) fn is_open(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
         self.lists.get(id).is_some_and(|list| list.has(author, post_id))
+    }
+
+    /// Returns the [stage](AnnouncedPost::stage) of a post that has an open notice.
+    pub(crate) fn stage(&self, post: &PostIntent) -> Option<PostStage> {
+        let list = self.lists.get(&post.conversation_id)?;
+        list.stage(post.author_agent_id, post.post_id)
+    }
+
+    /// Returns the conversations that have open notices.
+    pub(crate) fn conversation_ids(&self) -> Vec<ConversationId> {
+        self.lists.keys().copied().collect()
     }
 
     /// Counts an author's open notices in one conversation.
@@ -171,11 +182,15 @@ impl PostNoticeTracker {
         }
     }
 
-    /// Reports `ProtocolStage::Sent` for the local posts whose notices the Router has just stored.
-    pub(crate) fn on_receipt(&mut self, id: &ConversationId, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
-        if let Some(list) = self.lists.get_mut(id) {
-            list.on_receipt(outbox, builder);
-        }
+    /// Returns the local posts that reach [`PostStage::Sent`] because the Router has stored their notices.
+    pub(crate) fn on_receipt(&mut self, id: &ConversationId, outbox: &Outbox) -> Vec<PostId> {
+        let list = self.lists.get_mut(id);
+        list.map_or(Vec::new(), |list| list.on_receipt(outbox))
+    }
+
+    /// Records which of a conversation's local posts has an unsent signature, and returns the previous one.
+    pub(crate) fn replace_signing(&mut self, id: &ConversationId, post: Option<PostId>) -> Option<PostId> {
+        std::mem::replace(&mut self.lists.get_mut(id)?.signing, post)
     }
 
     /// Adds the unsent local post notices to the outbox, after the proposals made in the current batch.

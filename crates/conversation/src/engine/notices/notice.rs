@@ -2,8 +2,8 @@
 
 use conclave_crypto::AgentId;
 
-use crate::engine::io::CorruptRowError;
 use crate::engine::io::canonical_text::to_canonical_text;
+use crate::engine::io::{CorruptRowError, PostStage};
 use crate::engine::protocol::stored::{corrupt_row_error, require_consistent};
 use crate::engine::protocol::{Conversation, SharedState};
 use crate::store::rows::NoticeRow;
@@ -41,6 +41,8 @@ pub(super) struct OpenPostNotice {
     pub(super) author: AgentId,
     pub(super) post_id: PostId,
     pub(super) state: PostNoticeState,
+    /// See [`AnnouncedPost::stage`](super::AnnouncedPost::stage).
+    pub(super) stage: PostStage,
 }
 
 impl OpenPostNotice {
@@ -50,6 +52,7 @@ impl OpenPostNotice {
             author: post.author_agent_id,
             post_id: post.post_id,
             state: PostNoticeState::Due,
+            stage: PostStage::Recorded,
         }
     }
 
@@ -59,6 +62,7 @@ impl OpenPostNotice {
                 post: Box::new(post.clone()),
                 is_passed_over: false,
             },
+            stage: PostStage::Announced,
             ..OpenPostNotice::new_own(sequence, post)
         }
     }
@@ -100,11 +104,19 @@ impl OpenPostNotice {
             }
             _ => return Err(corrupt_row_error(row, "the notice is neither local nor received")),
         };
+        let is_this = |post: &PostIntent| (post.author_agent_id, post.post_id) == (author, post_id);
+        let stage = match state {
+            _ if conversation.locked_intent().is_some_and(is_this) => PostStage::Proposed,
+            PostNoticeState::Due | PostNoticeState::Queued(_) => PostStage::Recorded,
+            PostNoticeState::Sent => PostStage::Sent,
+            PostNoticeState::Received { .. } => PostStage::Announced,
+        };
         Ok(OpenPostNotice {
             sequence: row.notice_sequence,
             author,
             post_id,
             state,
+            stage,
         })
     }
 

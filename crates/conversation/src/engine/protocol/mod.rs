@@ -47,10 +47,10 @@ pub(crate) mod stored;
 
 pub(crate) use authoring::PostDependency;
 pub(crate) use chain::{Chain, ChainItem};
+pub use conversation::ConversationView;
 pub(crate) use conversation::{
     Conversation, Conversations, OwnPostIds, ProtocolEvent, SequenceNumbers, SharedState, TopicState,
     can_seal_to_all, proves_key_used_elsewhere,
 };
-pub use conversation::{ConversationView, LockedPost};
 pub(crate) use deliveries::DeliveryTracker;
 pub(crate) use record_size::RecordSizeEstimate;

@@ -8,7 +8,7 @@
 use super::chain::Chain;
 use super::durability::CertificationProgress;
 use crate::certificates::{EvidenceSubject, SignerMap};
-use crate::engine::io::{IgnoreReason, ProtocolStage, StepBuilder};
+use crate::engine::io::{IgnoreReason, StepBuilder};
 use crate::membership::Membership;
 use crate::store::transition::{HeadLock, LockProposal, SupersedeLock};
 use crate::values::{ActionCore, ActionHash};
@@ -99,6 +99,7 @@ impl ProposalLock {
             is_new |= locked.add_and_store_evidence(signature, builder);
         }
         if is_new {
+            builder.report_post(locked.post_progress());
             Ok(())
         } else {
             Err(IgnoreReason::Duplicate)
@@ -111,7 +112,6 @@ impl ProposalLock {
         builder.commit(LockProposal {
             lock: action.lock_row(),
         });
-        action.report_stage(ProtocolStage::Proposed, builder);
         self.phase = LockPhase::Locked(Box::new(action));
     }
 
@@ -196,10 +196,5 @@ fn supersede_lock(
         lock: winner.lock_row(),
         certificate: winner.evidence_rows(),
     });
-    winner.report_stage(ProtocolStage::Proposed, builder);
-    for signature in signatures.iter() {
-        let by = *signature.signer();
-        winner.report_stage(ProtocolStage::ActionSigned { by }, builder);
-    }
     winner
 }

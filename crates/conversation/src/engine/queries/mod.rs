@@ -13,10 +13,10 @@ use crate::engine::history::{
     HistoryError, HistoryPage, HistoryPlan, HistorySnapshot, HistoryStart, SignedHeads,
 };
 use crate::engine::io::{
-    ConversationStall, CorruptRowError, DeliveredEnvelope, Feed, RecoveryState, SendKey,
+    ConversationStall, CorruptRowError, DeliveredEnvelope, Feed, PostProgress, RecoveryState, SendKey,
 };
 use crate::engine::notices::AnnouncedPost;
-use crate::engine::protocol::{Conversation, ConversationView, LockedPost};
+use crate::engine::protocol::{Conversation, ConversationView};
 use crate::engine::topics::{ReadStatus, WatchedConversation, first_post, has_unknown_signer};
 use crate::membership::Membership;
 use crate::store::Snapshot;
@@ -81,7 +81,7 @@ impl Engine {
     }
 
     /// Returns the post that is locked at a conversation's head, if any.
-    pub fn locked_post(&self, conversation_id: &ConversationId) -> Option<LockedPost<'_>> {
+    pub fn locked_post(&self, conversation_id: &ConversationId) -> Option<PostProgress> {
         self.conversations.get(conversation_id)?.locked_post()
     }
 

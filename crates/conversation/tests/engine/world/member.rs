@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use conclave_conversation::engine::{
     CacheEvent, ConversationStall, ConversationStatus, Delivery, Effect, Engine, FatalError, Feed,
-    IgnoreReason, LocalAgent, ProtocolStage, PublishAttempt, ReadId, RecoveryState, RequestId,
-    ResourcePolicy, SendError, SentPost, TimerId,
+    IgnoreReason, LocalAgent, PostProgress, PublishAttempt, ReadId, RecoveryState, RequestId, ResourcePolicy,
+    SendError, SentPost, TimerId,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{MemoryStore, RowRead};
@@ -68,7 +68,8 @@ pub(crate) struct Member {
     pub(crate) acknowledged: BTreeSet<String>,
     pub(crate) sent: BTreeMap<RequestId, Result<SentPost, SendError>>,
     pub(crate) bound: BTreeMap<RequestId, PostId>,
-    pub(crate) progress: Vec<(PostId, ProtocolStage)>,
+    /// All post reports, in order.
+    pub(crate) progress: Vec<PostProgress>,
     /// The posts in the engine's latest preview of the newest unread posts.
     pub(crate) preview: Vec<PostIntent>,
     pub(crate) ignored: Vec<IgnoreReason>,
@@ -173,9 +174,9 @@ impl Member {
                 assert!(before.is_none(), "a send ends once");
             }
             Effect::Deliver(delivery) => self.delivered.push(delivery),
-            Effect::Acknowledged { .. } | Effect::Notice(_) => {}
+            Effect::Acknowledged { .. } => {}
             Effect::Preview { posts, .. } => self.preview = posts,
-            Effect::Progress { post_id, stage, .. } => self.progress.push((post_id, stage)),
+            Effect::PostChanged(post) => self.progress.push(*post),
             Effect::ConversationState {
                 conversation_id,
                 status,

@@ -133,7 +133,7 @@ impl World {
 
     /// Reports a violation if handling a forgery made the member show a post or make progress on one.
     pub(in crate::conversation) fn check_forgery_rejected(&mut self, member: usize, step: &EngineStep) {
-        let advances = |effect: &Effect| matches!(effect, Effect::Progress { .. } | Effect::Notice(_));
+        let advances = |effect: &Effect| matches!(effect, Effect::PostChanged(_));
         // Any envelope can wake a conversation, which may then make progress that is unrelated to the
         // forgery.
         if step.ignored.is_empty() && step.effects.iter().any(advances) {

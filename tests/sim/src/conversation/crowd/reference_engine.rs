@@ -207,7 +207,7 @@ fn describe(engine: &Engine, id: &ConversationId) -> String {
     let records = engine.conversation(id).map(|view| view.records);
     let locked = engine
         .locked_post(id)
-        .map(|post| (abbreviate(&post.intent.post_id), post.is_stored));
+        .map(|post| (abbreviate(&post.intent.post_id), post.stage));
     let unfinished: Vec<_> = engine
         .unfinished_posts(id)
         .map(|post| abbreviate(&post.post_id))

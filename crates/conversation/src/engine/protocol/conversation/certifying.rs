@@ -4,7 +4,7 @@ use super::{Conversation, ProtocolEvent, SharedState};
 use crate::binding::{HintedMessage, RetentionEpoch};
 use crate::certificates::VerifiedEvidence;
 use crate::engine::io::{
-    Delivery, Effect, IgnoreReason, ProtocolStage, RecoveryReason, StepBuilder, fetch_and_increment,
+    Delivery, Effect, IgnoreReason, PostProgress, PostStage, RecoveryReason, StepBuilder, fetch_and_increment,
 };
 use crate::engine::protocol::durability::{CertificationProgress, NextCertificationStep};
 use crate::engine::protocol::stored::{MacKey, pack_parts, pack_record};
@@ -51,7 +51,6 @@ impl Conversation {
         let Some(locked) = self.lock.locked_action_mut() else {
             return;
         };
-        locked.report_stage(ProtocolStage::ActionComplete, builder);
         // Report the lock here too, because it may have come from a received certificate rather than a
         // proposal.
         shared.push_event(&self.membership, ProtocolEvent::Locked);
@@ -137,7 +136,10 @@ impl Conversation {
             completion,
             received_whole,
         });
-        action.report_stage(ProtocolStage::Certified { ordinal }, builder);
+        builder.report_post(PostProgress {
+            stage: PostStage::Certified,
+            ..action.post_progress()
+        });
         builder.step.effects.extend(delivery);
 
         let post = record.core().post_intent();
@@ -273,9 +275,6 @@ impl Conversation {
             shared.fail_invalid_own_value("failed to assemble a verified record");
             return Ok(());
         };
-        for vote in certified.votes().iter() {
-            locked.report_stage(ProtocolStage::Stored { by: *vote.signer() }, builder);
-        }
         self.certify(certified, true, shared, builder);
         // An adopted GENESIS may be anchored to a different Router instance, which calls for a re-anchor.
         if !self.recovery.is_reanchoring()

@@ -5,7 +5,7 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::{Conversation, SharedState, TopicState};
 use crate::engine::io::canonical_text::{into_string, to_canonical_text};
-use crate::engine::io::{IgnoreReason, ProtocolStage, SendError, StepBuilder};
+use crate::engine::io::{IgnoreReason, SendError, StepBuilder};
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::authoring::OwnPosts;
 use crate::engine::protocol::durability::{CertificationProgress, RecentActions};
@@ -75,7 +75,6 @@ impl Conversation {
             lock: genesis.lock_row(),
         });
         conversation.report_status(builder);
-        genesis.report_stage(ProtocolStage::Proposed, builder);
         conversation.lock = ProposalLock::with_locked_action(genesis);
         conversation.sign_locked_action(shared, builder);
         Ok(conversation)

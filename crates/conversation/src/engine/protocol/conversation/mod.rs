@@ -61,7 +61,7 @@ pub(crate) use self::events::ProtocolEvent;
 pub(crate) use self::genesis::can_seal_to_all;
 pub(crate) use self::key_reuse_detection::proves_key_used_elsewhere;
 pub(crate) use self::post_ids::OwnPostIds;
-pub use self::queries::{ConversationView, LockedPost};
+pub use self::queries::ConversationView;
 pub(crate) use self::shared_state::{SequenceNumbers, SharedState};
 
 /// The stored conversations, by id.

@@ -4,15 +4,14 @@ use conclave_crypto::{AgentCard, AgentId};
 
 use super::{Conversation, SharedState};
 use crate::binding::{HeadStatement, HistoryHead, MessageKindHint, PendingPostSummary};
-use crate::certificates::SignerMap;
-use crate::engine::io::{ConversationStatus, RequestId, SendKey};
+use crate::engine::io::{ConversationStatus, PostProgress, RequestId, SendKey};
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::authoring::SendKeyEntry;
 use crate::engine::protocol::durability::CertificationProgress;
 use crate::engine::protocol::record_size::RecordSizeEstimate;
 use crate::engine::protocol::recovery::RecoveryRun;
 use crate::membership::Membership;
-use crate::values::{CertifiedRecord, PostId, PostIntent, PostIntentHash, RecordCore, RecordHash};
+use crate::values::{CertifiedRecord, PostId, PostIntent, PostIntentHash, RecordHash};
 
 /// A summary of a conversation's state, for the store owner (the code that runs the engine).
 #[derive(Clone, Copy, Debug)]
@@ -25,21 +24,6 @@ pub struct ConversationView<'a> {
     pub records: u64,
     /// The number of local posts that are stored but not yet certified.
     pub unfinished: usize,
-}
-
-/// The uncertified post that is locked at a conversation's head.
-#[derive(Clone, Debug)]
-pub struct LockedPost<'a> {
-    /// The post's intent, which holds its author, id and content.
-    pub intent: &'a PostIntent,
-    /// Whether the post is a GENESIS, which every member must sign.
-    pub is_genesis: bool,
-    /// Whether the post's record is staged (durably stored) locally.
-    pub is_stored: bool,
-    /// The members known to have signed the post's action.
-    pub signed_by: Vec<AgentId>,
-    /// The members known to have stored the post's record.
-    pub stored_by: Vec<AgentId>,
 }
 
 /// Counts of the items that one conversation keeps in memory because of other members' messages.
@@ -65,16 +49,8 @@ impl Conversation {
         Some(action.to_certified_record(anchor, &self.membership)?.to_value())
     }
 
-    pub(crate) fn locked_post(&self) -> Option<LockedPost<'_>> {
-        let progress = self.lock.locked_action()?;
-        let signers = |of: &SignerMap| of.iter().map(|evidence| *evidence.signer()).collect();
-        Some(LockedPost {
-            intent: progress.record().core().post_intent(),
-            is_genesis: matches!(progress.record().core(), RecordCore::Genesis(_)),
-            is_stored: progress.is_staged(),
-            signed_by: signers(progress.signatures()),
-            stored_by: signers(progress.votes()),
-        })
+    pub(crate) fn locked_post(&self) -> Option<PostProgress> {
+        Some(self.lock.locked_action()?.post_progress())
     }
 
     /// Returns whether a message will be queued without any input from other members: either the signature on

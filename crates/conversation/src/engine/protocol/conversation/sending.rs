@@ -3,7 +3,9 @@
 use super::{Conversation, SharedState};
 use crate::engine::io::canonical_text::to_canonical_text;
 use crate::engine::io::limits::PENDING_OUTBOUND_MAX;
-use crate::engine::io::{RequestId, SendError, SendKey, StepBuilder, fetch_and_increment};
+use crate::engine::io::{
+    PostProgress, PostStage, RequestId, SendError, SendKey, StepBuilder, fetch_and_increment,
+};
 use crate::store::rows::PostIntentRow;
 use crate::store::transition::BindPostIntent;
 use crate::values::{PostId, PostIntent};
@@ -39,10 +41,11 @@ impl Conversation {
                 send_key: key,
             },
         });
-        self.intents.add(intent, request_id, builder);
         if is_new {
             self.report_status(builder);
         }
+        builder.report_post(PostProgress::unlocked(&intent, PostStage::Recorded));
+        self.intents.add(intent, request_id, builder);
         Ok(())
     }
 

@@ -58,7 +58,7 @@ impl Conversation {
     }
 
     /// Signs a statement (an action signature or a durability vote) about the locked action, then counts it,
-    /// stores it and queues it for sending.
+    /// stores it and queues it for sending. This also reports that the post has been locked or staged.
     pub(super) fn sign(
         &mut self,
         statement: EvidenceStatement,
@@ -69,6 +69,7 @@ impl Conversation {
             return;
         };
         locked.add_and_store_evidence(&signed, builder);
+        builder.report_post(locked.post_progress());
         let epoch = RetentionEpoch::for_post(self.chain.record_count());
         shared.enqueue(&self.membership, signed.encoded().clone().into(), epoch, builder);
         shared.push_event(&self.membership, ProtocolEvent::NewMessage);
@@ -104,11 +105,11 @@ impl Conversation {
             .find_by_subject(&subject)
             .or_else(|| self.recent.find_by_subject(&subject));
         let action = action.ok_or(IgnoreReason::NoSubject)?;
-        let stage = action.add_evidence(evidence.clone())?;
-        action.report_stage(stage, builder);
+        action.add_evidence(evidence.clone())?;
         match action.ordinal() {
             None => {
                 action.store_evidence(evidence, builder);
+                builder.report_post(action.post_progress());
                 self.try_stage_and_certify(shared, builder);
             }
             Some(ordinal) => builder.commit(AddLateEvidence {

@@ -133,6 +133,7 @@ impl Conversation {
             for vote in &votes {
                 locked.add_and_store_evidence(vote, builder);
             }
+            builder.report_post(locked.post_progress());
         }
         self.try_stage_and_certify(shared, builder);
     }

@@ -13,10 +13,11 @@ mod rows;
 use super::record_size::RecordSizeEstimate;
 use crate::certificates::{CertificateRule, EvidenceSubject, MergeOutcome, SignerMap, VerifiedEvidence};
 use crate::engine::io::canonical_text::to_canonical_text;
-use crate::engine::io::{Effect, IgnoreReason, ProtocolStage, StepBuilder};
+use crate::engine::io::{IgnoreReason, PostProgress, PostStage, StepBuilder};
 use crate::membership::Membership;
 use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow};
 use crate::store::transition::MergeEvidence;
+use crate::values::RecordCore;
 use crate::verification::{
     VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore, VerifiedRouterAnchor,
 };
@@ -101,32 +102,30 @@ impl CertificationProgress {
         }
     }
 
-    /// Counts a member's signature or vote. Returns the progress stage to report for the post.
-    pub(crate) fn add_evidence(&mut self, evidence: VerifiedEvidence) -> Result<ProtocolStage, IgnoreReason> {
-        let by = *evidence.signer();
-        let (signers, stage) = match evidence.subject() {
+    /// Counts a member's signature or vote.
+    pub(crate) fn add_evidence(&mut self, evidence: VerifiedEvidence) -> Result<(), IgnoreReason> {
+        let signers = match evidence.subject() {
             EvidenceSubject::Record { .. } if self.phase == CertificationPhase::Signing => {
                 return Err(IgnoreReason::NotStaged);
             }
-            EvidenceSubject::Record { .. } => (&mut self.votes, ProtocolStage::Stored { by }),
-            _ => (&mut self.signatures, ProtocolStage::ActionSigned { by }),
+            EvidenceSubject::Record { .. } => &mut self.votes,
+            _ => &mut self.signatures,
         };
-        add_signer(signers, evidence).map(|()| stage)
+        add_signer(signers, evidence)
     }
 
-    /// Counts, stores and reports a signature or vote for a record that is not yet certified. Returns whether
-    /// it was new.
+    /// Counts and stores a signature or vote for a record that is not yet certified. Returns whether it was
+    /// new.
     pub(crate) fn add_and_store_evidence(
         &mut self,
         evidence: &VerifiedEvidence,
         builder: &mut StepBuilder<'_>,
     ) -> bool {
-        let Ok(stage) = self.add_evidence(evidence.clone()) else {
-            return false;
-        };
-        self.store_evidence(evidence, builder);
-        self.report_stage(stage, builder);
-        true
+        let is_new = self.add_evidence(evidence.clone()).is_ok();
+        if is_new {
+            self.store_evidence(evidence, builder);
+        }
+        is_new
     }
 
     /// Counts the votes of a record that arrived with both certificates. A vote that is already known is not
@@ -223,14 +222,20 @@ impl CertificationProgress {
         RecordSizeEstimate::estimate(self.content_bytes, members)
     }
 
-    /// Reports that the post reached `stage`.
-    pub(crate) fn report_stage(&self, stage: ProtocolStage, builder: &mut StepBuilder<'_>) {
-        builder.emit(Effect::Progress {
-            conversation_id: *self.record.core().conversation_id(),
-            author_agent_id: *self.record.author(),
-            post_id: self.record.core().post_intent().post_id,
-            stage,
-        });
+    /// Describes the progress of the action's post, for the host.
+    pub(crate) fn post_progress(&self) -> PostProgress {
+        let signers = |of: &SignerMap| of.iter().map(|evidence| *evidence.signer()).collect();
+        PostProgress {
+            intent: self.record.core().post_intent().clone(),
+            stage: match self.phase {
+                CertificationPhase::Signing => PostStage::Proposed,
+                CertificationPhase::Staged => PostStage::Stored,
+                CertificationPhase::Certified { .. } => PostStage::Certified,
+            },
+            is_genesis: matches!(self.record.core(), RecordCore::Genesis(_)),
+            signed_by: signers(&self.signatures),
+            stored_by: signers(&self.votes),
+        }
     }
 
     /// Builds a row for each signature and vote.
