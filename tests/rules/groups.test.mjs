@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
-import { getClientServices } from "../../web-client/ts/app/client_services.ts";
 import { showUnseenPosts } from "../../web-client/ts/notifications/unseen_posts.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
@@ -30,7 +29,7 @@ async function invited() {
   /** Returns the texts that a push would notify Ann of, and whether it would show the generic notification. */
   async function notified() {
     let unseen;
-    await done(showUnseenPosts(getClientServices(ann), async (found) => (unseen = found)));
+    await done(showUnseenPosts(ann, async (found) => (unseen = found)));
     return [Array.from(unseen.posts.keys(), ({ content }) => content[0].text), unseen.hasOthers];
   }
   const view = await watch(conversation(ann, group));

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { addressWith } from "../../web-client/ts/app/address_with.ts";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
-import { Engine } from "../support/year/engine.mjs";
+import { Engine, OPERATIONS } from "../support/year/engine.mjs";
 import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { DAY, HOUR, MINUTE, SECOND } from "../support/year/scheduler.mjs";
@@ -41,7 +41,7 @@ test("while a first post is pending, a view reports a device switch until the ol
   await world.pass(5 * MINUTE);
   assert.deepEqual(movesIn(view), [laptop.address]);
 
-  const lookups = t.mock.method(internalsOf(ben).userRegistry, "lookUp").mock;
+  const lookups = t.mock.method(world.ownerOf(ben).registry, "lookUp").mock;
   await world.pass(DAY);
   assert.ok(lookups.callCount() <= 40, `${lookups.callCount()} lookups in a day`);
   await done(new Process(world.engines.get(phone.address)));
@@ -74,7 +74,7 @@ test("a view detects a device switch on reconnecting, without a lookup for every
   engine.setNetwork(false);
   await world.pass(DAY);
   const laptop = open("laptop", "user:ann");
-  const lookups = t.mock.method(internalsOf(ben).userRegistry, "lookUp").mock;
+  const lookups = t.mock.method(world.ownerOf(ben).registry, "lookUp").mock;
   for (const hasNetwork of [true, false, true, false, true]) {
     engine.setNetwork(hasNetwork);
     await world.pass(5 * SECOND);
@@ -155,12 +155,11 @@ async function quietGroup(count) {
   return { ...page, endpoints, views };
 }
 
-/** Delays the responses to an endpoint's device lookups until the returned function is called. */
-function holdLookups(t, endpoint) {
-  const { userRegistry } = internalsOf(endpoint);
+/** Delays the responses to a store owner's device lookups until the returned function is called. */
+function holdLookups(t, { registry }) {
   const { promise, resolve } = Promise.withResolvers();
-  const lookUp = userRegistry.lookUp.bind(userRegistry);
-  t.mock.method(userRegistry, "lookUp", (...rest) => promise.then(() => lookUp(...rest)));
+  const lookUp = registry.lookUp.bind(registry);
+  t.mock.method(registry, "lookUp", (...rest) => promise.then(() => lookUp(...rest)));
   return resolve;
 }
 
@@ -168,7 +167,7 @@ const lastRowOf = (view) => view.get().rows.at(-1);
 
 test("after an idle period, a post is stored and shown while both members' lookups are still pending", async (t) => {
   const { world, endpoints, views } = await quietGroup(2);
-  for (const endpoint of endpoints) holdLookups(t, endpoint);
+  for (const endpoint of endpoints) holdLookups(t, world.ownerOf(endpoint));
   void views[0].send("anyone there?");
   // Stay below three seconds, after which a caller stops waiting for a lookup anyway.
   await world.pass(2 * SECOND);
@@ -180,7 +179,7 @@ test("after an idle period, a post is stored and shown while both members' looku
 
 test("a post shown using a stale device list is marked once its device is found to be retired", async (t) => {
   const { world, ben, endpoints, views } = await quietGroup(2);
-  const answer = holdLookups(t, endpoints[1]);
+  const answer = holdLookups(t, world.ownerOf(endpoints[1]));
   void views[0].send("pay to my new account");
   await world.pass(2 * SECOND);
   assert.partialDeepStrictEqual(lastRowOf(views[1]), { text: "pay to my new account", entry: undefined });
@@ -197,11 +196,40 @@ test("a post checked against a cached device list is marked if it arrived after 
   const retiredAt = world.registry.retiredAt(ben.address);
   const arrivals = { honest: retiredAt, "pay to my new account": retiredAt + 1 };
   const times = new Map(views[1].get().rows.map(({ hash, text }) => [hash, arrivals[text]]));
-  t.mock.method(endpoints[1], "receivedAt", async (_address, hashes) => hashes.map((hash) => times.get(hash)));
+  t.mock.method(OPERATIONS, "arrivals", (_engine, _address, hashes) => hashes.map((hash) => times.get(hash) ?? 0));
   const warnings = () => views[1].get().rows.flatMap(({ text, isRetired }) => (isRetired ? text : []));
   assert.deepEqual(warnings(), []);
   await world.pass(DAY);
   assert.deepEqual(warnings(), ["pay to my new account"]);
+});
+
+test("a suspended agent's new posts are marked, until a view opens after the suspension is lifted", async () => {
+  const { world, open, done, ben } = bensPage();
+  const bank = open("bank");
+  const list = conversations(ben);
+  list.subscribe(() => undefined);
+  const view = conversation(ben, bank.address);
+  const unsubscribe = view.subscribe(() => undefined);
+  const post = (text) => done(bank.send(ben.address, text, { until: "stored" }));
+  const shown = () => ({
+    marked: view.get().rows.flatMap(({ text, isRetired }) => (isRetired ? text : [])),
+    rows: view.get().rows.length,
+    device: view.get().members.find(({ agent }) => agent === bank.address).device,
+    isMarkedInList: list.get().conversations[0].last.isRetired,
+  });
+  await post("honest");
+  world.registry.suspended.add(bank.address);
+  await world.pass(MINUTE);
+  await post("pay to my new account");
+  const suspended = { marked: ["pay to my new account"], rows: 2, device: "suspended", isMarkedInList: true };
+  assert.deepEqual(shown(), suspended);
+  await done(world.engines.get(ben.address).changeOwner(world.ownerOf(ben).process));
+  assert.deepEqual(shown(), suspended, "a new store owner reaches the same result");
+
+  world.registry.suspended.clear();
+  unsubscribe();
+  await done(conversation(ben, bank.address).subscribe(() => undefined));
+  assert.deepEqual(shown(), { marked: [], rows: 2, device: "ok", isMarkedInList: false });
 });
 
 test("a post sent before its lookup finishes fails once the recipient is found to be retired", async () => {
@@ -219,7 +247,7 @@ test("a post's author learns within seconds that the device it waits for has jus
   await Promise.all([views[0].send("refreshes the device lists"), world.pass(5 * SECOND)]);
   await Promise.all([endpoints[1].close(), world.pass(5 * SECOND)]);
   world.registry.retire(endpoints[1].address);
-  const lookups = [ben, endpoints[2]].map((one) => t.mock.method(internalsOf(one).userRegistry, "lookUp").mock);
+  const lookups = [ben, endpoints[2]].map((one) => t.mock.method(world.ownerOf(one).registry, "lookUp").mock);
   void views[0].send("too late");
   await world.pass(10 * SECOND);
   assert.deepEqual([lastRowOf(views[0]).status, views[0].get().isEnded], ["failed", true]);
@@ -240,8 +268,8 @@ test("a link to a conversation of the user's retired device reports that device 
 });
 
 test("after an idle period, a post's author looks up all members, but readers look up only the author", async (t) => {
-  const { done, endpoints, views } = await quietGroup(3);
-  const lookups = endpoints.map((one) => t.mock.method(internalsOf(one).userRegistry, "lookUp").mock);
+  const { world, done, endpoints, views } = await quietGroup(3);
+  const lookups = endpoints.map((one) => t.mock.method(world.ownerOf(one).registry, "lookUp").mock);
   await done(views[0].send("again"));
   for (const view of views) assert.partialDeepStrictEqual(lastRowOf(view), { text: "again", status: "certified" });
   assert.deepEqual(
@@ -251,9 +279,9 @@ test("after an idle period, a post's author looks up all members, but readers lo
 });
 
 test("incoming posts neither postpone nor repeat the periodic lookup of an inactive member", async (t) => {
-  const { done, endpoints, views } = await quietGroup(3);
+  const { world, done, endpoints, views } = await quietGroup(3);
   const [, reader, silent] = endpoints;
-  const { mock } = t.mock.method(internalsOf(reader).userRegistry, "lookUp");
+  const { mock } = t.mock.method(world.ownerOf(reader).registry, "lookUp");
   for (let passedMs = 0; passedMs < 20 * MINUTE; passedMs += SOON_MS) await done(views[0].send("more"));
   assert.equal(mock.calls.filter((call) => call.arguments[0] === silent.address).length, 1);
 });
@@ -262,7 +290,7 @@ test("send() looks up the members after a system sleep that paused the monotonic
   const { world, done, ben, views } = await quietGroup(2);
   await done(views[0].send("good night"));
   t.mock.method(internalsOf(ben).clock, "now", () => world.time.now + DAY);
-  const { mock } = t.mock.method(internalsOf(ben).userRegistry, "lookUp");
+  const { mock } = t.mock.method(world.ownerOf(ben).registry, "lookUp");
   await Promise.all([views[0].send("good morning"), world.pass(SECOND)]);
   assert.equal(mock.callCount(), 1);
 });
@@ -273,7 +301,7 @@ test("a post checked against a stale device list during an outage is rechecked w
   world.registry.isDown = true;
   await done(views[0].send("pay to my new account"));
   world.registry.retire(ben.address);
-  const { mock } = t.mock.method(internalsOf(endpoints[1]).userRegistry, "lookUp");
+  const { mock } = t.mock.method(world.ownerOf(endpoints[1]).registry, "lookUp");
   await world.pass(HOUR);
   assert.ok(mock.callCount() <= 20, `${mock.callCount()} lookups in an hour`);
   assert.partialDeepStrictEqual(lastRowOf(views[1]), { status: "certified", isRetired: false });
@@ -290,7 +318,7 @@ test("an initial lookup that failed hours ago does not delay a send after reconn
   const view = await show(address);
   world.registry.isDown = false;
   await world.pass(5 * HOUR);
-  holdLookups(t, ben);
+  holdLookups(t, world.ownerOf(ben));
   for (const hasNetwork of [false, true]) await done(world.engines.get(ben.address).setNetwork(hasNetwork));
   void view.send("still there?");
   await world.pass(2 * SECOND);

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, retireDevice } from "../../web-client/ts/app.ts";
-import { getClientServices } from "../../web-client/ts/app/client_services.ts";
 import { readContent } from "../../web-client/ts/rules/content/read.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
@@ -141,7 +140,7 @@ test("a device disables push before it retires itself, because its calls are rej
     await Promise.resolve();
     steps.push("push disabled");
   });
-  t.mock.method(getClientServices(endpoint).directory, "retire", async () => steps.push("retired"));
+  t.mock.method(internalsOf(endpoint).userRegistry, "retire", async () => steps.push("retired"));
   await done(retireDevice(endpoint));
   assert.deepEqual(steps, ["push disabled", "retired"]);
 });

@@ -102,6 +102,7 @@ test("checkAuthor() remembers an agent's suspension across a restart, and keeps 
   assert.deepEqual([(await check(endpoint, 3)).device, (await check(endpoint, 4)).device], ["ok", "suspended"]);
 
   world.registry.isDown = true;
+  await settle(endpoint.close());
   const restarted = new Process(engine).endpoint;
   assert.deepEqual(await check(restarted, 4), { from: author, device: "suspended", isUnconfirmed: true });
   const strict = assert.rejects(checkAuthor(restarted, author, { author }, { maxAgeMs: 0 }), {

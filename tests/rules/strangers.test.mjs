@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
-import { getClientServices } from "../../web-client/ts/app/client_services.ts";
 import { showUnseenPosts } from "../../web-client/ts/notifications/unseen_posts.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
@@ -13,7 +12,6 @@ import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
-import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
 
 /**
  * Sets up Ann with one message from Ben, a known contact, followed by one from each of a stranger's `count` devices.
@@ -52,11 +50,13 @@ test("invitations from 26 devices of a stranger do not push a known contact off 
 
 test("the list loads and updates a known contact's entry without waiting for strangers' entries", async (t) => {
   const { world, ann, ben } = await flooded(26);
-  const lookups = t.mock.method(internalsOf(ann).userRegistry, "lookUp", () => new Promise(() => undefined)).mock;
-  const reads = t.mock.method(ann, "history").mock;
+  const { registry, process } = world.ownerOf(ann);
+  const lookups = t.mock.method(registry, "lookUp", () => new Promise(() => undefined)).mock;
+  const calls = t.mock.method(process, "call").mock;
+  const countReads = () => calls.calls.filter((call) => call.arguments[0] === "history").length;
   const list = conversations(ann, { limit: 25 });
   let costs;
-  list.subscribe(({ isLoading }) => isLoading || (costs ??= [reads.callCount(), lookups.callCount()]));
+  list.subscribe(({ isLoading }) => isLoading || (costs ??= [countReads(), lookups.callCount()]));
   await world.pass(SECOND);
   void conversation(ben, ann.address).send("news");
   await world.pass(SECOND);
@@ -88,7 +88,7 @@ test("a known agent's replies in a stranger's groups do not displace other notif
   for (const [at, { name }] of devices.entries())
     await done(conversation(ben, `group:ann,${name}`).send(`reply ${at}`));
   let shown;
-  await done(showUnseenPosts(getClientServices(ann), async ({ posts }) => (shown = [...posts.keys()])));
+  await done(showUnseenPosts(ann, async ({ posts }) => (shown = [...posts.keys()])));
   assert.deepEqual(
     shown.map(({ content }) => content[0].text),
     ["hello", ...[1, 2, 3, 4, 5, 6, 7].map((at) => `reply ${at}`)],

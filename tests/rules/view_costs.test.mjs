@@ -5,13 +5,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
-import { getClientServices } from "../../web-client/ts/app/client_services.ts";
 import { serve } from "../../web-client/ts/app/serve.ts";
 import { ConversationLoader } from "../../web-client/ts/conversations/loader.ts";
 import { SHOWN_LOG_PREFIX, SEEN_PREFIX } from "../../web-client/ts/rules/conversation_keys.ts";
+import { isServiceOperation } from "../../web-client/ts/services/operations.ts";
+import { SUSPENDED_PREFIX } from "../../web-client/ts/users/agent_suspensions.ts";
 import { userOfDeviceListKey } from "../../web-client/ts/users/device_directory.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
-import { Engine } from "../support/year/engine.mjs";
+import { Engine, OPERATIONS } from "../support/year/engine.mjs";
 import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { SECOND } from "../support/year/scheduler.mjs";
@@ -48,8 +49,8 @@ async function readerWith(count, user) {
 }
 
 /**
- * Opens a page with the conversation list and one view, which marks its rows as read. The page's `taken()` returns the
- * call counts since it was last called.
+ * Opens a page with the conversation list and one view, which marks its rows as read. The page owns the store, so its
+ * `taken()` returns the counts of all calls to the engine since it was last called.
  */
 function openPage(engine, author) {
   const process = new Process(engine);
@@ -57,7 +58,7 @@ function openPage(engine, author) {
   const calls = [];
   let posts = 0;
   process.call = async (operation, ...rest) => {
-    calls.push(operation);
+    if (!isServiceOperation(operation)) calls.push(operation);
     const result = await call(operation, ...rest);
     if (operation === "history") posts += result.split("\n").length - 2;
     return result;
@@ -79,17 +80,25 @@ function openPage(engine, author) {
   return page;
 }
 
-test("page load verifies one post per list entry, and the open view does not wait for the list", async () => {
+test("page load verifies one post per list entry, and the open view does not wait for the list", async (t) => {
   const { world, engine, authors } = await readerWith(20);
+  const reads = t.mock.method(OPERATIONS, "readValue").mock;
   const page = openPage(engine, authors[0]);
   await world.pass(SOON_MS);
   assert.equal(page.list.get().conversations.length, 20);
   const { verifiedPosts, history, peekPage, readValue, writeValue } = page.taken();
-  assert.deepEqual([verifiedPosts, history, peekPage, readValue, writeValue], [21, 20, 1, 1, undefined]);
+  assert.deepEqual([verifiedPosts, history, peekPage, writeValue], [21, 20, 1, undefined]);
+  // Checking an author takes two reads: its suspension, and its last checked post. The open view reads its log of shown
+  // posts, and its member's suspension twice more.
+  const countReads = (prefix) => reads.calls.filter((call) => call.arguments[1].startsWith(prefix)).length;
+  assert.deepEqual(
+    [readValue, ...[SUSPENDED_PREFIX, "users/counted/", SHOWN_LOG_PREFIX].map(countReads)],
+    [43, 22, 20, 1],
+  );
   assert.ok(page.callsBeforeView.filter((operation) => operation === "history").length <= 5);
 });
 
-test("showing a new post on an open page takes a single engine call, to acknowledge it", async () => {
+test("showing a new post on an open page takes one acknowledgment, and one write to record its check", async () => {
   const { world, engine, authors, post } = await readerWith(3);
   const page = openPage(engine, authors[0]);
   void post(authors[0], "to the top");
@@ -102,7 +111,7 @@ test("showing a new post on an open page takes a single engine call, to acknowle
     [page.view.get().rows.at(-1).text, last.text, last.status, unread],
     ["news", "news", "certified", 0],
   );
-  assert.deepEqual(page.taken(), { verifiedPosts: 0, acknowledge: 1 });
+  assert.deepEqual(page.taken(), { verifiedPosts: 0, acknowledge: 1, writeValue: 1 });
 });
 
 test("showing a post from a user's device takes one acknowledgment, one write and no reads", async () => {
@@ -120,18 +129,18 @@ test("showing a post from a user's device takes one acknowledgment, one write an
 
 test("updating a list entry reads no stored device list, even after 100 other users are loaded", async (t) => {
   const { world, engine, authors } = await readerWith(1, "user:ann");
-  const { endpoint } = new Process(engine);
+  const process = new Process(engine);
+  const { endpoint } = process;
   const list = conversations(endpoint);
   list.subscribe(() => undefined);
   await world.pass(SOON_MS);
-  for (let other = 0; other < 100; other++)
-    void getClientServices(endpoint).directory.storedDevices(`user:other-${other}`);
+  for (let other = 0; other < 100; other++) void process.call("storedDevices", [`user:other-${other}`]);
   await world.pass(SECOND);
-  const reads = t.mock.method(endpoint.values, "get").mock;
+  const reads = t.mock.method(OPERATIONS, "readValue").mock;
   void endpoint.send(authors[0].endpoint.address, "news", { until: "stored" });
   await world.pass(SOON_MS);
   assert.equal(list.get().conversations[0].last.text, "news");
-  assert.deepEqual(reads.calls.map((call) => call.arguments[0]).filter(userOfDeviceListKey), []);
+  assert.deepEqual(reads.calls.map((call) => call.arguments[1]).filter(userOfDeviceListKey), []);
 });
 
 test("a tab that missed a post catches up on the next post or when the owning tab changes", async () => {
@@ -169,7 +178,7 @@ test("an agent that only runs serve() does not subscribe to view events", async 
   void serve(new Process(engine).endpoint, () => "pong");
   void post(authors[0], "ping");
   await world.pass(SOON_MS);
-  assert.deepEqual([engine.storedAt(authors[0].endpoint.address).certified, engine.hasViews], [4, false]);
+  assert.deepEqual([engine.storedAt(authors[0].endpoint.address).certified, engine.owner.viewListeners.size], [4, 0]);
 });
 
 test("a read post stays read after reopening if its author went offline before certification", async () => {
@@ -219,7 +228,8 @@ test("a page fetches 300 unread posts in five calls and acknowledges the loaded 
   page.view.subscribe(({ unread }) => counts.add(unread));
   await world.pass(SOON_MS);
   const { verifiedPosts, history, peekPage, acknowledge } = page.taken();
-  assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 1, 5, 1]);
+  // The list reads the last post, and the view reads the 49 before it.
+  assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 2, 5, 1]);
   assert.deepEqual([...counts].filter(Boolean), [300, 250], "the page draws no countdown");
   assert.equal(page.list.get().conversations[0].unread, 250);
 });
@@ -228,13 +238,13 @@ test("another tab's write to the shown-post log updates the view without reloadi
   const { world, engine, authors } = await readerWith(1);
   const { view } = openPage(engine, authors[0]);
   await world.pass(SOON_MS);
-  const { mock } = t.mock.method(ConversationLoader.prototype, "readHeaders");
+  const { mock } = t.mock.method(ConversationLoader.prototype, "loadPosts");
   void new Process(engine).endpoint.values.put(SHOWN_LOG_PREFIX + view.address, [{ kind: "changed", key: "a key" }]);
   await world.pass(SOON_MS);
   assert.deepEqual([view.get().changedRows, mock.callCount()], [["a key"], 0]);
 });
 
-test("a reopened view shows its cached rows immediately unless they are stale", async () => {
+test("a reopened view starts as loading, and gets its posts without verifying them again", async (t) => {
   const { world, engine, authors, post } = await readerWith(2);
   const { endpoint } = new Process(engine);
   const open = () => authors.map((author) => conversation(endpoint, author.endpoint.address));
@@ -243,17 +253,22 @@ test("a reopened view shows its cached rows immediately unless they are stale", 
   for (const unsubscribe of subscriptions) unsubscribe();
   void post(authors[0], "news");
   await world.pass(SOON_MS);
-  const [changed, unchanged] = open().map((view) => view.get());
-  assert.deepEqual([changed.isLoading, changed.rows.length, unchanged.rows.length], [true, 0, 2]);
+  const reads = t.mock.method(OPERATIONS, "history").mock;
+  const views = open();
+  const shown = () => views.map((view) => `${view.get().isLoading} ${view.get().rows.map(({ text }) => text)}`);
+  assert.deepEqual(shown(), ["true ", "true "]);
+  for (const view of views) view.subscribe(() => undefined);
+  await world.pass(SOON_MS);
+  assert.deepEqual([shown(), reads.callCount()], [["false one,two,news", "false one,two"], 0]);
 });
 
 test("a view retries loading an invitation's preview with backoff, and only while subscribed", async (t) => {
   const { world, engine } = await readerWith(0);
   const { endpoint } = new Process(engine);
   const from = new Engine(world, createIdentity("stranger")).address;
-  const preview = t.mock.fn(async () => null);
-  const invitation = { address: from, from, members: [from, endpoint.address], isWaiting: true, preview };
-  t.mock.method(endpoint, "invitations", async () => [invitation]);
+  const preview = t.mock.method(OPERATIONS, "preview", async () => null);
+  const invitation = { address: from, from, members: [from, endpoint.address], isWaiting: true };
+  t.mock.method(OPERATIONS, "invitations", () => [invitation]);
   const view = conversation(endpoint, from);
   const unsubscribe = view.subscribe(() => undefined);
   await world.pass(20 * SECOND);

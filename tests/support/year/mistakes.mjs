@@ -11,13 +11,13 @@ const ROOT = new URL("../../../", import.meta.url);
 /**
  * The injectable bugs by name. `foundBy` is the checker that must fail; the other checkers are disabled. The search
  * starts at `seed`, which has caught the bug before. The text `right` must occur exactly once in `file`, so update it
- * when that line changes.
+ * when that line changes. With `inTabs`, the bug is injected into `served_views.mjs` instead of the year.
  */
 export const MISTAKES = {
   "device-lookup-fails-when-the-value-store-is-full": {
-    file: "web-client/ts/endpoint/internals.ts",
-    right: "createValues(client, true)",
-    wrong: "createValues(client)",
+    file: "web-client/ts/store/owned_store.ts",
+    right: "createValues(this, true)",
+    wrong: "createValues(this)",
     foundBy: "every message is eventually answered",
     seed: 1,
   },
@@ -50,7 +50,7 @@ export const MISTAKES = {
     seed: 1,
   },
   "author-check-uses-a-stale-device-list": {
-    file: "web-client/ts/users/author_checker.ts",
+    file: "web-client/ts/endpoint/posts/delivery.ts",
     right: "maxAgeMs = LIST_AGE_MS_MAX",
     wrong: "maxAgeMs = Infinity",
     foundBy: "the handler never receives a message from a retired or unaccepted device",
@@ -71,9 +71,9 @@ export const MISTAKES = {
     seed: 1,
   },
   "late-lookup-stores-an-erased-user-again": {
-    file: "web-client/ts/cloudflare/erasure.ts",
-    right: "directory.markErased(user, devices);",
-    wrong: "",
+    file: "web-client/ts/users/device_directory.ts",
+    right: "this.#erased.set(user, ",
+    wrong: "void (user, ",
     foundBy: "no data about an erased user remains or reappears",
     seed: 83,
   },
@@ -99,15 +99,15 @@ export const MISTAKES = {
     seed: 4,
   },
   "view-ignores-a-newly-certified-post": {
-    file: "web-client/ts/conversations/loader.ts",
-    right: "else this.#pages.update(change.entry);",
-    wrong: "",
+    file: "web-client/ts/conversations/catalog.ts",
+    right: "this.#raiseCount(event.address, event.position + 1);",
+    wrong: ";",
     foundBy: "a view's rows match the conversation's export",
     seed: 1,
   },
-  "catalog-is-not-refreshed-after-missed-events": {
-    file: "web-client/ts/conversations/catalog.ts",
-    right: ' || event.kind === "missed"',
+  "views-are-not-restarted-with-a-new-owner": {
+    file: "web-client/ts/tabs/store_owner_link.ts",
+    right: "for (const watcher of [...this.#watchers]) rpc.watch(watcher);",
     wrong: "",
     foundBy: "a view's rows match the conversation's export",
     seed: 12,
@@ -120,16 +120,16 @@ export const MISTAKES = {
     seed: 1,
   },
   "loading-an-older-page-leaves-a-gap": {
-    file: "web-client/ts/conversations/page_cache.ts",
-    right: "this.#readRange(source, window.start, first)",
-    wrong: "this.#readRange(source, window.start, kept.length > 0 ? first - 1 : first)",
+    file: "web-client/ts/rules/util/patch.ts",
+    right: "pieces.push({ from, count: 1 })",
+    wrong: "pieces.push({ from, count: from === 0 ? 0 : 1 })",
     foundBy: "a view's rows match the conversation's export",
     seed: 1,
   },
   "loading-a-newer-page-duplicates-a-post": {
-    file: "web-client/ts/conversations/page_cache.ts",
-    right: "first + kept.length, end",
-    wrong: 'first + kept.length - (move === "newer" ? 1 : 0), end',
+    file: "web-client/ts/conversations/loader.ts",
+    right: "appendPending(entries, ",
+    wrong: 'appendPending(query.move === "newer" ? [...entries, ...entries.slice(-1)] : entries, ',
     foundBy: "a view's rows match the conversation's export",
     seed: 2,
   },
@@ -142,14 +142,14 @@ export const MISTAKES = {
   },
   "conversation-summary-is-never-invalidated": {
     file: "web-client/ts/conversations/summary_cache.ts",
-    right: "if (affected(address)) entry.invalidate(change);",
+    right: "if (affected(address)) entry.invalidate();",
     wrong: ";",
     foundBy: "the conversation list and unread counts match the conversations",
     seed: 1,
   },
   "marking-as-read-does-not-update-the-unread-count": {
     file: "web-client/ts/conversations/unread_tracker.ts",
-    right: "if (changed.size > 0) this.#changes.notify((address) => changed.has(address));",
+    right: "if (changed.size > 0) this.#onChange((address) => changed.has(address));",
     wrong: "",
     foundBy: "the conversation list and unread counts match the conversations",
     seed: 1,
@@ -164,33 +164,33 @@ export const MISTAKES = {
   "showing-a-post-marks-it-as-read": {
     file: "web-client/ts/conversations/unread_tracker.ts",
     right: "const isDue =",
-    wrong: "void this.acknowledge(address, deliveries); const isDue =",
+    wrong: "void this.#acknowledge(deliveries); const isDue =",
     foundBy: "the conversation list and unread counts match the conversations",
     seed: 1,
   },
   "replying-does-not-clear-the-invitation": {
     file: "web-client/ts/conversations/catalog.ts",
-    right: "return isOwn && ",
-    wrong: "return false && ",
+    right: "(isOwn && ",
+    wrong: "(false && ",
     foundBy: "the conversation list and unread counts match the conversations",
     seed: 3,
   },
   "view-omits-unsent-posts": {
     file: "web-client/ts/conversations/loader.ts",
-    right: "hasNewer ? [] : uncertified",
-    wrong: 'hasNewer ? [] : uncertified.filter(({ stage }) => stage !== "recorded")',
+    right: "Infinity ? [] : uncertified",
+    wrong: 'Infinity ? [] : uncertified.filter(({ stage }) => stage !== "recorded")',
     foundBy: "no post is silently lost",
     seed: 1,
   },
   "view-never-shows-which-member-it-is-waiting-for": {
-    file: "web-client/ts/conversations/view.ts",
+    file: "web-client/ts/views/rules/device_switches.ts",
     right: "isAwaited: awaited.includes(member.agent)",
     wrong: "isAwaited: false",
     foundBy: "no post is silently lost",
     seed: 1,
   },
   "view-keeps-waiting-for-a-retired-device": {
-    file: "web-client/ts/conversations/view.ts",
+    file: "web-client/ts/views/view.ts",
     right: "this.#roster.nextLookupInMs(members, awaited, loaded.total)",
     wrong: "Infinity",
     foundBy: "no post is silently lost",
@@ -204,8 +204,8 @@ export const MISTAKES = {
     seed: 2,
   },
   "quota-event-applies-to-every-conversation": {
-    file: "web-client/ts/conversations/view.ts",
-    right: 'event.kind === "quota" && event.address === address',
+    file: "web-client/ts/views/view.ts",
+    right: 'event.kind === "quota" && event.address === this.address',
     wrong: 'event.kind === "quota"',
     foundBy: "activity in one conversation never blocks another",
     seed: 1,
@@ -218,7 +218,7 @@ export const MISTAKES = {
     seed: 1,
   },
   "unfinished-post-limit-is-shared-by-all-conversations": {
-    file: "web-client/ts/conversations/send_post.ts",
+    file: "web-client/ts/views/send_post.ts",
     right: "signal?.throwIfAborted();",
     wrong:
       'if (endpoint.state.posts.length >= internalsOf(endpoint).limits.unfinishedPosts) throw new ConclaveError("certification-unavailable", "too many posts", { retryable: true });',
@@ -226,7 +226,7 @@ export const MISTAKES = {
     seed: 1,
   },
   "context-lists-only-the-last-announced-post": {
-    file: "web-client/ts/conversations/rules/post_context.ts",
+    file: "web-client/ts/views/rules/post_context.ts",
     right: "othersUncertifiedHashes(reached, own)",
     wrong: "othersUncertifiedHashes(reached, own).slice(-1)",
     foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
@@ -240,14 +240,14 @@ export const MISTAKES = {
     seed: 1,
   },
   "context-omits-the-announced-posts": {
-    file: "web-client/ts/conversations/rules/post_context.ts",
+    file: "web-client/ts/views/rules/post_context.ts",
     right: "return { after, announced, meanwhile: [...listed].slice(announced.length) };",
     wrong: "return { after };",
     foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 1,
   },
   "row-keeps-stale-marks-after-a-post-is-replaced": {
-    file: "web-client/ts/conversations/rules/row_cache.ts",
+    file: "web-client/ts/views/rules/row_cache.ts",
     right: "rows.push(row);",
     wrong:
       "rows.push(row); if (row) row.marks = this.#last?.rows.find((old) => old?.hash === row.hash)?.marks ?? row.marks;",
@@ -283,25 +283,57 @@ export const MISTAKES = {
     seed: 1,
   },
   "view-does-not-load-earlier-posts-to-check-replies": {
-    file: "web-client/ts/conversations/loader.ts",
-    right: "!needsEarlierPosts(rows, hasGap)",
-    wrong: "true",
+    file: "web-client/ts/views/row_loader.ts",
+    right: "needsEarlierPosts(rows, posts.at(-1)?.isPreview === true)",
+    wrong: "false",
     foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 3,
   },
   "context-does-not-report-a-changed-post": {
-    file: "web-client/ts/conversations/rules/post_context.ts",
+    file: "web-client/ts/views/rules/post_context.ts",
     right: "changed.length > 0 || ",
     wrong: "",
     foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 6,
   },
   "history-scan-does-not-check-the-first-row-of-a-page": {
-    file: "web-client/ts/conversations/view.ts",
-    right: "loader.readPageWithPrecedingPosts(",
-    wrong: "loader.read(",
+    file: "web-client/ts/views/view.ts",
+    right: "loader.read(move, true)",
+    wrong: "loader.read(move)",
     foundBy: "a reply is marked if and only if the posts above it differ from what its author saw",
     seed: 28,
+  },
+  "watches-are-not-restarted-after-a-lost-message": {
+    file: "web-client/ts/tabs/rpc_client.ts",
+    right: "offset !== this.#reports",
+    wrong: "false",
+    foundBy: "every view ends equal to a fresh snapshot",
+    inTabs: true,
+    seed: 1,
+  },
+  "served-post-count-is-not-raised": {
+    file: "web-client/ts/conversations/catalog.ts",
+    right: "this.#raiseCount(event.address, event.position + 1);",
+    wrong: ";",
+    foundBy: "every view ends equal to a fresh snapshot",
+    inTabs: true,
+    seed: 1,
+  },
+  "hiding-a-group-does-not-update-the-list": {
+    file: "web-client/ts/conversations/catalog.ts",
+    right: "before.groups.get(address) !== after.groups.get(address) ||",
+    wrong: "",
+    foundBy: "every view ends equal to a fresh snapshot",
+    inTabs: true,
+    seed: 1,
+  },
+  "snapshots-do-not-share-unchanged-rows": {
+    file: "web-client/ts/views/live_value.ts",
+    right: "reuseUnchanged(previous, hidden || next)",
+    wrong: "hidden || next",
+    foundBy: "unchanged rows keep their identity",
+    inTabs: true,
+    seed: 1,
   },
 };
 

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Simulates one term of a process as the store owner. It runs the real services and the real RPC on a simulated engine.
 
+import { START_EVENT } from "../../../web-client/ts/owner/live_state_cache.ts";
 import { StoreServices } from "../../../web-client/ts/services/store_services.ts";
 import { OwnedStore } from "../../../web-client/ts/store/owned_store.ts";
 import { RpcServer } from "../../../web-client/ts/tabs/rpc_server.ts";
@@ -24,7 +25,7 @@ export class Owner {
       closed: this.#ended.promise,
       call: (...call) => ifRunning(() => settled(process.call(...call))),
       state: () => engine.live.state(),
-      watch: (watcher) => (watcher(engine.live.currentEvents()), subscribe(this.watchers, watcher)),
+      watch: (watcher) => (watcher([START_EVENT, ...engine.live.currentEvents()]), subscribe(this.watchers, watcher)),
       watchCommits: (listener) => subscribe(this.viewListeners, listener),
     };
     const settings = { address, user: identity.user, isReadOnly: false, isLazy: process.isObject, log: process.log };

@@ -17,14 +17,10 @@ import { OPERATIONS } from "./engine.mjs";
 /** The operations that write to disk, and therefore take simulated time. */
 const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
 /** The operations that touch neither the store nor the network, so their order does not matter. */
-const PURE = new Set([
-  "arrivals",
-  "waitingFor",
-  "announceSends",
-  "holdSends",
-  "drain",
-  "noteActivity",
-]);
+const PURE = new Set(["arrivals", "waitingFor", "announceSends", "holdSends", "drain", "noteActivity"]);
+
+/** How long a response takes to reach a process that is dropping events. */
+const DEAF_RESPONSE_MS = 100;
 
 export class Process {
   /** `running`, `closed` or `crashed`. */
@@ -35,10 +31,9 @@ export class Process {
   timers = new Set();
   /** Whether the process is currently dropping events. */
   isDeaf = false;
+  link = new StoreOwnerLink();
   #engine;
-  #time;
   #watchers = new Set();
-  #link = new StoreOwnerLink();
   #session;
   #pending = new Set();
   #ended = Promise.withResolvers();
@@ -49,7 +44,7 @@ export class Process {
 
   constructor(engine, { asksAboutNewDevices = false, isObject = false } = {}) {
     const { world, identity } = engine;
-    [this.#engine, this.#time] = [engine, world.time];
+    [this.#engine, this.time] = [engine, world.time];
     this.closed = this.#ended.promise;
     this.log = new Log({});
     // Replace the real `write` method, because its rate limit would hide a flood of log messages.
@@ -80,16 +75,25 @@ export class Process {
   }
 
   /** Sends this process's service calls and the watches of its views to a new store owner. */
-  connect({ server }) {
+  connect(owner) {
     this.#session?.close();
-    const session = (this.#session = server.accept((message) => this.carry(message, (copy) => rpc.receive(copy))));
-    const rpc = new RpcClient("epoch", session.receive);
-    this.#link.connect(rpc, "attached");
+    this.#session = owner.server.accept(this.channelFromOwner((message) => rpc.receive(message), owner));
+    const rpc = new RpcClient("epoch", this.channelToOwner(this.#session.receive));
+    this.link.connect(rpc, "attached");
   }
 
-  /** Carries a message from the store owner to this process. */
-  carry(message, deliver) {
-    if (!(this.isDeaf && message.kind === "events")) deliver(message);
+  /** Returns the function with which the store owner sends a message to this process. */
+  channelFromOwner(deliver) {
+    return (message) => {
+      if (!this.isDeaf) deliver(message);
+      // A view repeats its request until the answer arrives, which must take time or the deafness would never end.
+      else if (message.kind !== "events") this.time.after(DEAF_RESPONSE_MS, () => deliver(message));
+    };
+  }
+
+  /** Returns the function with which this process sends a message to the store owner. */
+  channelToOwner(deliver) {
+    return deliver;
   }
 
   get isRunning() {
@@ -98,14 +102,14 @@ export class Process {
 
   call(operation, args, signal) {
     if (isServiceOperation(operation))
-      return this.#link.call(operation, toWireArguments(operation, args, this.asksAboutNewDevices), signal);
+      return this.link.call(operation, toWireArguments(operation, args, this.asksAboutNewDevices), signal);
     const run = OPERATIONS[operation];
     if (run === undefined) this.#engine.world.fail(new Error(`the simulated engine lacks the operation ${operation}`));
     if (PURE.has(operation)) return Promise.resolve(run(this.#engine, ...args));
     this.#engine.calls += 1;
-    const { now } = this.#time;
+    const { now } = this.time;
     const isWrite = WRITES.has(operation);
-    this.#busyUntil = Math.max(this.#busyUntil, now) + (isWrite ? 1 + this.#time.draw(8) : 0);
+    this.#busyUntil = Math.max(this.#busyUntil, now) + (isWrite ? 1 + this.time.draw(8) : 0);
     const work = () => {
       const result = run(this.#engine, ...args);
       if (isWrite) this.noteWrite();
@@ -127,15 +131,12 @@ export class Process {
     const call = Promise.withResolvers();
     this.#pending.add(call);
     const settle = (how) => (result) => this.isRunning && this.#pending.delete(call) && how(result);
-    this.#time.after(
-      delayMs,
-      () => this.isRunning && Promise.try(work).then(settle(call.resolve), settle(call.reject)),
-    );
+    this.time.after(delayMs, () => this.isRunning && Promise.try(work).then(settle(call.resolve), settle(call.reject)));
     return signal ? abortable(call.promise, signal) : call.promise;
   }
 
   #startTimer(run, delayMs) {
-    const cancel = this.#time.after(delayMs, () => this.timers.delete(cancel) && this.phase !== "crashed" && run());
+    const cancel = this.time.after(delayMs, () => this.timers.delete(cancel) && this.phase !== "crashed" && run());
     this.timers.add(cancel);
     return () => void (this.timers.delete(cancel) && cancel());
   }
@@ -147,7 +148,11 @@ export class Process {
   }
 
   watchView(getQuery, onReport) {
-    return this.#link.watch({ operation: "watchView", getArguments: () => [this.asksAboutNewDevices, getQuery()], onReport });
+    return this.link.watch({
+      operation: "watchView",
+      getArguments: () => [this.asksAboutNewDevices, getQuery()],
+      onReport,
+    });
   }
 
   #firstEvents() {
@@ -159,7 +164,7 @@ export class Process {
    */
   missEvents(ms) {
     this.isDeaf = true;
-    this.#time.after(ms, () => {
+    this.time.after(ms, () => {
       if (!this.isRunning) return;
       this.isDeaf = false;
       this.#engine.changeOwner(this);
@@ -184,21 +189,21 @@ export class Process {
   }
 
   crash() {
-    this.#stop("crashed");
+    if (this.isRunning) this.#stop("crashed");
   }
 
   async close() {
     if (!this.isRunning) return;
     this.#stop("closed");
     for (const { reject } of this.#pending) reject(closedError());
-    this.#link.end(new EndpointEndReason(undefined));
+    this.link.end(new EndpointEndReason(undefined));
     this.#ended.resolve(undefined);
   }
 
   #stop(phase) {
     this.phase = phase;
     this.#session.close();
-    this.#link.disconnect();
+    this.link.disconnect();
     this.#engine.detach(this);
     this.onStop?.();
   }

@@ -161,6 +161,11 @@ export class World {
     return this.devices.find((device) => device.address === address);
   }
 
+  /** Returns the current `Owner` of an endpoint's store, which makes its Registry lookups and reads for its views. */
+  ownerOf({ address }) {
+    return this.engines.get(address).owner;
+  }
+
   /** Formats an address for display, replacing agent names with their labels. */
   labelOf(address) {
     return address.replace(/^\w+:/, "").replace(/[^,]+/g, (name) => this.engines.get(`agent:${name}`).identity.label);
