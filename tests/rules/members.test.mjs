@@ -190,7 +190,7 @@ test("a post shown using a stale device list is marked once its device is found 
 });
 
 test("a post checked against a cached device list is marked if it arrived after the retirement", async (t) => {
-  const { world, done, ben, endpoints, views } = await quietGroup(2);
+  const { world, done, ben, views } = await quietGroup(2);
   for (const text of ["honest", "time unknown", "pay to my new account"]) await done(views[0].send(text));
   world.registry.retire(ben.address);
   const retiredAt = world.registry.retiredAt(ben.address);
