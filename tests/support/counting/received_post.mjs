@@ -16,7 +16,7 @@ export const CONVERSATIONS = 3;
  * @type {Record<"chat" | "bare", Record<keyof typeof KINDS, number>>}
  */
 export const RECEIVED_POST_BUDGETS = {
-  chat: { message: 13, readonly: 0, readwrite: 6, request: 0, broadcast: 0, lock: 0, content: 2 },
+  chat: { message: 12, readonly: 0, readwrite: 6, request: 0, broadcast: 0, lock: 0, content: 2 },
   bare: { message: 12, readonly: 0, readwrite: 5, request: 0, broadcast: 0, lock: 0, content: 2 },
 };
 
