@@ -325,7 +325,7 @@ export const MISTAKES = {
     wrong: "",
     foundBy: "every view ends equal to a fresh snapshot",
     inTabs: true,
-    seed: 1,
+    seed: 4,
   },
   "snapshots-do-not-share-unchanged-rows": {
     file: "web-client/ts/views/live_value.ts",
