@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
+import { retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { PICTURES } from "../support/pictures.mjs";
@@ -47,7 +48,8 @@ after(async () => {
 });
 
 const loginOf = (name) => ({ cookie: `stand-in-user=${name}@example.org` });
-const deviceOf = (name) => Endpoint.open({ url: `${objects.url}/conclave`, store: ":memory:", headers: loginOf(name) });
+const deviceOf = (name, options) =>
+  Endpoint.open({ url: `${objects.url}/conclave`, store: ":memory:", headers: loginOf(name), ...options });
 const questionsOf = ({ user }) => objects.call("assistant", "stored", `question:${encodeURIComponent(user)}:`);
 const ordersOf = async (name) =>
   (await (await fetch(`${objects.url}/api/orders`, { headers: loginOf(name) })).json()).orders;
@@ -397,6 +399,27 @@ test("a prompt injection in a message or file name cannot place an order without
 
   await replyTo(jon, await say(jon, "Yes", card));
   assert.partialDeepStrictEqual(await ordersOf("jon"), [{ description: "Order a yacht", status: "done" }]);
+});
+
+test("the prompt omits a group member's posts once that device is retired", async (t) => {
+  const members = await Promise.all(["uma", "vic", "wes"].map((name) => deviceOf(name)));
+  t.after(() => Promise.all(members.map((member) => member.close())));
+  const [uma, vic, stolen] = members;
+  const group = `group:assistant,${members.map(({ name }) => name).join()}`;
+  const ask = async (author, text) => {
+    await author.send(group, text);
+    const call = await model.next(text);
+    call.end("Noted");
+    await until("the reply", async () => (await uma.history(group, { last: 1 })).entries[0]?.author === ASSISTANT);
+    return call.prompt;
+  };
+  await ask(vic, "from Vic");
+  await ask(stolen, "from the thief");
+  await using phone = await deviceOf("wes", { storageName: "Wes's phone" });
+  await retireDevice(phone, stolen.address);
+  // A post from a new device makes the assistant refresh its cached list of that user's devices.
+  await exchange(phone, "I lost my laptop");
+  assert.deepEqual(await ask(uma, "from Uma"), ["user: from Vic", "assistant: Noted", "user: from Uma"]);
 });
 
 test("a button press and its outcome are passed to the model only as a tool result", async () => {

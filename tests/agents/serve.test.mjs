@@ -252,6 +252,28 @@ test("`serve` and `wait` drop the messages of a suspended agent", async (t) => {
   assert.match(waiting.stderr, /dropped a message from agent:spammer because that sender is suspended/);
 });
 
+test("posts from a retired device and a suspended agent are delivered, and fail the delivery's check", async (t) => {
+  const clerk = await program(t, "clerk");
+  const stolen = await device(t, "jo", "laptop");
+  const phone = await device(t, "jo", "phone");
+  const banned = await program(t, "banned");
+  for (const author of [stolen, banned, phone]) {
+    await author.send(clerk.address, "pay me");
+    await hasText(clerk, author.address, "pay me");
+  }
+  await retireDevice(phone, stolen.address);
+  await operate(machine.url, "suspend-name", banned.name);
+  for (const deliveries of [clerk.messages(), clerk.inbox()]) {
+    const checks = [];
+    for await (const { checkAuthor: check } of deliveries) if (checks.push(await check()) === 3) break;
+    assert.deepEqual(checks, [
+      { from: "user:jo", device: "retired" },
+      { from: "agent:banned", device: "suspended" },
+      { from: "user:jo", device: "ok" },
+    ]);
+  }
+});
+
 test("a device known to be retired stays retired after a restore from before its registration", async (t) => {
   const keeper = await program(t, "keeper");
   const phone = await device(t, "hana", "phone");

@@ -262,12 +262,7 @@ function addMessageCommands(
         ) => {
           const until = timeout === undefined ? signal : AbortSignal.timeout(timeout * 1000);
           for await (const delivery of follow
-            ? operations.filterDeliveries(
-                endpoint,
-                allowlist().filteredInbox(endpoint, { follow, signal }),
-                filter,
-                signal,
-              )
+            ? operations.filterDeliveries(allowlist().filteredInbox(endpoint, { follow, signal }), filter, signal)
             : await operations.receive(endpoint, allowlist(), filter, 1, until)) {
             const view = await operations.readAnnotatedMessageView(endpoint, allowlist(), delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;

@@ -7,7 +7,6 @@ import {
   type Endpoint,
   type LimitEvent,
   markHidden,
-  type Message,
   ConclaveError,
 } from "@conclave/client";
 import { checkAuthor, type DeviceCheck, type PostDisplay, readMarks, withDisplay } from "@conclave/client/app";
@@ -107,7 +106,7 @@ export async function readStatus(endpoint: Endpoint, allowlist: Allowlist) {
   }
   let unacknowledged = 0;
   for await (const delivery of allowlist.filteredInbox(endpoint))
-    unacknowledged += Number(await matchesFilter(endpoint, delivery, {}));
+    unacknowledged += Number(await matchesFilter(delivery, {}));
   return {
     agent: endpoint.address,
     connection: connection.state,
@@ -159,14 +158,11 @@ export interface MessageFilter {
   readonly knownOnly?: boolean | undefined;
 }
 
-async function matchesFilter(
-  endpoint: Endpoint,
-  { contactStatus, message }: Delivery,
-  { from, knownOnly }: MessageFilter,
-): Promise<boolean> {
+async function matchesFilter(delivery: Delivery, { from, knownOnly }: MessageFilter): Promise<boolean> {
+  const { contactStatus, message } = delivery;
   if (knownOnly ? contactStatus !== "known" : contactStatus === "blocked") return false;
   if (from === undefined) return true;
-  if (isUser(from)) return (await checkAuthor(endpoint, message.address, message)).from === from;
+  if (isUser(from)) return (await delivery.checkAuthor()).from === from;
   return [message.sender, message.address].includes(toAddress(from));
 }
 
@@ -174,16 +170,14 @@ async function matchesFilter(
  * Checks a message's author, waiting for as long as the Registry is unreachable. Returns `undefined` if the signal
  * aborts first.
  */
-async function confirmAuthor(
-  endpoint: Endpoint,
-  message: Message,
-  signal: AbortSignal,
-): Promise<DeviceCheck | undefined> {
+async function confirmAuthor(delivery: Delivery, signal: AbortSignal): Promise<DeviceCheck | undefined> {
   for (let attempt = 1; ; attempt += 1) {
-    const { device, isUnconfirmed } = await checkAuthor(endpoint, message.address, message);
+    const { device, isUnconfirmed } = await delivery.checkAuthor();
     if (!isUnconfirmed) return device;
     if (attempt === 1)
-      console.error(`conclave-agent: messages from ${message.author} are held back until the Registry responds`);
+      console.error(
+        `conclave-agent: messages from ${delivery.message.author} are held back until the Registry responds`,
+      );
     // Expected: the signal has aborted.
     await setTimeout(RECHECK_MS, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) return undefined;
@@ -195,15 +189,14 @@ async function confirmAuthor(
  * dropped so that no reader sees them again. Ends if the signal aborts while the Registry is unreachable.
  */
 export async function* filterDeliveries(
-  endpoint: Endpoint,
   deliveries: Iterable<Delivery> | AsyncIterable<Delivery>,
   filter: MessageFilter,
   signal: AbortSignal,
 ): AsyncGenerator<Delivery> {
   for await (const delivery of deliveries) {
     const { message } = delivery;
-    if (!(await matchesFilter(endpoint, delivery, filter))) continue;
-    const device = await confirmAuthor(endpoint, message, signal);
+    if (!(await matchesFilter(delivery, filter))) continue;
+    const device = await confirmAuthor(delivery, signal);
     if (device === undefined) return;
     if (device === "ok") yield delivery;
     else {
@@ -229,7 +222,7 @@ export async function receive(
     // sender's message.
     const found = await readOldestMatching(endpoint, allowlist, filter, limit, signal);
     const kept: Delivery[] = [];
-    for await (const delivery of filterDeliveries(endpoint, found, filter, signal)) kept.push(delivery);
+    for await (const delivery of filterDeliveries(found, filter, signal)) kept.push(delivery);
     // If none was kept, all were dropped and more may be waiting, unless the first could not be checked.
     const [oldest] = found;
     if (kept.length > 0 || oldest === undefined || (await isStillPending(endpoint, oldest))) return kept;
@@ -251,7 +244,7 @@ async function readOldestMatching(
   const later: Delivery[] = [];
   const waitingBehindStranger = new Set<Address>();
   for await (const delivery of allowlist.filteredInbox(endpoint)) {
-    if (!(await matchesFilter(endpoint, delivery, filter))) continue;
+    if (!(await matchesFilter(delivery, filter))) continue;
     if (delivery.contactStatus !== "known") waitingBehindStranger.add(delivery.message.address);
     const queue = waitingBehindStranger.has(delivery.message.address) ? later : first;
     if (queue.length < limit) queue.push(delivery);
@@ -259,7 +252,7 @@ async function readOldestMatching(
   }
   if (first.length + later.length > 0) return [...first, ...later].slice(0, limit);
   for await (const delivery of allowlist.filteredInbox(endpoint, { follow: true, signal })) {
-    if (await matchesFilter(endpoint, delivery, filter)) return [delivery];
+    if (await matchesFilter(delivery, filter)) return [delivery];
   }
   return [];
 }

@@ -173,8 +173,10 @@ export class Playground {
   }
 
   async #runScript(role: Role, endpoint: Endpoint, report: (failure: unknown) => void): Promise<void> {
-    for await (const { message, acknowledge } of endpoint.messages()) {
-      const text = (await this.#areMembersKnown(message)) ? await scriptedReply(role, endpoint, message) : undefined;
+    for await (const { message, checkAuthor, acknowledge } of endpoint.messages()) {
+      // A scripted reply commits nobody to anything, so an unconfirmed result is good enough.
+      const isAnswered = (await this.#areMembersKnown(message)) && (await checkAuthor()).device === "ok";
+      const text = isAnswered ? await scriptedReply(role, endpoint, message) : undefined;
       // Store the acknowledgement and the reply together. If the acknowledgement waited for the reply to be certified,
       // a reload in between would send the reply twice.
       await Promise.all([

@@ -2,7 +2,6 @@
  * Publishes new messages as MCP Events. An event carries no message content: it only wakes the model, which then calls
  * `receive`.
  */
-import { checkAuthor } from "@conclave/client/app";
 import { EventsError, EventsExtension } from "@modelcontextprotocol/server/ext/events";
 import * as z from "zod";
 import type { Allowlist } from "../allowlist.js";
@@ -23,13 +22,14 @@ export function createMessageEventsExtension(session: McpSession, allowlist: All
       let from = Number(cursor);
       const events = [];
       const endpoint = await session.endpoint();
-      for await (const { id, sequence, contactStatus, message } of allowlist.filteredInbox(endpoint, { from })) {
+      for await (const delivery of allowlist.filteredInbox(endpoint, { from })) {
+        const { id, sequence, contactStatus, message } = delivery;
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
         if (cursor === null || contactStatus === "blocked") continue;
         // Skip messages from retired or suspended senders. A stranger is checked later, by `receive`, so that its
         // Registry lookup does not delay any event. So is a sender whose state could not be confirmed.
-        const check = contactStatus === "known" ? await checkAuthor(endpoint, message.address, message) : undefined;
+        const check = contactStatus === "known" ? await delivery.checkAuthor() : undefined;
         if (check !== undefined && check.device !== "ok" && !check.isUnconfirmed) continue;
         events.push({
           eventId: id,

@@ -5,12 +5,13 @@ import {
   contentText,
   type Endpoint,
   type FilePart,
+  type HistoryEntry,
   type Message,
   type Post,
   readContent,
   readFiles,
 } from "@conclave/client";
-import { type Proposal, readChoice, readProposal } from "@conclave/client/app";
+import { checkAuthor, type Proposal, readChoice, readProposal } from "@conclave/client/app";
 import type { ModelMessage } from "ai";
 import { toToolName } from "./model.ts";
 import type { PictureBytesByFile } from "./pictures.ts";
@@ -71,7 +72,7 @@ export function isTypedYesOrNo(turns: Turn[]): boolean {
 export async function readPostsAround(
   endpoint: Endpoint,
   message: Message,
-): Promise<{ before: Post[]; later: Post[] }> {
+): Promise<{ before: HistoryEntry[]; later: Post[] }> {
   const { entries } = await endpoint.history(message.address, { last: HISTORY_MAX.posts });
   const index = entries.findIndex(({ hash }) => hash === message.hash);
   // The index is -1 if the message is older than all the posts read.
@@ -89,7 +90,8 @@ export const supersedesEarlierPosts = (later: Post) => !readChoice(later);
  * Returns the conversation up to `message` as a list of turns. The model must not see later posts, because the reply's
  * signed context states that the agent had only read this far.
  */
-export async function readTurns(endpoint: Endpoint, before: Post[], message: Message): Promise<Turn[]> {
+export async function readTurns(endpoint: Endpoint, entries: HistoryEntry[], message: Message): Promise<Turn[]> {
+  const before = await withoutFailedAuthors(endpoint, entries, message);
   const turns: Turn[] = [];
   let posts: Post[] = [];
   for (const post of before.slice(before.findLastIndex(isNewChat) + 1)) {
@@ -113,6 +115,19 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
   const unanswered = budget.takeNewest(posts, (post) => toTurn([post], message).text);
   const answered = budget.takeNewest(turns, ({ text, reply }) => text + (reply?.text ?? "") + proposalJson(reply));
   return [...answered, toTurn([...unanswered, message], message)];
+}
+
+/**
+ * Leaves out the posts of a group's retired or suspended members, which could otherwise instruct the model. The author
+ * of `message` has just been checked, so a direct conversation needs no lookup.
+ */
+async function withoutFailedAuthors(endpoint: Endpoint, entries: HistoryEntry[], message: Message): Promise<Post[]> {
+  const posts: Post[] = [];
+  for (const entry of entries) {
+    const check = entry.author === message.author ? undefined : await checkAuthor(endpoint, message.address, entry);
+    if (!check || (check.device === "ok" && !check.isUnconfirmed)) posts.push(entry);
+  }
+  return posts;
 }
 
 /**
