@@ -119,8 +119,8 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
  *
  * @example
  * ```ts
- * const { from, device, isUnconfirmed } = await checkAuthor(endpoint, message.address, message);
- * if (device === "ok" && !isUnconfirmed) console.log(from, contentText(message.content));
+ * const { from, device, isUnconfirmed } = await checkAuthor(endpoint, address, entry);
+ * if (device === "ok" && !isUnconfirmed) console.log(from, contentText(entry.content));
  * ```
  *
  * @throws {@link client!ConclaveError ConclaveError} if the store fails, or if `maxAgeMs` is 0 and the Registry does

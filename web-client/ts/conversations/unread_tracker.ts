@@ -74,8 +74,9 @@ export class UnreadTracker {
   apply(event: RawEvent | ViewEvent): void {
     if (this.#inbox === "unread") return;
     if (this.#inbox !== "current") this.#inbox.events.push(event);
-    else if ("stored" in event) event.stored === "delivery" && this.#add(event);
-    else if (event.kind === "acknowledgment") this.#remove(event.ids);
+    else if ("stored" in event) {
+      if (event.stored === "delivery") this.#add(event);
+    } else if (event.kind === "acknowledgment") this.#remove(event.ids);
     else if (event.kind === "value" && event.key.startsWith(SEEN_PREFIX))
       this.#onChange((address) => conversationValueKey(SEEN_PREFIX, address) === event.key);
   }

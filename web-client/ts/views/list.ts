@@ -29,7 +29,8 @@ const withExcerpt = /* @__PURE__ */ memoized(
  */
 export function createLiveList(endpoint: Endpoint, limit: number, last = LOADING_LIST): Live<ConversationsSnapshot> {
   const replicaOf = (kind: ListSection) => new Replica<ListQuery, ServedList>(internalsOf(endpoint), { kind, limit });
-  const [known, strangers] = [replicaOf("known"), replicaOf("strangers")];
+  const known = replicaOf("known");
+  const strangers = replicaOf("strangers");
   const follow = (onChange?: () => void): (() => void) => {
     const stops = [known.follow(onChange), strangers.follow(onChange)];
     return () => stops.forEach((stop) => stop());
