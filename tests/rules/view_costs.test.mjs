@@ -11,6 +11,7 @@ import { SHOWN_LOG_PREFIX, SEEN_PREFIX } from "../../web-client/ts/rules/convers
 import { isServiceOperation } from "../../web-client/ts/services/operations.ts";
 import { SUSPENDED_PREFIX } from "../../web-client/ts/users/agent_suspensions.ts";
 import { userOfDeviceListKey } from "../../web-client/ts/users/device_directory.ts";
+import { PostCache } from "../../web-client/ts/conversations/post_cache.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine, OPERATIONS } from "../support/year/engine.mjs";
 import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
@@ -112,6 +113,28 @@ test("showing a new post on an open page takes one acknowledgment, and one write
     ["news", "news", "certified", 0],
   );
   assert.deepEqual(page.taken(), { verifiedPosts: 0, acknowledge: 1, writeValue: 1 });
+});
+
+test("a new post makes the owner load only the last few posts of a long window", async (t) => {
+  const { world, engine, authors, post } = await readerWith(1);
+  const page = openPage(engine, authors[0]);
+  for (let count = 0; count < 40; count++) void post(authors[0], `post ${count}`);
+  while (page.view.get().rows.length < 42 || page.view.get().unread > 0) await world.pass(SOON_MS);
+  await world.pass(SOON_MS);
+  const reads = t.mock.method(PostCache.prototype, "read").mock;
+  void post(authors[0], "news");
+  await world.pass(SOON_MS);
+  const longest = Math.max(...reads.calls.map(({ arguments: [, start, end] }) => end - start));
+  assert.deepEqual([page.view.get().rows.length, longest], [43, 5]);
+});
+
+test("forget() deletes the record of which of an agent's posts a view has checked", async () => {
+  const { world, engine, authors } = await readerWith(1);
+  const marks = () => [...engine.database.keys()].filter((key) => key.startsWith("users/counted/")).length;
+  const before = marks();
+  void new Process(engine).endpoint.forget(authors[0].endpoint.address);
+  await world.pass(SOON_MS);
+  assert.deepEqual([before, marks()], [1, 0]);
 });
 
 test("showing a post from a user's device takes one acknowledgment, one write and no reads", async () => {

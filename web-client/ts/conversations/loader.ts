@@ -28,7 +28,21 @@ export interface LoadedPosts extends Pick<ServedConversation, "posts" | "hasPend
   readonly deliveries: readonly UnackedDelivery[];
 }
 
+/** How many of a history's latest posts can still gain signatures. Matches the engine's `RETAINED_ACTIONS_MAX`. */
+const UNSETTLED_POSTS = 4;
+
 const NO_POSTS = { posts: [], hasPending: false, unread: 0, hasReadDeliveries: false, unloaded: undefined } as const;
+
+/**
+ * Returns the leading posts of an earlier load, up to position `end`, that cannot have changed. Keeping them makes the
+ * cost of a new post independent of the window's length. Returns none if one of them has become read or unread.
+ */
+function findSettledPosts(last: LoadedPosts, end: number, unread: ReadonlySet<string>): ServedPost[] {
+  const count = Math.max(Math.min(last.window.total - UNSETTLED_POSTS, last.window.end, end) - last.window.from, 0);
+  const toggled = new Set([...last.unread, ...unread].filter((hash) => last.unread.has(hash) !== unread.has(hash)));
+  const settled = last.posts.slice(0, count);
+  return toggled.size > 0 && settled.some(({ hash }) => toggled.has(hash)) ? [] : settled;
+}
 
 export class ConversationLoader {
   /** Whether the store had been verified when this loader was created. If not, it knows only the certified posts. */
@@ -40,6 +54,8 @@ export class ConversationLoader {
   readonly #members: MemberCache;
   /** The last form in which each post was served. Reusing it keeps an unchanged post out of the next patch. */
   readonly #served = new WeakMap<HistoryEntry | RawPostEvent, ServedPost>();
+  /** The result of loading each window, and the facts about the members that it was based on. */
+  readonly #loaded = new WeakMap<HistoryWindow, LoadedPosts & { readonly basis: string }>();
 
   /** `onChange` is called with the conversations that have changed without an event of their own. */
   constructor(store: OwnedStore, members: MemberCache, onChange: (affected: AddressFilter) => void) {
@@ -117,11 +133,17 @@ export class ConversationLoader {
     const { pending, preview } = uncertifiedPosts(this.isVerified ? store.state : { posts: [], previews: [] }, address);
     const uncertified = [...pending, ...preview];
     const window = moveWindow(query.window, query.move, total, query.pageSize);
-    const [marks, entries] = await Promise.all([
-      this.unread.getReadState(address, uncertified.length > 0),
-      this.cache.read(address, window.from, Math.min(window.end, total)),
-    ]);
+    const marks = await this.unread.getReadState(address, uncertified.length > 0);
 
+    // `Endpoint.forget` deletes deliveries without an event for each, so ignore them if the history is empty.
+    const deliveries = total === 0 ? [] : marks.deliveries;
+    const unread = unreadHashes({ ...marks, deliveries }, uncertified, members, store);
+    const basis = JSON.stringify([members, this.#members.version, window.from]);
+    const last = query.window && this.#loaded.get(query.window);
+    const end = Math.min(window.end, total);
+    // A previewed post may be certified already, anywhere in the window.
+    const settled = last?.basis === basis && preview.length === 0 ? findSettledPosts(last, end, unread) : [];
+    const entries = await this.cache.read(address, window.from + settled.length, end);
     const posts = appendPending(entries, window.end < Infinity ? [] : uncertified);
     const visible = withoutUnacceptedAuthors(posts, members);
     const checks = this.isVerified ? await this.#members.checkAuthors(address, visible) : undefined;
@@ -132,9 +154,6 @@ export class ConversationLoader {
       address,
       stored.map(({ hash }) => hash),
     );
-    // `Endpoint.forget` deletes deliveries without an event for each, so ignore them if the history is empty.
-    const deliveries = total === 0 ? [] : marks.deliveries;
-    const unread = unreadHashes({ ...marks, deliveries }, uncertified, members, store);
     const serve = (post: HistoryEntry | RawPostEvent): ServedPost =>
       this.#serve(post, {
         receivedAt: arrivalOf(post.hash),
@@ -142,7 +161,15 @@ export class ConversationLoader {
         check: checks?.get(post) ?? "ok",
         isPreview: previewed.has(post),
       });
-    return { window, posts: posts.map(serve), hasPending: pending.length > 0, unread, deliveries };
+    const loaded = {
+      window,
+      posts: settled.concat(posts.map(serve)),
+      hasPending: pending.length > 0,
+      unread,
+      deliveries,
+    };
+    this.#loaded.set(window, { ...loaded, basis });
+    return loaded;
   }
 
   #serve(post: HistoryEntry | RawPostEvent, facts: Omit<PostFacts, "key">): ServedPost {

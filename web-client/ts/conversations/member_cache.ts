@@ -29,6 +29,8 @@ const cacheKey = (agent: AgentAddress, ...question: unknown[]): string => `${age
 type CheckedPost = AuthoredPost & { readonly hash: string };
 
 export class MemberCache {
+  /** Increases whenever a result of this cache may have changed. */
+  version = 0;
   readonly #store: OwnedStore;
   readonly #users: Users;
   readonly #onChange: (affected: AddressFilter) => void;
@@ -54,7 +56,7 @@ export class MemberCache {
       if (event.kind !== "value") return;
       if (event.key.startsWith(SUSPENDED_PREFIX))
         this.#evict(new Set([event.key.slice(SUSPENDED_PREFIX.length) as AgentAddress]));
-      else void review(event.key);
+      else if (this.#devices.size > 0) void review(event.key);
     });
     void store.closed.then(() => {
       this.#cache.close();
@@ -237,6 +239,7 @@ export class MemberCache {
   }
 
   #notifyChanged(hasChanged: (agent: AgentAddress) => boolean): void {
+    this.version += 1;
     this.#onChange((address) => agentsInAddress(address).some(hasChanged));
   }
 }

@@ -41,10 +41,6 @@ export class LookupCache {
     this.#onChange = onChange;
   }
 
-  get size(): number {
-    return this.#results.size;
-  }
-
   /**
    * Returns the cached result for `key`, calling `lookUp` on a miss. Resolves with `undefined` if the lookup has timed
    * out or failed.

@@ -53,6 +53,8 @@ export class SummaryCache {
   readonly #entries = new Map<Address, SummaryEntry>();
   /** The conversations' persisted sort positions by storage key, as of the first read. */
   #storedPositions: ReadonlyMap<string, SortPosition> | undefined;
+  /** The last result of `#describeUnlisted`, with the listing and the version of the members that it was based on. */
+  #unlisted: { listing: Listing; version: number; parts: Omit<ServedList, "conversations"> } | undefined;
 
   constructor(sources: SummarySources) {
     this.#sources = sources;
@@ -80,7 +82,11 @@ export class SummaryCache {
     // Store the sort positions, except that of the first conversation, which is read at every startup anyway. Posts to
     // a conversation that stays at the top of the list then cause no writes.
     for (const entry of sorted.slice(1)) if (entry.hasUnstoredPosition) await entry.storePosition();
-    return { conversations, ...(kind === "known" && (await this.#describeUnlisted(listing))) };
+    if (kind === "strangers") return { conversations };
+    const { version } = this.#sources.members;
+    if (this.#unlisted?.listing !== listing || this.#unlisted.version !== version)
+      this.#unlisted = { listing, version, parts: await this.#describeUnlisted(listing) };
+    return { conversations, ...this.#unlisted.parts };
   }
 
   /** Returns the parts of the list that do not depend on its limit. */

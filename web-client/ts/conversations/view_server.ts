@@ -1,7 +1,6 @@
 /**
  * Serves the views of all tabs from the store owner, which is the only place that sees every change in order. Each
- * change updates the caches, and then refreshes the watches that it affects. Nothing is read without a watch or a call.
- * Start at `#apply`.
+ * change updates the caches, and then refreshes the watches that it affects. Start at `#apply`.
  */
 import type { RawEvent, ViewEvent } from "../owner/raw_events.js";
 import type { Address } from "../rules/types.js";
@@ -121,14 +120,14 @@ export class ViewServer {
   }
 
   readonly #read: ViewReader = async (query, onPartial) => {
-    const { loader, summaries } = query.acceptsUnverified ? this.#sources : await this.verified;
-    const whenVerified = () => this.#read({ ...query, acceptsUnverified: false }, onPartial);
-    if (query.kind === "conversation")
-      return (await loader.canShow(query.address)) ? loader.loadView(query) : whenVerified();
     // Strangers can start any number of conversations, so they wait for the others. That also keeps a conversation that
     // has just been accepted from leaving one section before it has joined the other.
     if (query.kind === "strangers")
       for (const watch of this.#watches.values()) if (watch.query.kind === "known") await watch.whenIdle();
+    const { loader, summaries } = query.acceptsUnverified ? this.#sources : await this.verified;
+    const whenVerified = () => this.#read({ ...query, acceptsUnverified: false }, onPartial);
+    if (query.kind === "conversation")
+      return (await loader.canShow(query.address)) ? loader.loadView(query) : whenVerified();
     const list = await summaries.read(query, onPartial);
     // An unverified store omits some conversations, so it must not report an empty list.
     return loader.isVerified || query.kind === "strangers" || list.conversations.length > 0 ? list : whenVerified();

@@ -2,6 +2,7 @@
 import { checkAgentAddress } from "../rules/addresses.js";
 import { conversationValueKeys } from "../rules/conversation_keys.js";
 import type { AgentAddress } from "../rules/types.js";
+import { highWaterMarkKey } from "../users/author_checker.js";
 import type { EndpointInternals } from "./internals.js";
 import { createValues } from "../store/key_value_store.js";
 
@@ -12,7 +13,8 @@ import { createValues } from "../store/key_value_store.js";
 export async function forget({ client }: EndpointInternals, agent: AgentAddress, { bars = false } = {}): Promise<void> {
   checkAgentAddress(agent);
   const values = createValues(client);
-  const deleteValues = () => Promise.all(conversationValueKeys(agent).map((key) => values.delete(key)));
+  const keys = [...conversationValueKeys(agent), await highWaterMarkKey(agent, agent)];
+  const deleteValues = () => Promise.all(keys.map((key) => values.delete(key)));
   // The engine resumes an interrupted deletion, but nothing would resume this one, so it comes first.
   await deleteValues();
   await client.call("forget", [agent, bars]);

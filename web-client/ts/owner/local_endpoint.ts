@@ -1,6 +1,6 @@
 /**
  * The endpoint in the *owning tab*, the one page or worker that runs the engine for a store. It opens the wasm module
- * and dispatches the calls of all tabs to it. Start reading at `OPERATIONS`.
+ * and dispatches operations to it. Start reading at `OPERATIONS`.
  */
 import { remoteLogger } from "../rules/log/logger.js";
 import { whenSettled } from "../rules/util/when_settled.js";
@@ -370,7 +370,10 @@ export class LocalEndpoint {
         `the tab that owns this store is running a release that does not support ${name}`,
       );
     }
-    const run = OPERATIONS[name as keyof typeof OPERATIONS] as (context: OperationContext, args: readonly unknown[]) => unknown;
+    const run = OPERATIONS[name as keyof typeof OPERATIONS] as (
+      context: OperationContext,
+      args: readonly unknown[],
+    ) => unknown;
     return run({ ...this.#parts, signal }, args);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The key prefixes under which views store per-conversation entries in `Endpoint.values`. They are defined here because
- * `Endpoint.forget` must delete those entries but cannot import the view code.
+ * The key prefixes under which views store per-conversation entries in `Endpoint.values`. They are listed in one place
+ * because `Endpoint.forget` must delete those entries.
  * `conversations/rules/conversation_key.ts` builds the full key for any conversation.
  */
 import type { AgentAddress } from "./types.js";
@@ -24,6 +24,6 @@ export type KeyPrefix = (typeof PREFIXES)[number] | typeof GROUP_CHOICE_PREFIX;
 
 /**
  * Returns all `Endpoint.values` keys that views use for the direct conversation with `agent`. An agent's address always
- * fits in a key unhashed, so the main entry point does not need the hash function.
+ * fits in a key unhashed.
  */
 export const conversationValueKeys = (agent: AgentAddress): string[] => PREFIXES.map((prefix) => prefix + agent);

@@ -58,7 +58,7 @@ export const SERVICE_OPERATIONS = {
 
   updateView: define([toQuery], async ({ store, views }, query) => {
     if (await views().update(query)) return store.ended.aborted ? OWNER_ENDED : undefined;
-    throw new ConclaveError("resource-exhausted", "this tab has too many views and pending calls", { retryable: true });
+    throw new ConclaveError("internal", "the view is not being watched");
   }),
   conversationStatus: define([toAddress], async ({ views }, address) =>
     (await views().verified).loader.loadStatus(address),

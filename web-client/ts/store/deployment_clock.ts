@@ -1,7 +1,6 @@
 /**
- * Provides a tab with the deployment's time, because a device's own clock can be wrong. Only the owning tab stays
- * connected to the deployment, so the clock offset is requested from that tab after each connection and after each jump
- * of the local clock.
+ * Provides the deployment's time, because a device's own clock can be wrong. Only the engine stays connected to the
+ * deployment, so the clock offset is requested from it after each connection and after each jump of the local clock.
  */
 import type { EngineCaller } from "../owner/local_endpoint.js";
 import type { ConversationUnloadedEvent, EventWithPostType } from "../owner/live_state_cache.js";
@@ -9,7 +8,7 @@ import type { Log } from "../rules/log/log.js";
 import { ClockOffset, TOLERANCE_MS } from "../time/offset.js";
 
 /**
- * Returns the implementations of `Endpoint.now` and `Endpoint.checkedNow`.
+ * Returns two functions that tell the time, as `Endpoint.now` and `Endpoint.checkedNow` document them.
  *
  * @internal
  */

@@ -31,7 +31,8 @@ const shouldWaitDuringPause = (
   { isPause }: EndpointEndReason,
   operation: string,
   [, waits]: readonly unknown[],
-): boolean => isPause && (operation === "acknowledge" || (operation === "peek" && waits === true));
+): boolean =>
+  isPause && (operation === "acknowledge" || operation === "checkAuthor" || (operation === "peek" && waits === true));
 
 export class CallQueue {
   readonly #pending = new Set<QueuedCall>();

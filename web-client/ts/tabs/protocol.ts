@@ -16,7 +16,7 @@
  */
 export const PROTOCOL = 20;
 
-/** The maximum number of in-flight calls per tab, including watches. */
+/** The maximum number of in-flight calls per tab. Watches do not count, because each view has one. */
 export const IN_FLIGHT_MAX = 1024;
 
 /** The field types of each kind of message. */

@@ -192,6 +192,16 @@ describe("RPC between a tab and the store owner", () => {
     assert.equal(await rpc.call("send", []).catch((reason) => reason), DISCONNECTED);
   });
 
+  test("watches do not count toward the limit on pending calls, and start even when it is reached", () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const watch = () => rpc.watch({ operation: "watch", getArguments: () => [], onReport: () => undefined });
+    watch();
+    for (let count = 0; count < IN_FLIGHT_MAX; count += 1) void rpc.call("send", []);
+    watch();
+    assert.deepEqual([endpoint.asked.length, endpoint.listeners.size], [IN_FLIGHT_MAX, 2]);
+  });
+
   test("both the RPC client and the server enforce the limit on pending calls per tab", async () => {
     const endpoint = new Scripted();
     const { rpc, server } = connectTo(endpoint);

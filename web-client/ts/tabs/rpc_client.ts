@@ -47,7 +47,7 @@ export class RpcClient {
    */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     if (this.#post === undefined) return Promise.reject(DISCONNECTED);
-    if (this.#pending.size + this.#watchers.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCallsError(operation));
+    if (this.#pending.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCallsError(operation));
     const { epoch } = this;
     const number = ++lastNumber;
     const response = new Deferred<unknown>();

@@ -39,6 +39,7 @@ export class RpcServer {
   accept(post: SendMessage): RpcSession {
     const open = new Map<number, AbortController>();
     let isClosed = false;
+    let watches = 0;
     let reports = 0;
     const epoch = this.#epoch;
     // Keep only the tab's latest subscription, so that one cancelled while still subscribing cannot block the next.
@@ -70,18 +71,20 @@ export class RpcServer {
     };
     const run = async ({ number, operation, args }: TabMessage & { kind: "call" }): Promise<void> => {
       if (isClosed || open.has(number)) return;
+      const isWatch = operation === "watch" || operation === "watchView";
       // An aborted call still counts towards the limit until it has finished here.
-      if (open.size >= IN_FLIGHT_MAX)
+      if (!isWatch && open.size - watches >= IN_FLIGHT_MAX)
         return post({ kind: "failure", epoch, number, failure: serializeError(tooManyCallsError(operation)) });
       const controller = new AbortController();
       const { signal } = controller;
       open.set(number, controller);
+      watches += Number(isWatch);
       // A tab forgets a call when it aborts it, so there is no point in responding.
       const respond = (message: TabMessage): void => {
         if (!signal.aborted) post(message);
       };
       try {
-        if (operation === "watch" || operation === "watchView") {
+        if (isWatch) {
           const stop = this.#endpoint[operation]((report: unknown) => {
             if (!signal.aborted) post({ kind: "events", epoch, offset: reports++, events: [[number, report]] });
           }, args);
@@ -95,6 +98,7 @@ export class RpcServer {
         respond({ kind: "failure", epoch, number, failure: serializeError(thrown) });
       } finally {
         open.delete(number);
+        watches -= Number(isWatch);
       }
     };
     return {

@@ -110,6 +110,6 @@ export async function deleteHighWaterMarks(values: Values, author: AgentAddress)
  * Returns the `Endpoint.values` key of an author's high-water mark in a conversation: the position of their last post
  * that passed the device check.
  */
-async function highWaterMarkKey(conversation: Address, author: AgentAddress): Promise<string> {
+export async function highWaterMarkKey(conversation: Address, author: AgentAddress): Promise<string> {
   return highWaterMarkPrefix(author) + (await addressHash(conversation));
 }

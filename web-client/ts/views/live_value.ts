@@ -30,7 +30,7 @@ export interface Live<T extends LoadState> {
    * unsubscribes.
    */
   subscribe(listener: (value: T) => void): () => void;
-  /** Reads the store now, and resolves with the snapshot. Works without a subscriber. */
+  /** Resolves with an up-to-date snapshot. Works without a subscriber. */
   load(): Promise<T>;
 }
 
@@ -135,7 +135,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     return this.#reads.run();
   }
 
-  /** Reloads the value from the store in the background. */
+  /** Produces the next snapshot in the background. */
   refresh(): void {
     // Expected: a failed read, whose error is already in the snapshot.
     this.#reads.run().catch(() => undefined);

@@ -73,11 +73,13 @@ export class RowLoader {
     const viewer = this.#endpoint;
     const { posts, members, total, window: { from = 0, start = 0, end = Infinity } = {} } = served;
     const endReason = conversationEndError(members, viewer.address, total)?.message;
-    const rows: Row[] = [];
+    const batches: (readonly Row[])[] = [];
     // Yield periodically: the work per row is bounded, but a stranger can send many texts and quotations that are slow
     // to process.
     const building = this.#rows.buildRows(posts, { viewer, members, start, endReason });
-    await forEachYielding(building, internalsOf(viewer).clock.monotonic, (row) => rows.push(row));
+    await forEachYielding(building, internalsOf(viewer).clock.monotonic, (batch) => batches.push(batch));
+    const [unchanged = [], ...built] = batches;
+    const rows = unchanged.concat(built.flat());
     const earlier = posts.slice(0, start - from) as (ServedPost & HistoryEntry)[];
     return { ...served, rows, earlier, hasOlder: start > 0, hasNewer: end < total, isEnded: endReason !== undefined };
   }

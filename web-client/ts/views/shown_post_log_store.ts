@@ -22,8 +22,10 @@ const WRITE_DELAY_MS = 1_000;
 const POSTS_PER_READ = 32;
 
 function toUncertifiedTail({ rows, total, posts }: LoadedConversation, own: AgentAddress): UncertifiedPostTail<Row> {
-  const previewed = new Set(posts.filter(({ isPreview }) => isPreview).map(({ hash }) => hash));
-  const theirs = rows.filter(({ entry, author }) => entry === undefined && author !== own);
+  const previewed = new Set(
+    posts.slice(posts.findLastIndex(({ isPreview }) => !isPreview) + 1).map(({ hash }) => hash),
+  );
+  const theirs = rows.slice(rows.findLastIndex(({ entry }) => entry) + 1).filter(({ author }) => author !== own);
   return {
     total,
     pending: theirs.filter(({ hash }) => !previewed.has(hash)),

@@ -95,7 +95,7 @@ export interface ConversationActions {
   /**
    * Marks the `shown` rows as read, in every tab. `shown` defaults to the rows of the latest snapshot from `get`,
    * `load` or `subscribe`. The posts' deliveries are acknowledged, so `Endpoint.messages` no longer returns them. If a
-   * post is being certified, the call waits for it for up to a second, although this tab shows it as read immediately.
+   * post is being certified, the call waits for it for up to a second, although the views already show it as read.
    *
    * A post that is marked as read counts as having been shown to the user. Unread posts in pages that are not loaded
    * stay unread, so while `gap` is `unread`, offer `loadOlder`.

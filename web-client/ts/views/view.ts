@@ -176,17 +176,19 @@ export class LiveConversationView implements ConversationView {
 
   async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
     // `shown` may not be an array, because `onClick={markRead}` passes an event.
-    const rows: readonly Row[] = Array.isArray(shown) ? shown : this.#shown;
+    const rows: readonly Row[] = Array.isArray(shown) ? [...shown] : this.#shown;
     if (this.#loaded === undefined || rows.length === 0) return;
-    const read = new Set(rows.map(({ hash }) => hash));
     // Rows that were loaded while the store was still being verified carry no unread state, so reload them first.
     await this.#reloadUnverifiedRows();
     const loaded = this.#loaded as LoadedConversation | undefined;
     // The group may have been hidden in the meantime.
     if (loaded === undefined) return;
-    for (const { hash, isUnread } of loaded.rows) if (!isUnread) read.delete(hash);
+    const unread = new Set(loaded.rows.filter(({ isUnread }) => isUnread).map(({ hash }) => hash));
+    // A row that is no longer loaded, or is from before the store was verified, has only one of these two marks.
+    const read = rows.filter(({ hash, isUnread }) => isUnread || unread.has(hash));
     const marking = Promise.all([
-      (read.size > 0 || loaded.hasReadDeliveries) && this.#internals.client.call("markRead", [this.address, [...read]]),
+      (read.length > 0 || loaded.hasReadDeliveries) &&
+        this.#internals.client.call("markRead", [this.address, read.map(({ hash }) => hash)]),
       this.#shownLog.waitForWrites(),
     ]);
     // Also wait for earlier calls to `markRead`. Their rows appear read before their writes have finished, so this call
@@ -324,12 +326,14 @@ export class LiveConversationView implements ConversationView {
   async #waitForFirstPost(): Promise<void> {
     const ended = new Deferred<void>();
     const cancelTimer = this.#internals.clock.startTimer(() => ended.resolve(), FIRST_POST_WAIT_MS);
+    const wasWatched = this.isWatched;
     const unsubscribe = this.#live.subscribe(() => {
       if (!this.#shownLog.current.awaitsFirstPost) ended.resolve();
     });
     await ended.promise;
     cancelTimer();
     unsubscribe();
+    if (!wasWatched) this.#isLeftBehind = false;
   }
 
   /** Returns the post immediately before the first unread post, if that unread post precedes the loaded rows. */

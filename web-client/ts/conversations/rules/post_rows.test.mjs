@@ -25,7 +25,7 @@ function rows(entries, pending = [], more = {}) {
   ];
   const served = appendPending(entries, pending).map((one) => ({ key: rowKey(one), check: "ok", ...one }));
   const inputs = { viewer: { address: OWN, user: "user:ann" }, members, start: 0, ...more };
-  return [...new RowCache().buildRows(served, inputs)];
+  return [...new RowCache().buildRows(served, inputs)].flat();
 }
 
 const reportOf = (posts) =>

@@ -30,12 +30,9 @@ export function needsAuthorToCertify(post: PostEvent, members: readonly StoredMe
  * can overtake such a post.
  */
 export function isStuckOnRetiredAuthor(rows: readonly RowHeader[], members: readonly StoredMemberInfo[]): boolean {
-  return rows.some(
-    ({ author, progress }) =>
-      progress?.stage === "proposed" &&
-      !progress.signedBy.includes(author) &&
-      members.some(({ agent, device }) => agent === author && device === "retired"),
-  );
+  const isUnsignedBy = (agent: AgentAddress, { author, progress }: RowHeader): boolean =>
+    author === agent && progress?.stage === "proposed" && !progress.signedBy.includes(author);
+  return members.some(({ agent, device }) => device === "retired" && rows.some((row) => isUnsignedBy(agent, row)));
 }
 
 /** Returns the posts that cannot be certified until their author, the device `own`, is back online, oldest first. */

@@ -212,8 +212,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
   const finish = async (early?: Opened): Promise<Opened> => {
     await opened;
     try {
-      // The store owner responds once it has verified the store.
-      const registered = await client.call("name", [], signal);
+      const registered = name ?? (await client.call("name", [], signal));
       const endpoint = early ?? createEndpoint(registered, client);
       // If the site's data was cleared and the engine restarted while the store was being verified, a new device has
       // been registered.
@@ -224,7 +223,7 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
         ? undefined
         : await abortable(choice.registryKey ?? fetchRegistryKey(connection), signal);
       if (key !== undefined) await client.call("checkRegistryKey", [key], signal);
-      // The store owner responds in order, so `state` is complete once this call returns.
+      // The store owner responds in order, once it has verified the store, so `state` is complete once this call returns.
       await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
       await choice.recordDeployment?.();
       applyInvitationOptions(client, internalsOf(endpoint).userRegistry, options);

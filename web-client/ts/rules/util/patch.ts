@@ -42,7 +42,8 @@ export function applyPatch<T extends object>(previous: T | undefined, patch: Pat
     const old = next[name] as readonly unknown[];
     const itemsOf = (piece: Piece) =>
       "item" in piece ? [piece.item] : old.slice(piece.from, piece.from + piece.count);
-    next[name] = "value" in change ? change.value : change.pieces.flatMap(itemsOf);
+    const join = ([first = [], ...rest]: (readonly unknown[])[]) => first.concat(rest.flat());
+    next[name] = "value" in change ? change.value : join(change.pieces.map(itemsOf));
   }
   return next as T;
 }

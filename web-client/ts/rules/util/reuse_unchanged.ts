@@ -1,4 +1,5 @@
 /** Structural sharing between two versions of a value, which lets a reader skip an unchanged part by its identity. */
+import { commonPrefixLength } from "./common_prefix.js";
 import { typeTag } from "./type_guards.js";
 
 type UnknownRecord = Record<string, unknown>;
@@ -8,6 +9,9 @@ type UnknownRecord = Record<string, unknown>;
  * object, such as a cached row, the comparison is skipped.
  */
 const reusedObjects = /* @__PURE__ */ new WeakMap<object, object>();
+
+/** Maps a list that `reuseUnchanged` returned to the equal one that it was given, whose start the next one may share. */
+const sourceLists = /* @__PURE__ */ new WeakMap<readonly unknown[], readonly unknown[]>();
 
 /** Returns the key used to match a list item with its previous version after it has moved. */
 function itemKey(item: unknown): unknown {
@@ -27,18 +31,23 @@ export function reuseUnchanged<T>(previous: unknown, next: T): T {
 }
 
 function reuseUnchangedItems(previous: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
+  const identical = commonPrefixLength(previous, next);
+  const same = Math.max(identical, commonPrefixLength(sourceLists.get(previous) ?? [], next));
   // Build the index lazily, because most items of a long list do not move.
   let earlier: Map<unknown, unknown> | undefined;
-  const kept = next.map((item, at) => {
-    if (item === previous[at]) return item;
+  const rest = next.slice(same).map((item, offset) => {
+    const at = same + offset;
     const identity = itemKey(item);
     if (identity === undefined || identity === itemKey(previous[at])) return reuseUnchanged(previous[at], item);
     earlier ??= new Map(previous.slice(at).map((moved) => [itemKey(moved), moved]));
     return reuseUnchanged(earlier.get(identity), item);
   });
-  const equals = (other: readonly unknown[]): boolean =>
-    other.length === kept.length && kept.every((item, at) => other[at] === item);
-  return [previous, next].find(equals) ?? kept;
+  const endsWithRest = (list: readonly unknown[]): boolean => rest.every((item, at) => list[same + at] === item);
+  let result = previous;
+  if (previous.length !== next.length || !endsWithRest(previous))
+    result = same === identical && endsWithRest(next) ? next : previous.slice(0, same).concat(rest);
+  if (result !== next) sourceLists.set(result, next);
+  return result;
 }
 
 function reuseUnchangedFields(previous: UnknownRecord, next: UnknownRecord): UnknownRecord {

@@ -39,7 +39,7 @@ const certified = (posts) =>
     actionSigners: [],
     durabilitySigners: [],
   }));
-const rowsOf = (posts, facts, cache = new RowCache()) => [...cache.buildRows(posts, { ...FACTS, ...facts })];
+const rowsOf = (posts, facts, cache = new RowCache()) => [...cache.buildRows(posts, { ...FACTS, ...facts })].flat();
 const contextBelow = (rows, facts) =>
   buildPostContext({ own: ANN, reached: rows, present: rows, earlier: [], changed: [], absent: [], ...facts });
 const yesTo = (rows, facts) => post(ANN, "yes", contextBelow(rows, facts));

@@ -23,8 +23,8 @@ const history = (length) => Array.from({ length }, (_, position) => ({ ...post(p
 test("appending a post builds one new row and reuses all the others", () => {
   const cache = new RowCache();
   const posts = history(100);
-  const before = new Set(cache.buildRows(posts.slice(0, -1), FACTS));
-  const after = [...cache.buildRows(posts, FACTS)];
+  const before = new Set([...cache.buildRows(posts.slice(0, -1), FACTS)].flat());
+  const after = [...cache.buildRows(posts, FACTS)].flat();
   assert.deepEqual(
     after.filter((row) => !before.has(row)),
     [after[99]],
@@ -52,8 +52,8 @@ test("cached rows equal freshly built rows after any change to the inputs", () =
     for (const [name, [posts, more]] of states.flatMap((second) => [first, second])) {
       const facts = { ...FACTS, ...more };
       assert.deepEqual(
-        [...cache.buildRows(posts, facts)],
-        [...new RowCache().buildRows(posts, facts)],
+        [...cache.buildRows(posts, facts)].flat(),
+        [...new RowCache().buildRows(posts, facts)].flat(),
         `${first[0]}, ${name}`,
       );
     }
@@ -63,6 +63,6 @@ test("a cached row's order warning is updated when a post that its author had se
   const offer = { ...post("offer"), author: "agent:eve", hash: `pit_${"A".repeat(43)}` };
   const yes = { ...post("yes"), content: withContext("Yes", { at: 0, after: null, announced: [offer.hash] }) };
   const cache = new RowCache();
-  const markOf = (...posts) => Array.from(cache.buildRows(posts, FACTS))[0].marks[0].kind;
+  const markOf = (...posts) => [...cache.buildRows(posts, FACTS)].flat()[0].marks[0].kind;
   assert.deepEqual([markOf(yes), markOf(yes, offer), markOf(yes)], ["missing", "overtaking", "missing"]);
 });

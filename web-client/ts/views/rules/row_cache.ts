@@ -20,27 +20,34 @@ import { commonPrefixLength } from "../../rules/util/common_prefix.js";
 
 export class RowCache {
   readonly #transcript = new Transcript();
-  /** The arguments and result of the last call to `buildRows`. `rows` has one element per post. */
-  #last: { posts: readonly ServedPost[]; facts: string; rows: readonly (Row | undefined)[] } | undefined;
+  /**
+   * The arguments and result of the last call to `buildRows`. `rows` has one element per post, and `final` is the number
+   * of leading rows that no later post can change.
+   */
+  #last: { posts: readonly ServedPost[]; facts: string; rows: readonly (Row | undefined)[]; final: number } | undefined;
 
   /**
-   * Yields the rows for `posts` lazily, so that the caller can pause between rows. Exhaust the generator before calling
-   * this method again.
+   * Yields the rows for `posts` in batches: the unchanged ones together, and the others one by one, so that the caller
+   * can pause between them. Exhaust the generator before calling this method again.
    */
-  *buildRows(posts: readonly ServedPost[], inputs: RowInputs): Generator<Row, undefined> {
+  *buildRows(posts: readonly ServedPost[], inputs: RowInputs): Generator<readonly Row[], undefined> {
     const last = this.#last;
     const facts = JSON.stringify([inputs.members, inputs.endReason, inputs.start]);
     const unchanged = last?.facts === facts ? commonPrefixLength(last.posts, posts) : 0;
-    const belowGap = posts.find(({ isPreview }) => isPreview);
+    const belowGap = posts.at(-1)?.isPreview ? posts.find(({ isPreview }) => isPreview) : undefined;
     this.#transcript.update(posts, belowGap);
-    const rows: (Row | undefined)[] = [];
-    for (const [index, post] of posts.entries()) {
+    const rows = last?.rows.slice(0, Math.min(unchanged, last.final)) ?? [];
+    if (rows.length > 0) yield rows.filter((row) => row !== undefined);
+    let final = posts.length;
+    for (const post of posts.slice(rows.length)) {
+      const index = rows.length;
       const kept = index < unchanged ? last?.rows[index] : undefined;
       const row = kept && !kept.marks.some(dependsOnLaterPosts) ? kept : this.#buildRow(post, index, inputs, belowGap);
+      if (row?.marks.some(dependsOnLaterPosts)) final = Math.min(final, index);
       rows.push(row);
-      if (row !== undefined) yield row;
+      if (row !== undefined) yield [row];
     }
-    this.#last = { posts, facts, rows };
+    this.#last = { posts, facts, rows, final };
   }
 
   #buildRow(post: ServedPost, index: number, inputs: RowInputs, belowGap: ServedPost | undefined): Row | undefined {
