@@ -6,14 +6,13 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { conversation, conversations } from "../../../web-client/ts/app/conversations.ts";
-import { internalsOf } from "../../../web-client/ts/endpoint/internals.ts";
 import { withContext } from "../../../web-client/ts/rules/content/post_context.ts";
 import { SOON_MS } from "./checkers.mjs";
 import { Engine } from "./engine.mjs";
 import { createIdentity } from "./identity.mjs";
 import { Process } from "./process.mjs";
 import { MINUTE, SECOND } from "./scheduler.mjs";
-import { Tab } from "./tab.mjs";
+import { FreshTab, Tab } from "./tab.mjs";
 import { World } from "./world.mjs";
 
 const ROUNDS = 4;
@@ -242,15 +241,18 @@ class TabSimulation {
 
   async #compareWithFreshSnapshots() {
     const { world, counts } = this;
-    const shown = [...this.#subscriptions.values()].map((subscriptions) =>
-      Array.from(subscriptions, ([live, { limit }]) => ({ address: live.address, limit, snapshot: live.get() })),
-    );
     // A tab has only one view of each conversation, so each old tab needs its own new one.
-    const fresh = shown.map(() => new Process(this.#engine));
-    this.#engine.changeOwner(fresh[0]);
-    const pairs = shown.flatMap((entries, tab) =>
-      entries.map((entry) => ({ ...entry, tab, live: this.#openLike(fresh[tab].endpoint, entry) })),
+    const fresh = this.tabs.map((tab) => new FreshTab(this.#engine, tab));
+    const pairs = this.tabs.flatMap((old, tab) =>
+      Array.from(this.#subscriptions.get(old), ([shown, { limit }]) => {
+        const { address } = shown;
+        const { endpoint } = fresh[tab];
+        const live = address ? conversation(endpoint, address) : conversations(endpoint, { limit });
+        return { tab, address, limit, snapshot: shown.get(), live };
+      }),
     );
+    this.#engine.changeOwner(fresh[0]);
+    for (const { live } of pairs) live.subscribe(() => undefined);
     await world.pass(SOON_MS);
     for (const { tab, address, limit, snapshot, live } of pairs) {
       counts[address ? "views" : "lists"] += 1;
@@ -263,20 +265,6 @@ class TabSimulation {
       }
     }
     for (const process of fresh) process.crash();
-  }
-
-  /** Subscribes to a list with the same limit as `snapshot`'s, or to a view with the same window. */
-  #openLike(endpoint, { address, limit, snapshot }) {
-    const certified = snapshot.rows?.filter(({ entry }) => entry) ?? [];
-    // A view keeps the page size with which it was created. Make it the size of the window, so that one move suffices.
-    const internals = internalsOf(endpoint);
-    internals.limits = { ...this.world.limits, rowsPerPage: Math.max(certified.length, 1) };
-    const live = address ? conversation(endpoint, address) : conversations(endpoint, { limit });
-    internals.limits = this.world.limits;
-    live.subscribe(() => undefined);
-    if (snapshot.hasNewer)
-      void this.world.follow(endpoint, "jumping", live.openAt(certified[certified.length >> 1]?.key));
-    return live;
   }
 }
 

@@ -12,6 +12,8 @@ export class Tab extends Process {
    */
   lossesLeft = 0;
   lostMessages = 0;
+  /** The functions that return the current query of each conversation's view, by address. */
+  #queries = new Map();
 
   /** The caller must have replaced `setTimeout`, which `EventBatcher` uses, with one that runs in virtual time. */
   channelFromOwner(deliver, { services }) {
@@ -32,6 +34,40 @@ export class Tab extends Process {
 
   watch(onReport) {
     return this.link.watch({ operation: "watch", getArguments: () => [], onReport });
+  }
+
+  watchView(getQuery, onReport) {
+    this.#queries.set(getQuery().address, getQuery);
+    return super.watchView(getQuery, onReport);
+  }
+
+  /** Returns the range of the history that the view of a conversation has loaded. */
+  windowOf(address) {
+    return this.#queries.get(address)().window;
+  }
+}
+
+/** A tab with a reliable connection, whose views start with the windows of `model`'s instead of the newest posts. */
+export class FreshTab extends Process {
+  #model;
+
+  constructor(engine, model) {
+    super(engine);
+    this.#model = model;
+  }
+
+  watchView(getQuery, onReport) {
+    return super.watchView(() => this.#withWindow(getQuery()), onReport);
+  }
+
+  call(operation, args, signal) {
+    return super.call(operation, operation === "updateView" ? [this.#withWindow(args[0])] : args, signal);
+  }
+
+  #withWindow(query) {
+    return query.kind === "conversation" && !query.window
+      ? { ...query, window: this.#model.windowOf(query.address) }
+      : query;
   }
 }
 
