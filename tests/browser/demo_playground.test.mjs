@@ -103,7 +103,7 @@ describe("the demo's playground", () => {
     await receipt("over a cut link", "Stored by nobody yet");
     await click("end-experiment");
     await certified("over a cut link");
-    const story = await page.getByRole("log").locator("ol > li").allTextContents();
+    const story = await page.getByRole("log").getByRole("listitem").allTextContents();
     assert.match(story.slice(-3).join("|"), /You cut the link[^|]*\|.*over a cut link.*\|The link is back\.$/);
     await everybodyHasAll();
   });

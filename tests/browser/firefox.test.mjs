@@ -5,7 +5,8 @@ import { startFirefox } from "../support/engines/puppeteer.mjs";
 import { setUpEngineSuite } from "../support/engines/suite.mjs";
 
 describe("in Firefox", () => {
-  const { testMainPaths, testLinks } = setUpEngineSuite(startFirefox);
+  const { testMainPaths, testLinks, testLongChat } = setUpEngineSuite(startFirefox);
   testMainPaths();
   testLinks();
+  testLongChat();
 });

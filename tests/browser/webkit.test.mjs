@@ -7,9 +7,10 @@ import { startWebKit } from "../support/engines/webkit.mjs";
 import { scaled } from "../support/scale.mjs";
 
 describe("in WebKit", () => {
-  const { testMainPaths, testLinks, newTab, open, deployment } = setUpEngineSuite(startWebKit);
+  const { testMainPaths, testLinks, testLongChat, newTab, open, deployment } = setUpEngineSuite(startWebKit);
   testMainPaths();
   testLinks();
+  testLongChat();
 
   test("opening in an app's shared worker fails with `store-unavailable` and leaves the agent usable", async () => {
     const tab = await newTab();

@@ -23,10 +23,14 @@ async function sendFirstPost(endpoint, select) {
   await conversation(endpoint, address).send(firstPost.text);
 }
 
+/** @type {Address | undefined} The address of the conversation that the chat shows. */
+let selected;
+
 function Inbox() {
   const [address, setAddress] = useState(/** @type {Address | undefined} */ (undefined));
   const endpoint = useEndpoint();
   const { error } = useConnection();
+  useEffect(() => void (selected = address), [address]);
   useEffect(() => {
     if (error) opened.reject(error);
   }, [error]);
@@ -69,12 +73,17 @@ if (bare) {
 const queryAll = (selector) => /** @type {HTMLElement[]} */ ([...document.querySelectorAll(selector)]);
 
 /** @param {string} text */
-function showsAsRead(text) {
-  const newest = queryAll(".conclave-post[data-status=certified]").at(-1);
-  const [line] = queryAll(`${SUMMARY}[aria-current]`);
+async function showsAsRead(text) {
+  // Avoid a query for all posts, whose cost would count towards a long chat's.
+  const last = document.querySelector("[role=log] .conclave-items")?.lastElementChild;
+  const newest = last?.querySelector(".conclave-post:last-child") ?? last;
+  if (selected === undefined || !newest?.matches("[data-status=certified]")) return false;
+  const line = document.querySelector(`${SUMMARY}[aria-current]`);
   // Match only the start of the text, because the list truncates it.
-  const hasText = (/** @type {Element | undefined} */ element) => element?.textContent.includes(text.slice(0, 20));
-  return hasText(newest) && hasText(line) && line.querySelector(".conclave-badge") === null;
+  const hasText = (/** @type {Element | null} */ element) => element?.textContent.includes(text.slice(0, 20));
+  if (!hasText(newest) || !hasText(line) || line?.querySelector(".conclave-badge")) return false;
+  // The selected conversation's badge appears late, so its absence is not enough.
+  return conversation(await opened.promise, selected).get().unread === 0;
 }
 
 /** @type {PerformanceEntry[]} */

@@ -1,8 +1,8 @@
 // The browser interface that the tests in `suite.mjs` depend on.
 
 export interface Engine {
-  /** Opens a tab. All tabs share one profile. */
-  tab(url: string): Promise<Tab>;
+  /** Opens a tab. All tabs share one profile. Without `isShown`, it may be in the background, and draw no frames. */
+  tab(url: string, options?: { isShown?: boolean }): Promise<Tab>;
   close(): Promise<void>;
 }
 

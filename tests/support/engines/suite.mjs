@@ -10,6 +10,7 @@ import { DELAYED_LINK, Deployment } from "../deployment.mjs";
 import { makeProject, serve } from "../project.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../until.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "../users.mjs";
+import { defineLongChatTests } from "./long_chat.mjs";
 
 const DIST = "node_modules/@conclave/client/dist";
 
@@ -219,5 +220,12 @@ export function setUpEngineSuite(start) {
     }
   }
 
-  return { testMainPaths, testLinks, newTab, open, post, texts, deployment: () => deployment };
+  const testLongChat = () =>
+    defineLongChatTests({
+      openTab: (url) => engine.tab(url, { isShown: true }),
+      url: () => deployment.url,
+      peer: () => peer,
+    });
+
+  return { testMainPaths, testLinks, testLongChat, newTab, open, post, texts, deployment: () => deployment };
 }

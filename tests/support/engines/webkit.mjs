@@ -88,8 +88,8 @@ export async function startWebKit() {
   };
 
   return {
-    async tab(url) {
-      const { handle } = await inTab(first, "POST", "/window/new", { type: "tab" });
+    async tab(url, { isShown = false } = {}) {
+      const { handle } = await inTab(first, "POST", "/window/new", { type: isShown ? "window" : "tab" });
       await inTab(handle, "POST", "/url", { url });
       return {
         evaluate: (run, argument) =>

@@ -3,7 +3,7 @@
  * must show everything in a post, and sign only for what its user has seen. That is easy to get wrong, so the library
  * renders the conversation instead of leaving it to each app.
  */
-import { type ReactNode, type Ref, useId } from "react";
+import { type ReactNode, type Ref, useId, useMemo } from "react";
 import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { useSession } from "../provider.js";
@@ -17,6 +17,7 @@ import { Notices } from "./notice_banners.js";
 import type { ChatAppearance, ChatPresenter } from "./presenter.js";
 import { injectStyles } from "./styles.js";
 import { asNonEmptyString } from "./rules/app_callbacks.js";
+import { buildThreads } from "./rules/card_replies.js";
 import {
   isPermanentlyClosed,
   pendingNoticeInfo,
@@ -171,6 +172,8 @@ function Conversation(props: ConversationProps): ReactNode {
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goToPost(0));
   const startAgain = useReplaceConversation(view.members, props.onSelect);
   const titleId = useId();
+  const usesData = (props.renderData ?? props.describeData) !== undefined;
+  const threads = useMemo(() => (usesData ? buildThreads(view.rows) : undefined), [usesData, view.rows]);
   return (
     <div role="group" aria-labelledby={titleId}>
       <Header
@@ -194,6 +197,7 @@ function Conversation(props: ConversationProps): ReactNode {
               isFinal={isPermanentlyClosed(facts)}
               noticed={pendingNoticeInfo(notices, view)}
               reading={reading}
+              threads={threads}
               renderDetails={props.renderDetails}
               renderAfter={props.renderAfter}
               presenter={presenter}

@@ -20,6 +20,7 @@ import { summaryStatus } from "./rules/list_item_status.js";
 import { postTimes } from "./rules/post.js";
 import { Alert, Button } from "./async_action.js";
 import { useDraft } from "./composer/use_draft.js";
+import { useIsUnchangedFor } from "./use_is_unchanged_for.js";
 import { usePresenter } from "./use_presenter.js";
 
 /**
@@ -27,6 +28,12 @@ import { usePresenter } from "./use_presenter.js";
  * strangers can create any number of conversations.
  */
 const ITEMS_PER_PAGE = 25;
+
+/**
+ * How long the selected conversation must have had unread posts before their number is shown. The open chat usually
+ * marks a new post as read at once, so the badge would flash for each post.
+ */
+const BADGE_DELAY_MS = 500;
 
 /** The props of {@link ConversationList}. */
 export interface ConversationListProps extends ChatAppearance {
@@ -102,6 +109,7 @@ const SummaryItem = /* @__PURE__ */ memo(function LineItem({
   // An upload can fail while the user is viewing another conversation.
   const [{ hasFailed }] = useDraft(address);
   const needsYou = useIsOverdue(summary.postNeedingAuthor);
+  const hasBadge = useIsUnchangedFor(unread > 0 ? address : undefined, isSelected ? BADGE_DELAY_MS : 0);
   const status = summaryStatus(summary, { hasFailed, isEarlier, needsYou });
   // Omit a time that is only the author's claim, because a list item has no space to label it as such.
   const time = last && postTimes(last).time;
@@ -125,7 +133,7 @@ const SummaryItem = /* @__PURE__ */ memo(function LineItem({
           {last?.isRetired && <b className="conclave-caution">{labels.retiredDevicePrefix} </b>}
           <LastMessagePreview summary={summary} describeData={describeData} presenter={presenter} />
         </span>
-        {unread > 0 && (
+        {hasBadge && (
           <span className="conclave-badge">
             {unread}
             <span> {labels.unread}</span>

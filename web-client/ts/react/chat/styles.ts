@@ -180,8 +180,11 @@ const POSTS = `
 }
 /* Align a short conversation to the bottom, next to the message field. */
 .conclave-scroller > div { margin-top: auto; padding: 1rem var(--_inset) 0.5rem; }
-.conclave-scroller > div > :not(ol) { display: flex; width: fit-content; max-width: 26rem; margin: 0 auto 1rem; text-align: center; }
+.conclave-scroller > div > :not(.conclave-items) { display: flex; width: fit-content; max-width: 26rem; margin: 0 auto 1rem; text-align: center; }
 
+/* A group has the same height whether it is skipped or not. */
+.conclave-group { display: flow-root; contain-intrinsic-block-size: auto 0px; }
+.conclave-group[data-distant] { content-visibility: auto; }
 /* Positioning gives each post a paint layer, which Chromium reuses instead of repainting it for every new post. */
 .conclave-post { position: relative; }
 /* The gutter is in pixels so that it does not grow with the font and squeeze the text. */
@@ -240,6 +243,8 @@ const POSTS = `
   display: flex; flex-wrap: wrap; gap: 0 0.625rem; align-items: center; width: fit-content; min-height: 1.75rem; padding-block: 0.25rem;
   border-radius: var(--_radius); color: var(--_muted); font-size: 0.75rem; list-style: none; cursor: pointer;
 }
+/* A summary is a list item, so adding one would make Chromium renumber every list in the page. */
+.conclave-chat summary { counter-increment: none; }
 /* Screen readers only. Find and copy skip generated content, and its alt text (after the slash) needs no layout. */
 .conclave-sr-only { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 .conclave-sr-only::before { content: attr(data-text); content: "." / attr(data-text); }

@@ -2,8 +2,8 @@
  * Lets the app render a data part as an *app card*, with buttons that reply to its post (decision 0087). Start at
  * `DataPart`.
  *
- * A card depends on rows other than its own, namely the replies. It reads them from a React context, so a new reply
- * does not re-render any row.
+ * A card depends on rows other than its own, namely the replies. It gets them through props, because React searches
+ * every row for consumers when a context changes.
  */
 import { createContext, memo, type ReactNode, useContext, useMemo, useRef } from "react";
 import {
@@ -26,7 +26,6 @@ import {
   isSameThread,
   acceptsCardReplies,
   type Thread,
-  buildThreads,
 } from "../rules/card_replies.js";
 import { type DraftSendProps, useDraftStore, useHasReplied } from "../composer/use_draft.js";
 import { useIsUnchangedFor } from "../use_is_unchanged_for.js";
@@ -71,13 +70,11 @@ interface CardsContextValue {
   readonly expectReply: () => void;
 }
 
-const CardsContext = /* @__PURE__ */ createContext<
-  { readonly host: CardsContextValue; readonly threads: ReadonlyMap<string, Thread> } | undefined
->(undefined);
+const CardsContext = /* @__PURE__ */ createContext<CardsContextValue | undefined>(undefined);
 
 /**
- * Provides the app's `describeData`. Every row reads it, so it is separate from `CardsContext`, which changes with each
- * post.
+ * Provides the app's `describeData`. Every row reads it, so it is separate from `CardsContext`, which changes when the
+ * user can no longer reply.
  */
 const DescribeContext = /* @__PURE__ */ createContext<DescribeData>(() => undefined);
 
@@ -106,18 +103,16 @@ export function CardsProvider(props: CardsProviderProps): ReactNode {
     () => ({ render, isOpen, drafts, send, expectReply }),
     [render, isOpen, drafts, send, expectReply],
   );
-  const rows = (renderData ?? describeData) && view.rows;
-  const cards = useMemo(() => rows && { host, threads: buildThreads(rows) }, [host, rows]);
   return (
-    <CardsContext.Provider value={cards}>
+    <CardsContext.Provider value={host}>
       <DescribeContext.Provider value={describe}>{props.children}</DescribeContext.Provider>
     </CardsContext.Provider>
   );
 }
 
 interface DataPartProps {
-  /** The hash of the post that contains the part. */
-  readonly hash: string;
+  /** The post that contains the part, and its replies. Without it, the part is shown as JSON. */
+  readonly thread: Thread | undefined;
   /** The part's index within the post. */
   readonly index: number;
   readonly presenter: ChatPresenter;
@@ -126,12 +121,11 @@ interface DataPartProps {
 }
 
 /** Renders the app's card for a data part, falling back to its JSON. */
-export function DataPart({ hash, index, presenter, children }: DataPartProps): ReactNode {
-  const cards = useContext(CardsContext);
-  const thread = cards?.threads.get(hash);
+export function DataPart({ thread, index, presenter, children }: DataPartProps): ReactNode {
+  const host = useContext(CardsContext);
   const data = thread && renderableData(thread.row, index);
-  if (cards === undefined || thread === undefined || data === undefined) return children;
-  return <Card data={data} thread={thread} host={cards.host} json={children} presenter={presenter} />;
+  if (host === undefined || thread === undefined || data === undefined) return children;
+  return <Card data={data} thread={thread} host={host} json={children} presenter={presenter} />;
 }
 
 interface CardProps {
@@ -184,18 +178,16 @@ export function useTextWithDescriptions(row: Row): string {
   return useMemo(() => textWithDescriptions(row, (data) => describe(data, row.from)), [row, describe]);
 }
 
-/**
- * Renders the text of a quotation. If the quoted post is loaded, its data parts are replaced by the app's descriptions.
- */
+/** Renders the text of a quotation. Given the quoted `row`, it replaces the data parts by the app's descriptions. */
 export function QuotedText({
   quotation,
+  row,
   presenter,
 }: {
   readonly quotation: Quotation;
+  readonly row: Row | undefined;
   readonly presenter: ChatPresenter;
 }): ReactNode {
-  const cards = useContext(CardsContext);
-  const row = cards?.threads.get(quotation.hash)?.row;
   const describe = useContext(DescribeContext);
   const { text, isShortened } = useMemo(
     () => (row ? quotationWithDescriptions(row, (data) => describe(data, row.from)) : quotation),

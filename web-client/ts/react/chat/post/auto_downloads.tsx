@@ -30,11 +30,12 @@ function liveContacts(endpoint: Endpoint): LiveValue<ContactsSnapshot> {
 }
 
 /**
- * Returns the agent's contacts, kept up to date. They are loaded only if `rows` contains pictures from other members.
+ * Returns the agent's contacts, kept up to date. They are loaded only if `withFiles`, those of `rows` that have files,
+ * contains pictures from other members.
  */
-function useContacts(rows: readonly Row[]): readonly Contact[] {
+function useContacts(rows: readonly Row[], withFiles: readonly Row[]): readonly Contact[] {
   const endpoint = useEndpoint();
-  const pictures = rows.filter((row) => !row.mine && likelyPictures(row).length > 0);
+  const pictures = withFiles.filter((row) => !row.mine && likelyPictures(row).length > 0);
   const isNeeded = pictures.length > 0;
   const live = useMemo(() => (endpoint && isNeeded ? liveContacts(endpoint) : undefined), [endpoint, isNeeded]);
   const snapshot = useLive(live, LOADING);
@@ -45,7 +46,7 @@ function useContacts(rows: readonly Row[]): readonly Contact[] {
   // the contacts whenever a picture's author may have become known that way.
   const known = knownAgents(contacts);
   const lastInDoubt = pictures.findLast(({ author }) => !known.has(author))?.key;
-  const hasPosted = rows.some(({ author, status }) => author === endpoint?.address && status !== "waiting");
+  const hasPosted = isNeeded && rows.some(({ author, status }) => author === endpoint?.address && status !== "waiting");
   useEffect(() => {
     if (lastInDoubt !== undefined) live?.refresh();
   }, [live, lastInDoubt, hasPosted]);
@@ -72,10 +73,11 @@ export function AutoDownloadsProvider({
   view: { rows, invitation, isBlocked },
   children,
 }: AutoDownloadsProviderProps): ReactNode {
-  const contacts = useContacts(rows);
+  const withFiles = useMemo(() => rows.filter(({ parts }) => parts.some(({ kind }) => kind === "file")), [rows]);
+  const contacts = useContacts(rows, withFiles);
   const files = useMemo(
-    () => picturesToAutoDownload({ rows, invitation, isBlocked }, contacts),
-    [rows, invitation, isBlocked, contacts],
+    () => picturesToAutoDownload({ rows: withFiles, invitation, isBlocked }, contacts),
+    [withFiles, invitation, isBlocked, contacts],
   );
   return <Files.Provider value={useStableSet(files)}>{children}</Files.Provider>;
 }

@@ -12,6 +12,7 @@ import { PostFile } from "./files.js";
 import { FormattedText } from "./formatted_text.js";
 import { renderLinkedBlocks } from "./links.js";
 import type { ChatPresenter } from "../presenter.js";
+import type { Thread } from "../rules/card_replies.js";
 
 const PARTS_PER_BLOCK = 16;
 
@@ -31,8 +32,8 @@ function renderTextPart({ kind, text }: DisplayPart, partCount: number): ReactNo
 }
 
 interface PartsProps {
-  /** The hash of the post that contains the parts. */
-  readonly hash: string;
+  /** The post and its replies, passed only if app cards may need them, for the same reason as `row`. */
+  readonly thread: Thread | undefined;
   readonly parts: readonly DisplayPart[];
   /**
    * The post's row, passed only if the app supplies `renderText`. A row changes with every signature, which defeats the
@@ -42,7 +43,7 @@ interface PartsProps {
   readonly presenter: ChatPresenter;
 }
 
-export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, row, presenter }: PartsProps): ReactNode {
+export const Parts = /* @__PURE__ */ memo(function Parts({ thread, parts, row, presenter }: PartsProps): ReactNode {
   const drawn = parts.map((part, index) => {
     if (part.kind === "file") return <PostFile key={index} file={part.file} presenter={presenter} />;
     const text = (
@@ -52,7 +53,7 @@ export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, row, pre
     );
     if (part.kind === "data")
       return (
-        <DataPart key={index} hash={hash} index={index} presenter={presenter}>
+        <DataPart key={index} thread={thread} index={index} presenter={presenter}>
           {text}
         </DataPart>
       );

@@ -11,6 +11,7 @@ import { Avatar, PartyNames } from "../party_names.js";
 import { PostStatusText } from "./post_status.js";
 import { screenReaderLabel } from "./post_label.js";
 import type { ChatPresenter } from "../presenter.js";
+import { isSameThread, type Thread } from "../rules/card_replies.js";
 import type { PostStatusContext } from "../rules/post_status.js";
 import { requiredSignerCount, postSigners, postTimes } from "../rules/post.js";
 import type { Scroller } from "../timeline/scroller.js";
@@ -25,22 +26,49 @@ export interface Signer {
   readonly isOwn: boolean;
 }
 
-interface PostProps {
+/** What all posts in a chat share. It does not change when a post arrives. */
+export interface PostEnvironment {
+  readonly members: readonly Signer[];
+  readonly scroller: Scroller | undefined;
+  /** Scrolls to the post with this hash. */
+  readonly onGoTo: (hash: string) => void;
+  readonly renderDetails: (row: Row) => ReactNode;
+  readonly presenter: ChatPresenter;
+}
+
+/** A post's row, and everything about the post that depends on other rows. */
+export interface PostState {
   readonly row: Row;
   readonly isChanged: boolean;
   /** Whether the post above has the same author. */
   readonly continues: boolean;
   /** Whether this is the last post, which is the only one in the tab order. The arrow keys reach the others. */
   readonly isLast: boolean;
-  readonly members: readonly Signer[];
   readonly statusContext: PostStatusContext;
-  readonly scroller: Scroller | undefined;
-  readonly onGoTo: (hash: string) => void;
-  readonly renderDetails: (row: Row) => ReactNode;
-  readonly presenter: ChatPresenter;
+  /** The post and its replies, if the app renders or describes data parts. */
+  readonly thread: Thread | undefined;
+  /** The row that the post quotes, if it is loaded and the app renders or describes data parts. */
+  readonly quoted: Row | undefined;
 }
 
-function PostTime({ row, presenter }: Pick<PostProps, "row" | "presenter">): ReactNode {
+export const isSamePost = (one: PostState, other: PostState): boolean =>
+  one.row === other.row &&
+  one.isChanged === other.isChanged &&
+  one.continues === other.continues &&
+  one.isLast === other.isLast &&
+  one.statusContext === other.statusContext &&
+  one.quoted === other.quoted &&
+  (one.thread && other.thread ? isSameThread(one.thread, other.thread) : one.thread === other.thread);
+
+interface PostProps {
+  readonly post: PostState;
+  readonly environment: PostEnvironment;
+}
+
+const areSameProps = (one: PostProps, other: PostProps): boolean =>
+  one.environment === other.environment && isSamePost(one.post, other.post);
+
+function PostTime({ row, presenter }: { readonly row: Row; readonly presenter: ChatPresenter }): ReactNode {
   const { time, claimed } = postTimes(row);
   const claim = claimed === undefined ? undefined : presenter.labels.claimedTime(presenter.formatTime(claimed));
   if (time === undefined) return claim !== undefined && <span className="conclave-time">{claim}</span>;
@@ -52,7 +80,7 @@ function PostTime({ row, presenter }: Pick<PostProps, "row" | "presenter">): Rea
   );
 }
 
-interface SignerCountProps extends Pick<PostProps, "members" | "presenter"> {
+interface SignerCountProps extends Pick<PostEnvironment, "members" | "presenter"> {
   readonly kind: "signed" | "stored";
   readonly done: readonly AgentAddress[];
 }
@@ -81,12 +109,13 @@ function SignerCount({ kind, done, members, presenter }: SignerCountProps): Reac
 }
 
 /** Renders one post. It is memoised, so a new signature re-renders only the row that it affects. */
-export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps): ReactNode {
-  const { row, continues, isLast, members, scroller, renderDetails, presenter } = props;
+export const PostItem = /* @__PURE__ */ memo(function PostItem({ post, environment }: PostProps): ReactNode {
+  const { row, isChanged, continues, isLast, statusContext, thread, quoted } = post;
+  const { members, scroller, onGoTo, renderDetails, presenter } = environment;
   const { labels } = presenter;
   const text = useTextWithDescriptions(row);
   const [isOpen, setIsOpen] = useState(false);
-  const item = useRef<HTMLLIElement>(null);
+  const item = useRef<HTMLDivElement>(null);
   useEffect(() => {
     if (isOpen && item.current) scroller?.scrollIntoView(item.current);
   }, [isOpen, scroller]);
@@ -95,9 +124,11 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
   // Screen readers announce new posts and the final status of the user's own posts, but not each signature.
   const live = row.mine && (row.status === "certified" || row.status === "failed") ? undefined : "off";
   return (
-    <li
+    <div
       ref={item}
+      role="listitem"
       className="conclave-post"
+      data-key={row.key}
       data-status={row.status}
       data-mine={row.mine || undefined}
       data-continues={continues || undefined}
@@ -106,19 +137,19 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
       <div className="conclave-author">
         {row.mine ? labels.you : <PartyNames parties={[row.from]} presenter={presenter} />}
       </div>
-      <PostBody row={row} members={members} onGoTo={props.onGoTo} presenter={presenter} />
-      {props.isChanged && <p className="conclave-alert">{labels.postReplaced}</p>}
+      <PostBody row={row} thread={thread} quoted={quoted} members={members} onGoTo={onGoTo} presenter={presenter} />
+      {isChanged && <p className="conclave-alert">{labels.postReplaced}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
         <summary className="conclave-receipt" tabIndex={isLast ? 0 : -1}>
           <span
             className="conclave-sr-only"
-            data-text={screenReaderLabel({ ...row, text }, props.isChanged, presenter)}
+            data-text={screenReaderLabel({ ...row, text }, isChanged, presenter)}
             aria-live="off"
           />
           <span>
             <PostTime row={row} presenter={presenter} />{" "}
             <span className="conclave-outcome" aria-live={live}>
-              <PostStatusText row={row} facts={props.statusContext} presenter={presenter} />
+              <PostStatusText row={row} facts={statusContext} presenter={presenter} />
             </span>
           </span>
           {row.entry && <span aria-live="off">{labels.postNumber(row.entry.position + 1)}</span>}
@@ -140,6 +171,6 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
           </div>
         )}
       </details>
-    </li>
+    </div>
   );
-});
+}, areSameProps);

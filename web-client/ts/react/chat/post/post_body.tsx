@@ -12,6 +12,7 @@ import { RenderTextContext } from "./formatted_text.js";
 import { PartyNames } from "../party_names.js";
 import { Parts } from "./parts.js";
 import type { ChatPresenter } from "../presenter.js";
+import type { Thread } from "../rules/card_replies.js";
 
 /**
  * Returns the CSS class for a mark (a note or warning shown beside a post). Notes are only hints, because as alerts
@@ -26,13 +27,15 @@ function markClassName({ kind, isWarning }: PostMark, { status }: Row): string {
 
 interface PostBodyProps {
   readonly row: Row;
+  readonly thread: Thread | undefined;
+  readonly quoted: Row | undefined;
   readonly members: readonly { readonly agent: AgentAddress; readonly party: Party; readonly isOwn: boolean }[];
   /** Scrolls to the post with this hash. */
   readonly onGoTo: (hash: string) => void;
   readonly presenter: ChatPresenter;
 }
 
-function Quote({ row: { quotation }, members, onGoTo, presenter }: PostBodyProps): ReactNode {
+function Quote({ row: { quotation }, quoted, members, onGoTo, presenter }: PostBodyProps): ReactNode {
   const { labels } = presenter;
   if (quotation === "not-shown") return <p className="conclave-quote">{labels.replyNotShown}</p>;
   if (quotation === undefined || quotation.isRightAbove) return null;
@@ -47,7 +50,7 @@ function Quote({ row: { quotation }, members, onGoTo, presenter }: PostBodyProps
           <PartyNames parties={[author?.party ?? quotation.author]} presenter={presenter} />
         )}
       </button>
-      <QuotedText quotation={quotation} presenter={presenter} />
+      <QuotedText quotation={quotation} row={quoted} presenter={presenter} />
     </blockquote>
   );
 }
@@ -57,7 +60,7 @@ function Quote({ row: { quotation }, members, onGoTo, presenter }: PostBodyProps
  * wrote is inside the bubble and the marks are outside, so no text can imitate a mark.
  */
 export function PostBody(props: PostBodyProps): ReactNode {
-  const { row, presenter } = props;
+  const { row, thread, presenter } = props;
   const author = row.mine ? undefined : presenter.formatName(row.from);
   const formatsText = useContext(RenderTextContext) !== undefined;
   // Deduplicate the post's warnings by their text, because different `spoofing` marks can have the
@@ -65,13 +68,13 @@ export function PostBody(props: PostBodyProps): ReactNode {
   const marks = new Map(row.marks.map((mark) => [presenter.labels.mark(mark, author), mark]));
   return (
     <>
-      <div className="conclave-bubble" data-hash={row.hash}>
+      <div className="conclave-bubble">
         <Quote {...props} />
         {/* Keyed by hash, because a dishonest author can replace a post's files and app cards until it is
             certified. */}
         <Parts
           key={row.hash}
-          hash={row.hash}
+          thread={row.parts.some(({ kind }) => kind === "data") ? thread : undefined}
           parts={row.parts}
           row={formatsText ? row : undefined}
           presenter={presenter}

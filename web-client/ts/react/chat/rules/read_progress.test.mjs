@@ -36,10 +36,10 @@ test("a skipped row stays unseen even after the user posts, and the post's conte
     ]);
 });
 
-test("firstJustArrivedIndex() finds the first appended row and ignores rows inserted above", () => {
+test("firstJustArrivedKey() finds the first appended row and ignores rows inserted above", () => {
   const rows = [row("filled"), ...ROWS, row("e"), row("f")];
-  assert.equal(rows[OPENED.firstJustArrivedIndex(rows)].key, "e");
-  assert.equal(look(OPENED, rows, "").firstJustArrivedIndex(rows), undefined);
+  assert.equal(OPENED.firstJustArrivedKey(rows), "e");
+  assert.equal(look(OPENED, rows, "").firstJustArrivedKey(rows), undefined);
 });
 
 test("skipped rows are dismissible only if they are above one of the user's certified posts", () => {

@@ -29,6 +29,15 @@ export const dismissibleCount = (rows: readonly Row[]): number =>
   rows.findLastIndex(({ mine, status }) => mine && status === "certified") + 1;
 
 /**
+ * Returns the rows from the first unread one onwards. The earlier rows affect no question about unseen rows, so a long
+ * chat need not search them for each question.
+ */
+export function fromFirstUnread(rows: readonly Row[]): readonly Row[] {
+  const first = rows.findIndex(({ isUnread }) => isUnread);
+  return first === -1 ? [] : rows.slice(first);
+}
+
+/**
  * How far the user has read in one conversation. It is immutable: an update returns a new instance, or the same one if
  * nothing changed.
  */
@@ -107,12 +116,12 @@ export class ReadProgress {
   }
 
   /**
-   * Returns the index of the first of the rows that have just arrived at the end, if any. Auto-scrolling past the start
+   * Returns the key of the first of the rows that have just arrived at the end, if any. Auto-scrolling past the start
    * of that row would make the user miss it.
    */
-  firstJustArrivedIndex(rows: readonly Row[]): number | undefined {
+  firstJustArrivedKey(rows: readonly Row[]): string | undefined {
     const index = rows.findLastIndex(({ isUnread, hash }) => !isUnread || this.#wasOnScreen.has(hash)) + 1;
-    return index < rows.length ? index : undefined;
+    return rows[index]?.key;
   }
 
   /** Returns the key of the row directly below the "New" divider, if any. */
@@ -125,8 +134,11 @@ export class ReadProgress {
    */
   recordVisibility(rows: readonly Row[], visibilities: readonly PostVisibility[]): ReadProgress {
     if (visibilities.length === 0) return this.#isUserAway ? this.#withPhase("returning") : this;
-    const hashes = new Set(rows.map(({ hash }) => hash));
-    const wasOnScreen = new Map([...this.#wasOnScreen].filter(([hash]) => hashes.has(hash)));
+    const wasOnScreen = new Map<string, boolean>();
+    for (const { hash } of rows) {
+      const was = this.#wasOnScreen.get(hash);
+      if (was !== undefined) wasOnScreen.set(hash, was);
+    }
     for (const { hash, isOnScreen } of visibilities)
       wasOnScreen.set(hash, isOnScreen || wasOnScreen.get(hash) === true);
     return new ReadProgress(wasOnScreen, "reading", this.firstNewRowKey(rows));

@@ -7,6 +7,7 @@
 import { partitionPoint } from "../../../rules/util/partition_point.js";
 import { onViewerClosed } from "../open_picture_viewers.js";
 import { INPUT_DELAY_MS } from "../rules/card_replies.js";
+import { queryVisibleGroups } from "./element_queries.js";
 
 /** How often to look for moves that fire no event, such as two posts swapping places or the page moving the chat. */
 const POLL_MS = 250;
@@ -49,14 +50,14 @@ export class CardClickGuard {
 
   /** Records the cards' current positions without treating them as a move. Call it when the user has scrolled. */
   acceptPositions(): void {
-    const cards = this.#frame.querySelectorAll(".conclave-card");
+    const cards = queryVisibleGroups(this.#frame, ".conclave-card");
     // Search by post, because measuring a card would force the browser to lay out a block that it has skipped.
     const postOf = (index: number): DOMRect =>
-      (cards.item(index).closest(".conclave-post") ?? this.#frame).getBoundingClientRect();
+      (cards[index]?.closest(".conclave-post") ?? this.#frame).getBoundingClientRect();
     const { top, bottom } = this.#frame.getBoundingClientRect();
     const start = partitionPoint(cards.length, (index) => postOf(index).bottom < top);
     const end = partitionPoint(cards.length, (index) => postOf(index).top < bottom);
-    const visible = [...cards].slice(start, end);
+    const visible = cards.slice(start, end);
     // Measure only the app's content, so that expanding the signed data below it is not a move.
     this.#positions = new Map(visible.map((card) => [card, (card.firstElementChild ?? card).getBoundingClientRect()]));
     clearTimeout(this.#poll);

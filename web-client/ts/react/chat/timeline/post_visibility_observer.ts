@@ -3,8 +3,10 @@
  * browser can tell. The class watches each post's bubble with an `IntersectionObserver`, and adds the checks that the
  * observer omits: `visibility`, `opacity`, a hidden tab, and another element covering the post.
  */
+import type { Row } from "../../../conversations/rules/types.js";
 import { isViewerOpen } from "../open_picture_viewers.js";
 import type { PostVisibility } from "../rules/read_progress.js";
+import { findPosts } from "./element_queries.js";
 
 /**
  * The visible fraction that counts as being on the screen. It is small enough for one pixel of a very tall post, but
@@ -77,14 +79,13 @@ export class PostVisibilityObserver {
     frame.ownerDocument.addEventListener("visibilitychange", this.#check);
   }
 
-  /** Observes exactly those rendered posts whose hashes are in `hashes`. */
-  observe(hashes: ReadonlySet<string>): void {
+  /** Observes exactly the posts of `rows`. */
+  observe(rows: readonly Row[]): void {
+    const posts = findPosts(this.#frame, new Set(rows.map(({ key }) => key)));
     const next = new Map<Element, string>();
-    for (const bubble of hashes.size > 0
-      ? this.#frame.querySelectorAll<HTMLElement>(".conclave-bubble[data-hash]")
-      : []) {
-      const { hash = "" } = bubble.dataset;
-      if (hashes.has(hash)) next.set(bubble, hash);
+    for (const { key, hash } of rows) {
+      const bubble = posts.get(key)?.querySelector(".conclave-bubble");
+      if (bubble) next.set(bubble, hash);
     }
     // A bubble whose post was replaced has a new hash, and must be reported again.
     for (const [bubble, hash] of this.#hashes)

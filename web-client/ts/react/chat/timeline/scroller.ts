@@ -8,6 +8,7 @@
  */
 import { partitionPoint } from "../../../rules/util/partition_point.js";
 import { CardClickGuard } from "./card_click_guard.js";
+import { queryVisibleGroups } from "./element_queries.js";
 
 /** The distance from the bottom within which the timeline follows new posts. */
 const END_PIXELS = 40;
@@ -131,13 +132,9 @@ export class Scroller {
     this.#cards?.check();
   }
 
-  postAt(index: number): HTMLElement | undefined {
-    return this.#element.querySelectorAll<HTMLElement>(".conclave-post")[index];
-  }
-
   /** Scrolls to the post at `index` and gives it the keyboard focus. */
   goToPost(index: number, block?: "nearest" | "start"): void {
-    const post = this.postAt(index);
+    const post = this.#element.querySelectorAll<HTMLElement>(".conclave-post")[index];
     if (post === undefined) return;
     post.querySelector<HTMLElement>(".conclave-receipt")?.focus({ preventScroll: true });
     this.scrollIntoView(post, block);
@@ -202,9 +199,11 @@ export class Scroller {
   #findPosition(): ScrollPosition {
     if (this.isAtEnd || !this.#hasLayout) return { kind: "end" };
     const { scrollTop, clientHeight } = this.#element;
-    const candidates = this.#element.querySelectorAll<HTMLElement>(ANCHORS);
-    const startsAbove = (index: number, edge: number): boolean =>
-      index < candidates.length && this.#offsetOf(candidates.item(index)) < edge;
+    const candidates = queryVisibleGroups(this.#element, ANCHORS);
+    const startsAbove = (index: number, edge: number): boolean => {
+      const candidate = candidates[index];
+      return candidate !== undefined && this.#offsetOf(candidate) < edge;
+    };
     const low = partitionPoint(candidates.length, (index) => startsAbove(index, scrollTop));
     const element = candidates[low === 0 || startsAbove(low, scrollTop + clientHeight) ? low : low - 1];
     return element === undefined ? { kind: "end" } : this.#anchorAt(element);

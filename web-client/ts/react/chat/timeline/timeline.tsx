@@ -2,16 +2,18 @@
  * The scrolling part of a chat: the posts in order, the button that loads older posts, and the dividers for gaps and
  * new posts.
  */
-import { Fragment, type KeyboardEvent, type ReactNode, useMemo } from "react";
+import { type KeyboardEvent, type ReactNode, useMemo } from "react";
 import type { AgentAddress } from "../../../rules/types.js";
 import { partyOfMember } from "../../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../views/types.js";
-import { AppErrorBoundary, useGuardedCallback } from "../callback_guards.js";
-import { PostItem, type Signer } from "../post/post.js";
+import { useGuardedCallback } from "../callback_guards.js";
+import type { Signer } from "../post/post.js";
 import type { ChatPresenter } from "../presenter.js";
+import type { Thread } from "../rules/card_replies.js";
 import { isProposed, type PendingPostBannerInfo, type PostStatusContext } from "../rules/post_status.js";
 import { Button } from "../async_action.js";
+import { PostGroup, type TimelineItem, useRowGroups } from "./post_group.js";
 import { useScrollToPost } from "./use_scroll_to_post.js";
 import type { ReadProgressState } from "./use_read_progress.js";
 
@@ -22,12 +24,14 @@ interface TimelineProps {
   readonly isFinal: boolean;
   readonly noticed: PendingPostBannerInfo;
   readonly reading: ReadProgressState;
+  /** The thread of each row by its hash, or `undefined` if the app neither renders nor describes data parts. */
+  readonly threads: ReadonlyMap<string, Thread> | undefined;
   readonly renderDetails: ((row: Row) => ReactNode) | undefined;
   readonly renderAfter: ((row: Row) => ReactNode) | undefined;
   readonly presenter: ChatPresenter;
 }
 
-export function Timeline({ own, view, isFinal, reading, presenter, ...props }: TimelineProps): ReactNode {
+export function Timeline({ own, view, isFinal, reading, threads, presenter, ...props }: TimelineProps): ReactNode {
   const renderDetails = useGuardedCallback("renderDetails", props.renderDetails);
   const renderAfter = useGuardedCallback("renderAfter", props.renderAfter);
   const { rows, hasOlder, isLoading, error } = view;
@@ -52,33 +56,26 @@ export function Timeline({ own, view, isFinal, reading, presenter, ...props }: T
     return hasProposal && progress.stage === "sent" ? queuedFacts : waitingFacts;
   }
 
-  const goTo = useScrollToPost(view, scroller);
-  const asides = rows.map((row) => renderAfter(row));
-  const items = rows.map((row, index) => {
+  const onGoTo = useScrollToPost(view, scroller);
+  const environment = useMemo(
+    () => ({ members, scroller, onGoTo, renderDetails, presenter }),
+    [members, scroller, onGoTo, renderDetails, presenter],
+  );
+  const groups = useRowGroups(rows);
+  const asides = props.renderAfter ? rows.map((row) => renderAfter(row)) : [];
+  const items = rows.map((row, index): TimelineItem => {
     const isFirstNew = row.key === reading.firstNew;
-    return (
-      <Fragment key={row.key}>
-        {row.followsGap && <li className="conclave-gap">{labels.gapDivider}</li>}
-        {isFirstNew && <li className="conclave-first-new">{labels.unreadDivider}</li>}
-        <PostItem
-          row={row}
-          isChanged={view.changedRows.includes(row.key)}
-          continues={rows[index - 1]?.author === row.author && !isFirstNew && !row.followsGap && !asides[index - 1]}
-          isLast={index === rows.length - 1}
-          members={members}
-          statusContext={statusContextFor(row)}
-          scroller={scroller}
-          onGoTo={goTo}
-          renderDetails={renderDetails}
-          presenter={presenter}
-        />
-        {Boolean(asides[index]) && (
-          <AppErrorBoundary prop="renderAfter" resetKey={row}>
-            <li className="conclave-aside">{asides[index]}</li>
-          </AppErrorBoundary>
-        )}
-      </Fragment>
-    );
+    return {
+      row,
+      isChanged: view.changedRows.includes(row.key),
+      continues: rows[index - 1]?.author === row.author && !isFirstNew && !row.followsGap && !asides[index - 1],
+      isLast: index === rows.length - 1,
+      statusContext: statusContextFor(row),
+      thread: threads?.get(row.hash),
+      quoted: typeof row.quotation === "object" ? threads?.get(row.quotation.hash)?.row : undefined,
+      isFirstNew,
+      aside: asides[index],
+    };
   });
 
   function onKeyDown(event: KeyboardEvent): void {
@@ -117,9 +114,12 @@ export function Timeline({ own, view, isFinal, reading, presenter, ...props }: T
           {!hasOlder && !error && !view.isHidden && view.unregistered.length === 0 && (
             <p className="conclave-hint">{isLoading ? labels.loading : labels.conversationStart}</p>
           )}
-          <ol className="conclave-items" onKeyDown={onKeyDown}>
-            {items}
-          </ol>
+          {/* This is not an `<ol>`, which must contain its items directly. */}
+          <div role="list" className="conclave-items" onKeyDown={onKeyDown}>
+            {groups.map(({ id, start, end }) => (
+              <PostGroup key={id} items={items.slice(start, end)} environment={environment} />
+            ))}
+          </div>
         </div>
       </div>
       {reading.unseenBelow > 0 && (

@@ -9,7 +9,9 @@ import { useEndpoint } from "../../provider.js";
 import { useLayoutEffect } from "../../use_layout_effect.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 import type { ChatState } from "../rules/notice_banners.js";
-import { dismissibleCount, ReadProgress, type PostVisibility } from "../rules/read_progress.js";
+import { dismissibleCount, fromFirstUnread, ReadProgress, type PostVisibility } from "../rules/read_progress.js";
+import { markDistantGroups } from "./distant_groups.js";
+import { findPosts } from "./element_queries.js";
 import { PostVisibilityObserver } from "./post_visibility_observer.js";
 import { Scroller } from "./scroller.js";
 import { internalsOf } from "../../../endpoint/internals.js";
@@ -86,27 +88,32 @@ function usePostVisibilityObserver(
     const started = (observer.current = new PostVisibilityObserver(element, { onShown, onHidden }));
     return () => started.stop();
   }, [element, onShown, onHidden]);
-  useLayoutEffect(() => observer.current?.observe(new Set(rows.map(({ hash }) => hash))));
+  useLayoutEffect(() => observer.current?.observe(rows));
 }
 
 /**
- * Returns a `Scroller` that preserves the reading position. It keeps the "New" divider on screen when the user returns,
- * and the start of a post when it arrives.
+ * Returns a `Scroller` that preserves the reading position. It keeps the "New" divider above the row `opensAt` on
+ * screen when the user returns, and the start of the row `arrival` when it arrives.
  */
-function useScroller(element: HTMLElement | null, rows: readonly Row[], progress: ReadProgress): Scroller | undefined {
-  const opensAt = progress.initialScrollKey(rows);
-  const arrival = progress.firstJustArrivedIndex(rows);
+function useScroller(
+  element: HTMLElement | null,
+  rowCount: number,
+  opensAt: string | undefined,
+  arrival: string | undefined,
+): Scroller | undefined {
   const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
   useLayoutEffect(() => scroller?.watchScrollAndResize(), [scroller]);
+  useEffect(() => (element === null ? undefined : markDistantGroups(element)), [element]);
   // This effect forces a layout, so it must not run for every signature. `watchScrollAndResize` handles rows that
   // change size.
   useLayoutEffect(() => {
     const line = opensAt !== undefined && element?.querySelector<HTMLElement>(".conclave-first-new");
-    const stop = line || (arrival !== undefined && scroller?.isAtEnd && scroller.postAt(arrival));
+    const isFollowing = element !== null && arrival !== undefined && scroller?.isAtEnd;
+    const stop = line || (isFollowing && findPosts(element, new Set([arrival])).get(arrival));
     if (stop) scroller?.limitAutoScroll(stop);
     else scroller?.clearAutoScrollLimit();
-    if (rows.length > 0) scroller?.restorePosition();
-  }, [element, scroller, rows.length, opensAt, arrival]);
+    if (rowCount > 0) scroller?.restorePosition();
+  }, [element, scroller, rowCount, opensAt, arrival]);
   return scroller;
 }
 
@@ -119,12 +126,18 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   const latest = useRef(progress);
   const update = useStableCallback((next: ReadProgress) => setProgress((latest.current = next)));
 
-  const scroller = useScroller(element, rows, progress);
+  const recent = useMemo(() => fromFirstUnread(rows), [rows]);
+  const scroller = useScroller(
+    element,
+    rows.length,
+    progress.initialScrollKey(recent),
+    progress.firstJustArrivedKey(recent),
+  );
   const onShown = useStableCallback((visibilities: readonly PostVisibility[]) =>
     update(latest.current.recordVisibility(rows, visibilities)),
   );
   const onHidden = useStableCallback(() => update(latest.current.markHidden()));
-  const unseen = progress.unseenRows(rows);
+  const unseen = progress.unseenRows(recent);
   // Rows only flash past while unread pages are loading, so they do not count as seen.
   usePostVisibilityObserver(element, isLoadingUnread ? [] : unseen, onShown, onHidden);
   useLayoutEffect(() => {
@@ -132,7 +145,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     if (isLoadingUnread || view.isHidden) update(latest.current.unpinNewDivider());
   }, [isLoadingUnread, view.isHidden, update]);
 
-  const seen = useMemo(() => progress.seenRows(rows), [progress, rows]);
+  const seen = useMemo(() => progress.seenRows(recent), [progress, recent]);
   const endpoint = useEndpoint();
   const log = endpoint && internalsOf(endpoint).log;
   const isDue = seen.some(({ isUnread }) => isUnread);
@@ -150,8 +163,8 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     update(latest.current.recordPostSent());
     scroller?.stickToEnd();
   });
-  const [firstMissed] = progress.skippedRows(rows);
-  const dismissible = progress.dismissibleRows(rows);
+  const [firstMissed] = progress.skippedRows(recent);
+  const dismissible = progress.dismissibleRows(recent);
   const hasOlderUnread = view.gap === "unread";
   const canDismiss = hasOlderUnread ? dismissibleCount(rows) > 0 : dismissible.length > 0;
   return {
@@ -161,12 +174,12 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     getShown,
     // If the timeline is scrolled to the end, posts can be out of view only because of the surrounding page. The "new
     // posts" button could not reveal those, so do not count them.
-    unseenBelow: scroller?.isAtEnd ? 0 : progress.countUnseenBelow(rows),
+    unseenBelow: scroller?.isAtEnd ? 0 : progress.countUnseenBelow(recent),
     missed: firstMissed || hasOlderUnread ? { canDismiss } : undefined,
     goToMissed: async () => firstMissed && scroller?.goToPost(rows.indexOf(firstMissed), "start"),
     dismissMissed: async () => markRead([...dismissible, ...(hasOlderUnread ? await findOlderUnreadRows(view) : [])]),
     send,
-    firstNew: progress.firstNewRowKey(rows),
+    firstNew: progress.firstNewRowKey(recent),
     onPostSent,
   };
 }
