@@ -7,7 +7,7 @@ import { WITH_USERS } from "../support/users.mjs";
 import { measureAfterSilence } from "./browser/after_silence.mjs";
 import { measureFirstVisit } from "./browser/first_visit.mjs";
 import { measureMissedPosts } from "./browser/missed.mjs";
-import { measureCallCounts, measureHumanPace, measureBurst } from "./browser/post.mjs";
+import { measureCallCounts, measureHumanPace, measureBurst, measureRowCount } from "./browser/post.mjs";
 import { compareStarts, measureLargeStart, measureStart } from "./browser/start.mjs";
 import { measureHostileTexts } from "./browser/texts.mjs";
 import { isComparison } from "./support/builds.mjs";
@@ -21,7 +21,7 @@ const WITH_LOGIN = {
   paced: measureHumanPace,
   counts: measureCallCounts,
   visit: measureFirstVisit,
-  ...(!isComparison && { silence: measureAfterSilence, texts: measureHostileTexts }),
+  ...(!isComparison && { rows: measureRowCount, silence: measureAfterSilence, texts: measureHostileTexts }),
 };
 const PARTS = { ...WITHOUT_LOGIN, ...WITH_LOGIN };
 

@@ -2,6 +2,7 @@
 // only reads and acknowledges `messages()`.
 // - `measureBurst` measures CPU time during a burst of posts.
 // - `measureHumanPace` measures CPU time in a long chat at a human pace.
+// - `measureRowCount` compares a very long chat with that one.
 // - `measureCallCounts` counts browser API calls. It is a separate run, because counting adds overhead.
 
 import assert from "node:assert/strict";
@@ -11,7 +12,7 @@ import * as receivedPost from "../../support/counting/received_post.mjs";
 import { openUser, postText, sendAsPerson } from "../../support/counting/users.mjs";
 import { until } from "../../support/until.mjs";
 import { loginToken } from "../../support/users.mjs";
-import { BUILDS, measureAlternately, isComparison, reportBuilds } from "../support/builds.mjs";
+import { BUILDS, CURRENT, measureAlternately, isComparison, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportTurns } from "../support/figures.mjs";
 import { COMPARED_TURNS } from "../support/limits.mjs";
 import { Peers } from "./peers.mjs";
@@ -31,6 +32,7 @@ const BURST = { posts: isQuick ? 10 : 15, pauseMs: 100 };
 /** The pace of people writing. The pause is long enough that consecutive posts never share a frame or timer. */
 const HUMAN_PACE = { posts: 5, pauseMs: 2_000 };
 const LONG_CHAT_ROWS = 300;
+const VERY_LONG_CHAT_ROWS = isQuick ? 600 : 3_000;
 /**
  * The budget for restyled elements per post. A post should restyle just its own row and its entry in the list, however
  * long the chat is.
@@ -150,6 +152,8 @@ async function openReaders(stack, machine) {
 
 const BARE_TITLE = "a received post in the bare endpoint";
 const chatTitle = (conversations) => `a received post with a login, \`<Chat>\` and a list of ${conversations}`;
+const PACED_TITLE = `a received post at a human pace, with a list of ${CONVERSATIONS}`;
+const pacedTitle = (rows) => `${PACED_TITLE} and ${rows.toLocaleString("en")} rows in \`<Chat>\``;
 
 /**
  * Measures and reports the CPU time per post at the given `pace`. `goal` applies to the ratio of the chat page to the
@@ -180,10 +184,26 @@ export async function measureHumanPace(machine) {
   await using stack = new AsyncDisposableStack();
   const sides = await openReaders(stack, machine);
   await Promise.all(sides.flatMap(Object.values).map((reader) => reader.growTo(LONG_CHAT_ROWS)));
-  const chatRow = `a received post at a human pace, with a list of ${CONVERSATIONS} and ${LONG_CHAT_ROWS} rows in \`<Chat>\``;
-  await reportTimes(sides, HUMAN_PACE, { chatRow, bareRow: `${BARE_TITLE} at a human pace`, goal: 2 });
+  const chatRow = pacedTitle(LONG_CHAT_ROWS);
+  await reportTimes(sides, HUMAN_PACE, { chatRow, bareRow: `${BARE_TITLE} at a human pace`, goal: 1.5 });
   const counted = await measureAlternately(1, sides, ({ chat }) => chat.countRestyled(HUMAN_PACE));
   reportBuilds(chatRow, counted, (elements) => elements, "restyled elements", { budget: RESTYLED_MAX });
+}
+
+export async function measureRowCount(machine) {
+  await using stack = new AsyncDisposableStack();
+  const lengths = [LONG_CHAT_ROWS, VERY_LONG_CHAT_ROWS];
+  const readers = [];
+  for (const rows of lengths) {
+    // Each chat gets its own browser, so that it is not charged for the other's timers and garbage collection.
+    const browser = stack.use(await ReadersBrowser.launch(machine.url));
+    readers.push(await Reader.open(machine, browser, CURRENT, `chat-of-${rows}`));
+  }
+  await fillLists(machine.url, readers, CONVERSATIONS - 1);
+  await Promise.all(readers.map((reader) => reader.begin(CONVERSATIONS)));
+  await Promise.all(readers.map((reader, index) => reader.growTo(lengths[index])));
+  const turns = await measureAlternately(TURNS, readers, (reader, isLast) => reader.time(HUMAN_PACE, isLast));
+  reportTurns(`${pacedTitle(VERY_LONG_CHAT_ROWS)} (baseline: ${LONG_CHAT_ROWS} rows)`, turns, "ms of CPU", 1.1);
 }
 
 export async function measureCallCounts(machine) {
