@@ -392,11 +392,12 @@ for (const first of [OFFER, LOWER_OFFER])
     const ben = await Liar.open(t, placeOf(`ben-${meetings}`));
     const ann = new Page(t, `ann-${meetings}`, ben.endpoint.address);
     await ann.open({ accept: () => false });
-    const invitations = ann.endpoint.invitations.bind(ann.endpoint);
+    const { client } = internalsOf(ann.endpoint);
+    const { call } = client;
     // A preview can show a proposal that the engine will later reject. No endpoint writes such a proposal, so this
     // forged preview simulates one.
-    const forge = (invitation) => ({ ...invitation, preview: async () => post(OFFER) });
-    if (first !== OFFER) t.mock.method(ann.endpoint, "invitations", async () => (await invitations()).map(forge));
+    const forge = async (operation, ...rest) => (operation === "preview" ? post(OFFER) : call(operation, ...rest));
+    if (first !== OFFER) t.mock.method(client, "call", forge);
     await ben.endpoint.send(ann.endpoint.address, post(first), { until: "stored" });
     await until("the preview", async () => (await ann.view.load()).invitation?.preview === OFFER);
     await ann.reopen();

@@ -20,8 +20,13 @@ const lookUp = (endpoint, user) => listDevices(endpoint, user, { maxAgeMs: 0 });
  * and resolves with its duration in milliseconds.
  */
 function holdLongTimers(t, endpoint) {
-  const { clock } = internalsOf(endpoint);
+  const { client, clock } = internalsOf(endpoint);
   const { now, startTimer } = clock;
+  const { call } = client;
+  // The store owner has its own clock, by which the stored device lists would still be fresh.
+  t.mock.method(client, "call", (operation, args, signal) =>
+    call(operation, operation === "lookUpMembers" ? [args[0], 0] : args, signal),
+  );
   const held = new Set();
   let skippedMs = 0;
   t.mock.method(clock, "now", () => now() + skippedMs);

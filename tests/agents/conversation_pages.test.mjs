@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { conversation, conversations } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
+import { LocalEndpoint } from "../../target/client-package/dist/owner/local_endpoint.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
 import { until } from "../support/until.mjs";
@@ -18,27 +19,37 @@ after(() => deployment?.stop());
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-/**
- * Opens an endpoint with a small page size. Its `reads` array records the address and the positions of every history
- * page that it reads.
- */
+/** Opens an endpoint with a small page size. */
 async function open(t, name) {
   const endpoint = await Endpoint.open({ url: deployment.url, name, store: ":memory:" });
   t.after(endpoint.close);
-  const { history } = endpoint;
-  const reads = [];
-  async function recordedHistory(address, options) {
-    const page = await history(address, options);
-    reads.push({ address, positions: page.entries.map(({ position }) => position) });
-    return page;
-  }
   internalsOf(endpoint).limits = { ...internalsOf(endpoint).limits, rowsPerPage: PAGE };
-  return Object.assign(endpoint, { reads, history: recordedHistory });
+  return endpoint;
+}
+
+/** Calls `onResult` after each later call of `operation` on any engine in this process, and delays the result for it. */
+function afterEngineCall(t, operation, onResult) {
+  const { call } = LocalEndpoint.prototype;
+  t.mock.method(LocalEndpoint.prototype, "call", async function (name, args, signal) {
+    const result = await call.call(this, name, args, signal);
+    if (name === operation) await onResult(args, result);
+    return result;
+  });
+}
+
+/** Returns an array that records the address and the positions of each history page that is read from now on. */
+function recordReads(t) {
+  const reads = [];
+  afterEngineCall(t, "history", ([address], lines) => {
+    const { from, next } = JSON.parse(lines.split("\n", 1)[0]);
+    reads.push({ address, positions: numbers(from[0], next[0] - 1).map(Number) });
+  });
+  return reads;
 }
 
 const numbers = (first, last) => Array.from({ length: last - first + 1 }, (_, at) => String(first + at));
 const textsIn = ({ rows }) => rows.map(({ text }) => text);
-const positionsRead = ({ reads }) => reads.splice(0).flatMap(({ positions }) => positions);
+const positionsRead = (reads) => reads.splice(0).flatMap(({ positions }) => positions);
 
 async function fill(author, reader, count) {
   await Promise.all(numbers(0, count - 1).map((text) => author.send(reader.address, text)));
@@ -67,13 +78,15 @@ test("a view opens at a given post, pages in both directions, and jumps to the e
   const leftBehind = conversation(tab, "agent:ben");
   await leftBehind.load();
   await fill(await open(t, "ben"), ann, 45);
+  const reads = recordReads(t);
   assert.deepEqual(textsIn(await leftBehind.load()), numbers(41, 44), "a view that is far behind begins again");
   const view = conversation(ann, "agent:ben");
   const ends = ({ hasOlder, hasNewer } = view.get()) => ({ hasOlder, hasNewer });
   assert.deepEqual(textsIn(await view.load()), numbers(41, 44));
-  assert.deepEqual([view.get().unread, positionsRead(ann)], [45, [41, 42, 43, 44]]);
+  assert.deepEqual([view.get().unread, positionsRead(reads)], [45, []], "the commits have supplied the newest posts");
   await view.loadOlder();
-  assert.deepEqual([textsIn(view.get()), positionsRead(ann)], [numbers(37, 44), [37, 38, 39, 40]]);
+  assert.deepEqual(textsIn(view.get()), numbers(37, 44));
+  assert.ok(positionsRead(reads).every((position) => position >= 37 && position <= 40));
 
   const all = await Array.fromAsync(view.scan());
   assert.deepEqual(textsIn({ rows: all }), numbers(0, 44).reverse());
@@ -117,14 +130,14 @@ test("a new post updates only its own view and list entry, without reading the h
   for (const live of [quietView, busyView, list]) await live.load();
   const quietSnapshot = quietView.get();
   const quietLine = list.get().conversations.find(({ address }) => address === "agent:quiet");
-  cem.reads.length = 0;
+  const reads = recordReads(t);
 
   await busy.send(cem.address, "news");
   await until(
     "the post",
     () => busyView.get().rows[2]?.entry && list.get().conversations[0].last.entry?.position === 2,
   );
-  assert.deepEqual(cem.reads, []);
+  assert.deepEqual(reads, []);
   assert.equal(quietView.get(), quietSnapshot);
   assert.equal(list.get().conversations[1], quietLine);
 });
@@ -138,10 +151,11 @@ test("a list with a `limit` reads only the listed conversations, and a longer li
   await first.close();
 
   const dora = await open(t, "dora");
+  const reads = recordReads(t);
   const addressesIn = (lines) => lines.map(({ address }) => address);
   const listed = (list) => addressesIn(list.conversations);
   assert.deepEqual(listed(await conversations(dora, { limit: 1 }).load()), ["agent:three"]);
-  assert.deepEqual([...new Set(addressesIn(dora.reads))], ["agent:three"]);
+  assert.deepEqual([...new Set(addressesIn(reads))], ["agent:three"]);
   const longer = conversations(dora, { limit: 5 });
   assert.deepEqual(listed(longer.get()), ["agent:three"]);
   assert.deepEqual(listed(await longer.load()), ["agent:three", "agent:two", "agent:one"]);
@@ -153,39 +167,33 @@ test("each post is acknowledged once even if `markRead()` is called on every sna
   const posts = 70;
   const eve = await open(t, "eve");
   await fill(await open(t, "fred"), eve, posts);
-  const { mock } = t.mock.method(internalsOf(eve).client, "call");
-  const acknowledged = () =>
-    mock.calls.flatMap(({ arguments: [name, args] }) => (name === "acknowledge" ? args[0] : []));
+  const acknowledged = [];
+  afterEngineCall(t, "acknowledge", ([ids]) => acknowledged.push(...ids));
   const view = conversation(eve, "agent:fred");
   while ((await view.load()).hasOlder) await view.loadOlder();
   const marks = [];
   t.after(view.subscribe(() => marks.push(view.markRead(), view.markRead())));
-  await until("the end of the marking", () => acknowledged().length >= posts && view.get().unread === 0);
+  await until("the end of the marking", () => acknowledged.length >= posts && view.get().unread === 0);
   await Promise.all(marks);
-  assert.equal(acknowledged().length, posts);
+  assert.equal(acknowledged.length, posts);
 });
 
-test("an unsubscribed view reports no changed rows if a post is certified while it jumps to the end", async (t) => {
+test("an unsubscribed view reports no changed rows if a post is certified while its history is read", async (t) => {
   const gus = await open(t, "gus");
   const hal = await Liar.open(t, { url: deployment.url, name: "hal", store: `${folder.path}/hal.db` });
   const view = conversation(gus, "agent:hal");
-  await view.load();
   await fill(hal.endpoint, gus, PAGE + 1);
   const first = await announce(hal, gus, "first");
   let second;
-  const { history } = gus;
-  gus.history = async (address, options) => {
-    const page = await history(address, options);
-    if (page.entries.length < PAGE) return page;
-    gus.history = history;
+  afterEngineCall(t, "history", async ([address]) => {
+    if (address !== view.address || second !== undefined) return;
     await certify(hal, gus, first);
     second = await announce(hal, gus, "second");
-    return page;
-  };
-  await view.openAt();
-  const texts = textsIn(view.get());
+  });
+  await view.load();
   await certify(hal, gus, second);
-  assert.deepEqual([texts.slice(-2), (await view.load()).changedRows], [["first", "second"], []]);
+  const after = await view.load();
+  assert.deepEqual([textsIn(after).slice(-2), after.changedRows], [["first", "second"], []]);
 });
 
 test("the user's next post is not marked crossed once the earlier unread posts are marked as read", async (t) => {

@@ -203,13 +203,13 @@ test("a post checked against a cached device list is marked if it arrived after 
   assert.deepEqual(warnings(), ["pay to my new account"]);
 });
 
-test("a suspended agent's new posts are marked, until a view opens after the suspension is lifted", async () => {
+test("a suspended agent's new posts are marked, until an open view finds that the suspension is lifted", async () => {
   const { world, open, done, ben } = bensPage();
   const bank = open("bank");
   const list = conversations(ben);
   list.subscribe(() => undefined);
   const view = conversation(ben, bank.address);
-  const unsubscribe = view.subscribe(() => undefined);
+  view.subscribe(() => undefined);
   const post = (text) => done(bank.send(ben.address, text, { until: "stored" }));
   const shown = () => ({
     marked: view.get().rows.flatMap(({ text, isRetired }) => (isRetired ? text : [])),
@@ -227,8 +227,7 @@ test("a suspended agent's new posts are marked, until a view opens after the sus
   assert.deepEqual(shown(), suspended, "a new store owner reaches the same result");
 
   world.registry.suspended.clear();
-  unsubscribe();
-  await done(conversation(ben, bank.address).subscribe(() => undefined));
+  await world.pass(5 * MINUTE);
   assert.deepEqual(shown(), { marked: [], rows: 2, device: "ok", isMarkedInList: false });
 });
 

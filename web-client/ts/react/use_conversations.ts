@@ -12,6 +12,7 @@ import type { ConversationSnapshot, ConversationsSnapshot, Row } from "../conver
 import type { ConversationActions, ConversationsOptions, ConversationView } from "../views/types.js";
 import { useReadableEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
+import { rowsToMark } from "../views/rules/marked_rows.js";
 import { internalsOf } from "../endpoint/internals.js";
 
 /** Options for `useConversation`. */
@@ -53,7 +54,7 @@ function bindActions(
   };
   return {
     send: async (content, options) => open().send(content, { ...options, shown: options?.shown ?? rows }),
-    markRead: async (shown) => view?.markRead(Array.isArray(shown) ? shown : rows),
+    markRead: async (shown) => view?.markRead(rowsToMark(shown, rows)),
     loadOlder: async () => view?.loadOlder(),
     loadNewer: async () => view?.loadNewer(),
     openAt: async (key) => open().openAt(key),

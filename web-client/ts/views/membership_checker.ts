@@ -74,13 +74,16 @@ export class MembershipChecker {
   }
 
   /**
-   * Returns the delay until `poll` should be called again, or `Infinity` if no other member is an active device.
+   * Returns the delay until `poll` should be called again, or `Infinity` if no other member needs polling.
    * `awaited` lists the members that a post is waiting for, and `posts` is the number of certified posts.
    */
   nextLookupInMs(members: readonly StoredMemberInfo[], awaited: readonly AgentAddress[], posts: number): number {
     const { address } = this.#endpoint;
     const { clock } = internalsOf(this.#endpoint);
-    const devices = members.filter(({ agent, user, device }) => agent !== address && user && device !== "retired");
+    // An agent that is not a device is polled only while it is suspended, because its next post would reveal that.
+    const isPolled = ({ user, device }: StoredMemberInfo): boolean =>
+      user ? device !== "retired" : device === "suspended";
+    const devices = members.filter((member) => member.agent !== address && isPolled(member));
     if (devices.length === 0) return Infinity;
     // The first lookup is not possible yet, because the store is being checked or the endpoint is offline.
     if (this.#lookups === undefined) return LIST_AGE_MS_MAX;

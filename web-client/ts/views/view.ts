@@ -29,6 +29,7 @@ import { MembershipChecker } from "./membership_checker.js";
 import { type LoadedConversation, RowLoader } from "./row_loader.js";
 import { describeMembers } from "./rules/device_switches.js";
 import { LOADING } from "./rules/loading_placeholders.js";
+import { rowsToMark } from "./rules/marked_rows.js";
 import { PendingMembersGracePeriod, pendingMembersToShow } from "./rules/pending_members.js";
 import { type PostRef, START } from "./rules/post_context.js";
 import type { ShownPostDiscrepancies } from "./rules/shown_post_log.js";
@@ -174,9 +175,8 @@ export class LiveConversationView implements ConversationView {
     return post;
   }
 
-  async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
-    // `shown` may not be an array, because `onClick={markRead}` passes an event.
-    const rows: readonly Row[] = Array.isArray(shown) ? [...shown] : this.#shown;
+  async markRead(shown?: readonly Row[]): Promise<void> {
+    const rows = rowsToMark(shown, this.#shown);
     if (this.#loaded === undefined || rows.length === 0) return;
     // Rows that were loaded while the store was still being verified carry no unread state, so reload them first.
     await this.#reloadUnverifiedRows();
