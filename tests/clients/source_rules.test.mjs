@@ -21,6 +21,15 @@ const lines = ["web-client/ts", "apps/agent/src", "apps/cli"]
 
 const placesWhere = (isWrong) => lines.filter(({ text }) => isWrong(text)).map(({ place }) => place);
 
+test("the views treat as many posts as unsettled as the engine retains", () => {
+  const numberIn = (file, name) =>
+    new RegExp(`${name}\\D* = (\\d+);`).exec(fs.readFileSync(path.join(root, file), "utf8"))[1];
+  assert.equal(
+    numberIn("web-client/ts/conversations/loader.ts", "const UNSETTLED_POSTS"),
+    numberIn("crates/conversation/src/engine/io/limits.rs", "const RETAINED_ACTIONS_MAX"),
+  );
+});
+
 test("`instanceof` is not used on built-in classes (use web-client/ts/rules/util/type_guards.ts)", () => {
   const declared = lines.flatMap(({ text }) => /\bclass (\w+)/.exec(text)?.[1] ?? []);
   const allowed = new Set([...declared, "CommanderError"]);
@@ -61,5 +70,5 @@ test("every client module that calls endpoint.send() tracks the send in `Pending
   assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/).sort(), senders);
   // Saving a draft sends nothing, but it is tracked too, because `close` must wait for the last save.
   const drafts = ["draft_store", "draft_sync"].map((name) => `web-client/ts/react/chat/composer/${name}.ts`);
-  assert.deepEqual(filesAboveWith(/pendingSends\.runWithPreparation\(/).sort(), [...senders, ...drafts]);
+  assert.deepEqual(filesAboveWith(/pendingSends\.runWithPreparation\(/).sort(), [...senders, ...drafts].sort());
 });

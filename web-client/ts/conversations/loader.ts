@@ -34,8 +34,8 @@ const UNSETTLED_POSTS = 4;
 const NO_POSTS = { posts: [], hasPending: false, unread: 0, hasReadDeliveries: false, unloaded: undefined } as const;
 
 /**
- * Returns the leading posts of an earlier load, up to position `end`, that cannot have changed. Keeping them makes the
- * cost of a new post independent of the window's length. Returns none if one of them has become read or unread.
+ * Returns the leading posts of an earlier load, up to position `end`, that cannot have changed. They need not be read
+ * or checked again. Returns none if one of them has become read or unread.
  */
 function findSettledPosts(last: LoadedPosts, end: number, unread: ReadonlySet<string>): ServedPost[] {
   const count = Math.max(Math.min(last.window.total - UNSETTLED_POSTS, last.window.end, end) - last.window.from, 0);

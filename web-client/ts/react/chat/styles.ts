@@ -184,6 +184,7 @@ const POSTS = `
 
 /* A group has the same height whether it is skipped or not. */
 .conclave-group { display: flow-root; contain-intrinsic-block-size: auto 0px; }
+:where(.conclave-group) :where(ul, ol) { margin-block: 0; }
 .conclave-group[data-distant] { content-visibility: auto; }
 /* Positioning gives each post a paint layer, which Chromium reuses instead of repainting it for every new post. */
 .conclave-post { position: relative; }
@@ -244,7 +245,7 @@ const POSTS = `
   border-radius: var(--_radius); color: var(--_muted); font-size: 0.75rem; list-style: none; cursor: pointer;
 }
 /* A summary is a list item, so adding one would make Chromium renumber every list in the page. */
-.conclave-chat summary { counter-increment: none; }
+.conclave-receipt { counter-increment: none; }
 /* Screen readers only. Find and copy skip generated content, and its alt text (after the slash) needs no layout. */
 .conclave-sr-only { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 .conclave-sr-only::before { content: attr(data-text); content: "." / attr(data-text); }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { groupRows, NO_GROUPS, ROWS_PER_GROUP } from "./row_groups.ts";
+import { groupRows, NO_GROUPS, OVERTAKING_MAX, ROWS_PER_GROUP } from "./row_groups.ts";
 
 let nextKey = 0;
 const newRows = (count, status) => Array.from({ length: count }, () => ({ key: String(nextKey++), status }));
@@ -26,6 +26,17 @@ test("an older page gets groups of its own", () => {
   assert.deepEqual(sizesOf(grouped), [ROWS_PER_GROUP, 2, 3]);
 });
 
+test("a row that stays uncertified does not keep every later post in its group", () => {
+  const stuck = newRows(1, "failed");
+  const certified = newRows(1, "certified");
+  let grouped = groupRows(NO_GROUPS, [...certified, ...stuck]);
+  for (const row of newRows(3 * OVERTAKING_MAX, "certified")) {
+    certified.push(row);
+    grouped = groupRows(grouped, [...certified, ...stuck]);
+  }
+  assert.equal(Math.max(...sizesOf(grouped)), OVERTAKING_MAX);
+});
+
 /** The ways in which a view's rows change. Each gets the certified and the uncertified rows, and two random numbers. */
 const CHANGES = [
   (certified, _, at, count) => certified.splice(at % (certified.length + 1), 0, ...newRows(count, "certified")),
@@ -37,7 +48,7 @@ const CHANGES = [
     certified.push(...pending.splice(0, count).map(({ key }) => ({ key, status: "certified" }))),
 ];
 
-test("the groups cover every row in order, and no row ever changes its group", () => {
+test("the groups cover every row in order, and only an uncertified row below many others changes its group", () => {
   const step = fc.tuple(fc.constantFrom(...CHANGES), fc.nat(), fc.integer({ min: 1, max: ROWS_PER_GROUP + 2 }));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: "max" }), (steps) => {
@@ -51,7 +62,8 @@ test("the groups cover every row in order, and no row ever changes its group", (
         const after = groupIdsOf(grouped);
         assert.equal([...after.keys()].join(), grouped.rows.map(({ key }) => key).join());
         assert.equal(new Set(after.values()).size, grouped.groups.length);
-        assert.ok([...after].every(([key, id]) => (before.get(key) ?? id) === id));
+        const mayMove = (key) => certified.length > OVERTAKING_MAX && pending.some((row) => row.key === key);
+        assert.ok([...after].every(([key, id]) => (before.get(key) ?? id) === id || mayMove(key)));
       }
     }),
   );

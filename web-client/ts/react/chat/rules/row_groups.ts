@@ -3,13 +3,19 @@
  * skip an unchanged group as a whole, so a new post costs little more in a long chat than in a short one, although
  * every row stays in the document. Does no I/O.
  *
- * A row must never change its group, because React would recreate its element. It would lose the focus, the selection
- * and the state of its app cards, and screen readers would announce it again.
+ * A row should not change its group, because React would recreate its element. It would lose the focus, the selection
+ * and the state of its app cards, and screen readers would announce it again. See `OVERTAKING_MAX` for the exception.
  */
 import type { Row } from "../../../conversations/rules/types.js";
 
 /** The number of rows at which a group is full. It can exceed that size if there is no safe place to end it. */
 export const ROWS_PER_GROUP = 32;
+
+/**
+ * How many certified rows may share a group with the uncertified ones below them. Beyond that, the uncertified rows move
+ * to a new group, or one that is stuck would keep every later post in its own.
+ */
+export const OVERTAKING_MAX = 4 * ROWS_PER_GROUP;
 
 type GroupedRow = Pick<Row, "key" | "status">;
 
@@ -44,7 +50,12 @@ export function groupRows(previous: GroupedRows, rows: readonly GroupedRow[]): G
   const ids = previousGroupIds(previous, rows);
   // Uncertified rows come last and can still change their order, so they all share one group.
   const certified = rows.findLastIndex(({ status }) => status === "certified") + 1;
-  if (certified < rows.length) ids[certified] ??= ids.slice(certified).find((id) => id !== undefined);
+  const lastId = ids.slice(certified).find((id) => id !== undefined);
+  if (lastId !== undefined) {
+    const before = ids.slice(0, certified).findLastIndex((id) => id !== undefined && id !== lastId);
+    if (certified - before > OVERTAKING_MAX + 1) ids.fill(undefined, certified);
+    else ids[certified] ??= lastId;
+  }
 
   const starts = new Map<number, number>();
   let nextId = previous.groups.reduce((next, { id }) => Math.max(next, id + 1), 0);

@@ -21,14 +21,14 @@ const canSkip = (frame: HTMLElement): boolean =>
   "onbeforematch" in frame && typeof IntersectionObserver !== "undefined" && typeof ResizeObserver !== "undefined";
 
 /**
- * Returns whether a group must be drawn wherever it is. New posts arrive in the last group, and screen readers must
- * announce them. Browsers should exempt the focus, a dialog and the selection themselves, but WebKit misses those that
- * predate the mark. Any selection counts, because a shadow root hides where it is.
+ * Returns whether a group must be drawn wherever it is. New posts arrive below the last certified one, and screen
+ * readers must announce them. Browsers should exempt the focus, a dialog and the selection themselves, but WebKit misses
+ * those that predate the mark. Any selection counts, because a shadow root hides where it is.
  */
 function isInUse(group: Element): boolean {
   const { activeElement } = group.getRootNode() as Document | ShadowRoot;
   return (
-    group.nextElementSibling === null ||
+    !group.nextElementSibling?.querySelector('[data-status="certified"]') ||
     group.contains(activeElement) ||
     group.querySelector("dialog[open]") !== null ||
     group.ownerDocument.getSelection()?.type === "Range"
@@ -39,8 +39,11 @@ function isInUse(group: Element): boolean {
 function setDistant(group: Element, isDistant: boolean): void {
   if (group.hasAttribute("data-distant") === isDistant) return;
   group.toggleAttribute("data-distant", isDistant);
-  if (isDistant) group.setAttribute("aria-live", "off");
-  else setTimeout(() => group.hasAttribute("data-distant") || group.removeAttribute("aria-live"), QUIET_MS);
+  // On the group itself, the attribute would put a node between the list and its items.
+  const items = [...group.children];
+  const announce = (): void => items.forEach((item) => item.removeAttribute("aria-live"));
+  if (isDistant) for (const item of items) item.setAttribute("aria-live", "off");
+  else setTimeout(() => group.hasAttribute("data-distant") || announce(), QUIET_MS);
 }
 
 function markGroups(entries: readonly IntersectionObserverEntry[]): void {

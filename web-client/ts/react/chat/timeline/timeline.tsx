@@ -79,10 +79,11 @@ export function Timeline({ own, view, isFinal, reading, threads, presenter, ...p
   });
 
   function onKeyDown(event: KeyboardEvent): void {
-    const receipts = [...event.currentTarget.querySelectorAll<HTMLElement>(".conclave-receipt")];
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+    if (step === undefined) return;
+    const receipts = [...event.currentTarget.querySelectorAll<HTMLElement>(".conclave-receipt")];
     const at = receipts.findIndex((receipt) => receipt === event.target);
-    if (step === undefined || at === -1 || receipts[at + step] === undefined) return;
+    if (at === -1 || receipts[at + step] === undefined) return;
     event.preventDefault();
     scroller?.goToPost(at + step);
   }
