@@ -136,7 +136,9 @@ export class UnreadTracker {
   async #markSeen(address: Address, hashes: readonly string[]): Promise<void> {
     if (hashes.length === 0) return;
     const isOptimistic = !this.#hasFailed;
-    const notify = (): void => void (isOptimistic && this.#onChange((changed) => changed === address));
+    const notify = (): void => {
+      if (isOptimistic) this.#onChange((changed) => changed === address);
+    };
     if (isOptimistic) this.#pendingSeen.add(hashes);
     notify();
     try {

@@ -91,7 +91,9 @@ export class EndpointInternals {
     if (timers === undefined) return () => undefined;
     const cancel = this.clock.startTimer(() => timers.delete(cancel) && run(), delayMs);
     timers.add(cancel);
-    return () => void (timers.delete(cancel) && cancel());
+    return () => {
+      if (timers.delete(cancel)) cancel();
+    };
   }
 }
 
