@@ -4,7 +4,7 @@
 
 /** Matches the units of counts, which do not depend on the machine's speed. */
 const COUNT_UNITS =
-  /\b(trips|connections|calls|requests|messages|events|invocations|wakes|errors|rows|statements|transactions|loads|elements|bytes|[KM]i?B)\b/;
+  /\b(trips|connections|calls|requests|messages|events|invocations|wakes|errors|rows|statements|transactions|loads|copies|elements|bytes|[KM]i?B)\b/;
 /** Matches the time units that turn a count into a rate, as in "rows/s" or "calls a second". */
 const TIME_UNITS = /\b(ms|s|seconds?|minutes?|CPU)\b/;
 
