@@ -13,9 +13,10 @@ import { measureHostileTexts } from "./browser/texts.mjs";
 import { isComparison } from "./support/builds.mjs";
 import { chosenParts } from "./support/figures.mjs";
 
-const WITHOUT_LOGIN = isComparison
-  ? { start: compareStarts }
-  : { start: measureStart, large: measureLargeStart, missed: measureMissedPosts };
+const WITHOUT_LOGIN = {
+  ...(isComparison ? { start: compareStarts } : { start: measureStart, large: measureLargeStart }),
+  missed: measureMissedPosts,
+};
 const WITH_LOGIN = {
   post: measureBurst,
   paced: measureHumanPace,

@@ -119,6 +119,9 @@ export async function compareStarts(machine) {
   reportBuilds(`until list and conversation show: ${reader}`, turns, ({ ms }) => ms, "ms");
   reportBuilds(ended, turns, ({ endedMs }) => endedMs, "ms");
   reportBuilds(ended, turns, ({ cpuMs }) => cpuMs, "ms of CPU");
+  const options = { verifyAll: true };
+  const verified = await measureAlternately(TURNS, BUILDS, (build) => reader.start({ build, options }));
+  reportBuilds(`until list and conversation show with \`verifyAll\`: ${reader}`, verified, ({ ms }) => ms, "ms");
 }
 
 export async function measureLargeStart(machine) {
