@@ -67,6 +67,11 @@ export class ConversationLoader {
     this.unread = new UnreadTracker(store, onChange);
   }
 
+  /** Copies the posts that `early` has verified before the engine started, except those that it may have changed. */
+  keepPostsOf(early: ConversationLoader): void {
+    for (const [address, total] of early.catalog.posts) this.cache.copy(early.cache, address, total - UNSETTLED_POSTS);
+  }
+
   /**
    * Returns whether this loader can show a conversation. Until the store has been verified, it cannot check a post's
    * author, so every member must be stored as being in good standing.
@@ -97,7 +102,9 @@ export class ConversationLoader {
 
   /** Returns the state of a conversation's view. */
   async loadView(query: ConversationQuery): Promise<ServedConversation> {
-    const status = { ...(await this.loadStatus(query.address)), isVerified: this.isVerified };
+    // Read the inbox concurrently, because each call to an engine that is catching up waits for its turn.
+    const [loadedStatus] = await Promise.all([this.loadStatus(query.address), this.isVerified && this.unread.load()]);
+    const status = { ...loadedStatus, isVerified: this.isVerified };
     // A hidden group gets no posts, so that none can be recorded as shown or marked as read.
     if (status.isHidden) return { ...status, ...NO_POSTS, window: undefined, newerDevices: [] };
     const { members } = status;

@@ -149,18 +149,20 @@ export class MemberCache {
    */
   async checkAuthors<P extends CheckedPost>(address: Address, posts: readonly P[]): Promise<Map<P, DeviceCheck>> {
     const checks = new Map<P, DeviceCheck>();
-    // Track certified and uncertified posts separately, so that an author's last certified post is checked even if a
-    // later uncertified one has passed. Only the result for a certified post is persisted.
-    const cleared = { certified: new Set<AgentAddress>(), announced: new Set<AgentAddress>() };
-    const others = this.#othersIn(address);
-    for (const post of posts.toReversed()) {
-      if (cleared.certified.size === others.length) break;
-      const authors = "position" in post ? cleared.certified : cleared.announced;
-      if (authors.has(post.author) || !others.includes(post.author)) continue;
-      const check = await this.#checkAuthor(address, post);
-      if (check === "ok") authors.add(post.author);
-      else checks.set(post, check);
-    }
+    const checkUntilOk = async (newestFirst: readonly P[]): Promise<void> => {
+      for (const post of newestFirst) {
+        const check = await this.#checkAuthor(address, post);
+        if (check === "ok") return;
+        checks.set(post, check);
+      }
+    };
+    // Check the authors concurrently, because each may cost a round trip. An author's last certified post is checked
+    // even if a later uncertified one passes, because only the result for a certified post is persisted.
+    const runs = this.#othersIn(address).flatMap((agent) => {
+      const own = posts.filter(({ author }) => author === agent).reverse();
+      return [own.filter((post) => "position" in post), own.filter((post) => !("position" in post))];
+    });
+    await Promise.all(runs.map(checkUntilOk));
     return checks;
   }
 

@@ -83,6 +83,14 @@ export class PostCache {
     });
   }
 
+  /** Replaces a conversation's posts with those that `other` has before the position `end`, if it has the conversation. */
+  copy(other: PostCache, address: Address, end: number): void {
+    const cached = other.#conversations.get(address);
+    if (cached === undefined) return;
+    const entries = new Map([...cached.entries].filter(([position]) => position < end));
+    this.#conversations.set(address, { entries, arrivals: new Map(cached.arrivals) });
+  }
+
   has(address: Address): boolean {
     return this.#conversations.has(address);
   }

@@ -42,7 +42,11 @@ export class ViewServer {
     this.members = new MemberCache(store, users, (affected) => this.#onChange(affected));
     this.#sources = this.#createSources();
     store.whenOpen((engine) => {
-      if (!this.#sources.loader.isVerified) this.#sources = this.#createSources();
+      const { loader } = this.#sources;
+      if (!loader.isVerified) {
+        this.#sources = this.#createSources();
+        this.#sources.loader.keepPostsOf(loader);
+      }
       store.listen((event) =>
         event.kind === "unloaded" ? this.#onUnloaded(event.address as Address) : this.#apply(event),
       );
