@@ -83,7 +83,7 @@ export class PostCache {
     });
   }
 
-  /** Replaces a conversation's posts with those that `other` has before the position `end`, if it has the conversation. */
+  /** Adopts the posts of a conversation that `other` has cached before the position `end`. */
   copy(other: PostCache, address: Address, end: number): void {
     const cached = other.#conversations.get(address);
     if (cached === undefined) return;

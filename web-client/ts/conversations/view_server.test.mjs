@@ -113,7 +113,7 @@ test("once the engine has started, only the posts that can still change are veri
   ]);
 });
 
-test("the authors of a group's posts are checked concurrently, each from the newest post until one passes", async () => {
+test("a group's authors are checked concurrently, each from the newest post until one passes", async () => {
   const store = new OwnedStore({ address: "agent:ann", log: new Log({}) }, Promise.resolve(IDLE_ENGINE));
   const asked = [];
   const answer = Promise.withResolvers();

@@ -29,6 +29,8 @@ export function withMoreEarlierPosts(window: HistoryWindow, earlier: readonly Po
   return from < window.from && hasRoom ? { ...window, from } : undefined;
 }
 
+const isUnchecked = ({ kind }: Row["marks"][number]): boolean => kind === "unchecked";
+
 /**
  * Returns whether any row refers to a post that may precede the loaded posts. If there is a gap, uncertified rows are
  * ignored, because the posts that they refer to are more likely to be in the gap.
@@ -36,6 +38,6 @@ export function withMoreEarlierPosts(window: HistoryWindow, earlier: readonly Po
 export function needsEarlierPosts(rows: readonly Row[], hasGap: boolean): boolean {
   return rows.some(
     ({ entry, marks, quotation }) =>
-      (entry !== undefined || !hasGap) && (quotation === "not-shown" || marks.some(({ kind }) => kind === "unchecked")),
+      (entry !== undefined || !hasGap) && (quotation === "not-shown" || marks.some(isUnchecked)),
   );
 }

@@ -29,7 +29,26 @@ interface PostGroupProps {
 }
 
 const isSameItem = (one: TimelineItem, other: TimelineItem | undefined): boolean =>
-  one.isFirstNew === other?.isFirstNew && one.aside === other.aside && isSamePost(one, other);
+  one === other || (one.isFirstNew === other?.isFirstNew && one.aside === other.aside && isSamePost(one, other));
+
+/**
+ * Returns an item for each row, reusing the unchanged ones. If each render kept thousands of new objects alive, the
+ * browser would soon have to collect the garbage of the whole page.
+ */
+export function useItems(
+  rows: readonly Row[],
+  toItem: (row: Row, index: number) => TimelineItem,
+): readonly TimelineItem[] {
+  const committed = useRef<readonly TimelineItem[]>([]);
+  // oxlint-disable-next-line react/refs -- An earlier item is used only in place of an equal one.
+  const items = rows.map((row, index) => {
+    const item = toItem(row, index);
+    const kept = committed.current[index];
+    return kept && isSameItem(item, kept) ? kept : item;
+  });
+  useLayoutEffect(() => void (committed.current = items));
+  return items;
+}
 
 const isSameGroup = (one: PostGroupProps, other: PostGroupProps): boolean =>
   one.environment === other.environment &&

@@ -13,7 +13,7 @@ import type { ChatPresenter } from "../presenter.js";
 import type { Thread } from "../rules/card_replies.js";
 import { isProposed, type PendingPostBannerInfo, type PostStatusContext } from "../rules/post_status.js";
 import { Button } from "../async_action.js";
-import { PostGroup, type TimelineItem, useRowGroups } from "./post_group.js";
+import { PostGroup, useItems, useRowGroups } from "./post_group.js";
 import { useScrollToPost } from "./use_scroll_to_post.js";
 import type { ReadProgressState } from "./use_read_progress.js";
 
@@ -63,7 +63,7 @@ export function Timeline({ own, view, isFinal, reading, threads, presenter, ...p
   );
   const groups = useRowGroups(rows);
   const asides = props.renderAfter ? rows.map((row) => renderAfter(row)) : [];
-  const items = rows.map((row, index): TimelineItem => {
+  const items = useItems(rows, (row, index) => {
     const isFirstNew = row.key === reading.firstNew;
     return {
       row,
