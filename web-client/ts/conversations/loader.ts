@@ -67,7 +67,7 @@ export class ConversationLoader {
     this.unread = new UnreadTracker(store, onChange);
   }
 
-  /** Copies the posts that `early` has verified before the engine started, except those that it may have changed. */
+  /** Copies the posts that `early` verified before the engine started, except those that can still gain signatures. */
   keepPostsOf(early: ConversationLoader): void {
     for (const [address, total] of early.catalog.posts) this.cache.copy(early.cache, address, total - UNSETTLED_POSTS);
   }

@@ -80,16 +80,16 @@ export class MembershipChecker {
   nextLookupInMs(members: readonly StoredMemberInfo[], awaited: readonly AgentAddress[], posts: number): number {
     const { address } = this.#endpoint;
     const { clock } = internalsOf(this.#endpoint);
-    // An agent that is not a device is polled only while it is suspended, because its next post would reveal that.
+    // Poll an agent that is not a device only while it is suspended. A post reveals a suspension, but not its end.
     const isPolled = ({ user, device }: StoredMemberInfo): boolean =>
       user ? device !== "retired" : device === "suspended";
-    const devices = members.filter((member) => member.agent !== address && isPolled(member));
-    if (devices.length === 0) return Infinity;
+    const polled = members.filter((member) => member.agent !== address && isPolled(member));
+    if (polled.length === 0) return Infinity;
     // The first lookup is not possible yet, because the store is being checked or the endpoint is offline.
     if (this.#lookups === undefined) return LIST_AGE_MS_MAX;
-    const awaitsDevice = devices.some(({ agent }) => awaited.includes(agent));
+    const isAwaited = polled.some(({ agent }) => awaited.includes(agent));
     const wait = posts === 0 ? "first-post" : "post";
-    return this.#lookups.schedule.scheduleNext(awaitsDevice ? wait : "none", clock.monotonic());
+    return this.#lookups.schedule.scheduleNext(isAwaited ? wait : "none", clock.monotonic());
   }
 
   /**

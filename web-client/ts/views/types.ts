@@ -99,6 +99,9 @@ export interface ConversationActions {
    *
    * A post that is marked as read counts as having been shown to the user. Unread posts in pages that are not loaded
    * stay unread, so while `gap` is `unread`, offer `loadOlder`.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `invalid-options` if `shown` is neither an array of rows nor an
+   *   event. An event is ignored, so that the method can be a click handler.
    */
   markRead(shown?: readonly Row[]): Promise<void>;
   /** Loads up to 50 older rows, if `hasOlder` is set. */

@@ -10,6 +10,16 @@ test("markRead() takes the given rows, or all of them without an argument or wit
 });
 
 test("markRead() rejects a choice of rows that is not an array of them, instead of marking every row", () => {
-  for (const shown of [ALL[0], new Set(ALL), Promise.resolve(ALL), "a key", ["a key"], [null]])
+  for (const shown of [
+    ALL[0],
+    new Set(ALL),
+    Promise.resolve(ALL),
+    "a key",
+    ["a key"],
+    [null],
+    false,
+    null,
+    { rows: [] },
+  ])
     assert.throws(() => rowsToMark(shown, ALL), { code: "invalid-options" });
 });

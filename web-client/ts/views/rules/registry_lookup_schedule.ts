@@ -1,14 +1,14 @@
 /**
  * Decides when an open view polls the Registry. Polling is necessary because no event reports that another member has
- * retired a device or moved to a new one. The polls back off exponentially and are independent of incoming posts: if
- * every reader looked up every member for each post, the number of lookups would be quadratic in the size of the group.
- * Does no I/O.
+ * retired a device, has moved to a new one or is no longer suspended. The polls back off exponentially and are
+ * independent of incoming posts: if every reader looked up every member for each post, the number of lookups would be
+ * quadratic in the size of the group. Does no I/O.
  */
 import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
 import { DAY_MS, HOUR_MS } from "../../rules/util/time.js";
 
 /**
- * What the conversation's uncertified posts are waiting for. `first-post` and `post` both mean that a user's device is
+ * What the conversation's uncertified posts are waiting for. `first-post` and `post` both mean that a polled member is
  * awaited, for the conversation's first post or for a later one.
  */
 export type DeviceWaitKind = "none" | "first-post" | "post";
