@@ -309,7 +309,7 @@ export const MISTAKES = {
     wrong: "false",
     foundBy: "every view ends equal to a fresh snapshot",
     inTabs: true,
-    seed: 1,
+    seed: 7,
   },
   "served-post-count-is-not-raised": {
     file: "web-client/ts/conversations/catalog.ts",
@@ -325,7 +325,7 @@ export const MISTAKES = {
     wrong: "",
     foundBy: "every view ends equal to a fresh snapshot",
     inTabs: true,
-    seed: 4,
+    seed: 5,
   },
   "snapshots-do-not-share-unchanged-rows": {
     file: "web-client/ts/views/live_value.ts",
