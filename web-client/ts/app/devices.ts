@@ -132,5 +132,7 @@ export async function checkAuthor(
   post: AuthoredPost,
   options: LookupOptions = {},
 ): Promise<AuthorCheck> {
-  return checkPostAuthor(internalsOf(endpoint).client, conversation, post, options);
+  const maxAgeMs = parseMaxAgeMs(options);
+  checkAgentAddress(post?.author);
+  return checkPostAuthor(internalsOf(endpoint).client, conversation, post, maxAgeMs, options.signal);
 }

@@ -1,6 +1,5 @@
 /** Builds the *deliveries* that an app receives, and checks who is behind a post. */
 import type { RawDelivery } from "../../owner/raw_events.js";
-import { checkAgentAddress } from "../../rules/addresses.js";
 import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { Address, ContactStatus, Message } from "../../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
@@ -65,15 +64,14 @@ export function parseMaxAgeMs(options: LookupOptions): number {
 }
 
 /** @internal */
-export async function checkPostAuthor(
+export function checkPostAuthor(
   client: EndpointClient,
   conversation: Address,
   post: AuthoredPost,
-  options: LookupOptions = {},
+  maxAgeMs = LIST_AGE_MS_MAX,
+  signal?: AbortSignal,
 ): Promise<AuthorCheck> {
-  const maxAgeMs = parseMaxAgeMs(options);
-  checkAgentAddress(post?.author);
-  return client.call("checkAuthor", [conversation, post.author, post.position, maxAgeMs], options.signal);
+  return client.call("checkAuthor", [conversation, post.author, post.position, maxAgeMs], signal);
 }
 
 /** @internal */
@@ -87,6 +85,7 @@ export function toDelivery(
   };
   const projection = JSON.parse(messageJson) as Message;
   const message = { ...projection, hash, author: projection.sender };
-  const checkAuthor = (options?: LookupOptions) => checkPostAuthor(client, message.address, message, options);
+  const checkAuthor = async (options: LookupOptions = {}) =>
+    checkPostAuthor(client, message.address, message, parseMaxAgeMs(options), options.signal);
   return { id, sequence: Number(sequence), message, contactStatus, checkAuthor, acknowledge };
 }
