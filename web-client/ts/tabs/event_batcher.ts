@@ -44,7 +44,7 @@ export class EventBatcher {
     const current = this.#waiting && this.#whenViewsAreCurrent();
     if (current === undefined) return this.flush();
     // A view that is served from the caches catches up in microtasks, before this timer can fire.
-    const timer = setTimeout(() => this.flush());
+    const timer = setTimeout(() => this.flush(), 0);
     void current.then(() => {
       clearTimeout(timer);
       this.flush();
