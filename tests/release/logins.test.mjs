@@ -9,7 +9,7 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { launch } from "../support/browser.mjs";
-import { press, send, waitForCertified, waitForPaint } from "../support/chat_page.mjs";
+import { press, send, waitForCertified } from "../support/chat_page.mjs";
 import { listen } from "../support/listen.mjs";
 import { root, tool } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
@@ -359,9 +359,12 @@ describe("the starter with Better Auth", () => {
   after(() => starter.stop());
 
   async function enter(tab, email, button) {
-    await tab.getByLabel("Email").fill(email);
-    await tab.getByLabel("Password").fill("a long password");
-    await press(tab, button);
+    // After a sign-out, the form is cleared once Better Auth has noticed it too, which can take several requests.
+    await until("the form to be submitted", async () => {
+      await tab.getByLabel("Email").fill(email);
+      await tab.getByLabel("Password").fill("a long password");
+      return Promise.all([tab.waitForRequest(/\/email$/, { timeout: 10_000 }), press(tab, button)]);
+    });
     await starter.app.isReady(tab);
   }
 
@@ -377,11 +380,9 @@ describe("the starter with Better Auth", () => {
 
   test("signing out in one tab signs out the other, and the next user does not see the old history", async () => {
     const second = await starter.app.open(starter.device);
-    // The form is rendered afresh once Better Auth has noticed the sign-out too.
     const noticed = second.waitForResponse(async (one) => /get-session/.test(one.url()) && !(await one.json()));
     await press(second, "Sign out");
     await Promise.all([page.getByLabel("Password").waitFor(), noticed]);
-    await waitForPaint(second);
     await enter(second, ERIN, "Create an account");
     await talk(second, "Erin is new");
     assert.equal(await second.getByText("Dana is still here").count(), 0);
