@@ -27,7 +27,9 @@ async function open(t, name) {
   return endpoint;
 }
 
-/** Calls `onResult` after each later call of `operation` on any engine in this process, and delays the result for it. */
+/**
+ * Calls `onResult` after each later call of `operation` on any engine in this process, and delays the result for it.
+ */
 function afterEngineCall(t, operation, onResult) {
   const { call } = LocalEndpoint.prototype;
   t.mock.method(LocalEndpoint.prototype, "call", async function (name, args, signal) {

@@ -127,7 +127,9 @@ export class SummaryCache {
     return timed.map(({ entry }) => entry);
   }
 
-  /** Returns one entry per conversation, after adding those of new conversations and dropping those of forgotten ones. */
+  /**
+   * Returns one entry per conversation, after adding those of new conversations and dropping those of forgotten ones.
+   */
   #syncEntries({ invitations }: Listing): SummaryEntry[] {
     const { store, loader } = this.#sources;
     const { posts } = loader.catalog;

@@ -71,7 +71,9 @@ export class ViewServer {
     };
   }
 
-  /** Replaces a watch's query, and resolves once the result has been sent. Resolves with `false` if there is no watch. */
+  /**
+   * Replaces a watch's query, and resolves once the result has been sent. Resolves with `false` if there is no watch.
+   */
   async update(query: ViewQuery): Promise<boolean> {
     const watch = this.#watches.get(query.id);
     await watch?.update(query);

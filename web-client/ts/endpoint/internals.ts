@@ -85,7 +85,9 @@ export class EndpointInternals {
     if (isPlatformHost(host)) watchReconnectTriggers(client);
   }
 
-  /** Starts a timer that ends with the endpoint, so that it cannot keep a program alive. Returns its cancel function. */
+  /**
+   * Starts a timer that ends with the endpoint, so that it cannot keep a program alive. Returns its cancel function.
+   */
   startTimer(run: () => void, delayMs: number): () => void {
     const timers = this.#timers;
     if (timers === undefined) return () => undefined;
@@ -114,7 +116,9 @@ export function attachInternals(endpoint: AnyEndpoint, internals: EndpointIntern
 /** @internal */
 export const hasInternals = (value: object): boolean => INTERNALS in value;
 
-/** @internal Returns an endpoint's internals, or throws `invalid-options` if an untyped caller passed something else. */
+/**
+ * @internal Returns an endpoint's internals, or throws `invalid-options` if an untyped caller passed something else.
+ */
 export function internalsOf(endpoint: AnyEndpoint): EndpointInternals {
   const internals = endpoint?.[INTERNALS]?.();
   if (internals === undefined) throw invalidOptionsError("the first argument is not an endpoint");

@@ -36,7 +36,9 @@ export interface EndpointSettings extends Partial<Login> {
    * wakes it.
    */
   readonly policy: AdmissionPolicy;
-  /** Whether the endpoint was opened with `newDevices: "ask"`. It applies to this tab's calls, whichever tab runs them. */
+  /**
+   * Whether the endpoint was opened with `newDevices: "ask"`. It applies to this tab's calls, whichever tab runs them.
+   */
   readonly asksAboutNewDevices: boolean;
   /** Whether the store is the in-memory snapshot of an endpoint that was opened with `readOnly`. */
   readonly isReadOnly: boolean;

@@ -37,7 +37,9 @@ export class StoreOwnerLink {
     return this.#calls.call(operation, args, signal);
   }
 
-  /** Runs a watch with each store owner, until the returned function is called. A watch of events also gets the role. */
+  /**
+   * Runs a watch with each store owner, until the returned function is called. A watch of events also gets the role.
+   */
   watch(watcher: Watcher): () => void {
     this.#report({ kind: "role", role: this.#current?.role ?? "waiting" }, [watcher]);
     this.#watchers.add(watcher);

@@ -234,9 +234,9 @@ export class DeviceDirectory {
   }
 
   /**
-   * Marks a user as erased, so that a lookup in flight cannot store their values again, and returns their devices. These
-   * are the `listed` ones and all that the store knows, because a restored Registry omits those registered after its
-   * backup, and so does any list cached since the restore. Scans the entries of all users.
+   * Marks a user as erased, so that a lookup in flight cannot store their values again, and returns their devices.
+   * These are the `listed` ones and all that the store knows, because a restored Registry omits those registered after
+   * its backup, and so does any list cached since the restore. Scans the entries of all users.
    */
   async markErased(user: UserAddress, listed: readonly AgentAddress[]): Promise<AgentAddress[]> {
     const devices = new Set([...listed, ...((await this.storedDevices(user)) ?? []).map(({ agent }) => agent)]);

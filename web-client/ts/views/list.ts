@@ -24,8 +24,8 @@ const withExcerpt = /* @__PURE__ */ memoized(
 );
 
 /**
- * Creates a list that starts from `last`, the previous list's snapshot, so that the page does not flicker when it raises
- * the limit.
+ * Creates a list that starts from `last`, the previous list's snapshot, so that the page does not flicker when it
+ * raises the limit.
  */
 export function createLiveList(endpoint: Endpoint, limit: number, last = LOADING_LIST): Live<ConversationsSnapshot> {
   const replicaOf = (kind: ListSection) => new Replica<ListQuery, ServedList>(internalsOf(endpoint), { kind, limit });

@@ -45,7 +45,9 @@ const isUnidentifiedDevice = ({ agent, user, device }: StoredMemberInfo): boolea
 /** The address whose users `addressWith` has looked up most recently, for each endpoint. */
 const lookedUp = /* @__PURE__ */ new WeakMap<object, Address>();
 
-/** Records that `addressWith` has just looked up the users of an address, so that its view can skip its first lookup. */
+/**
+ * Records that `addressWith` has just looked up the users of an address, so that its view can skip its first lookup.
+ */
 export const markLookedUp = (endpoint: Endpoint, address: Address): void =>
   void lookedUp.set(internalsOf(endpoint), address);
 

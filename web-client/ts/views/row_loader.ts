@@ -18,7 +18,9 @@ import { RowCache } from "./rules/row_cache.js";
 /** The loaded part of a conversation at one point in time. */
 export interface LoadedConversation extends ServedConversation {
   readonly rows: readonly Row[];
-  /** The posts just before the rows, which were read only because a row refers to one that must be checked or quoted. */
+  /**
+   * The posts just before the rows, which were read only because a row refers to one that must be checked or quoted.
+   */
   readonly earlier: readonly HistoryEntry[];
   readonly hasOlder: boolean;
   readonly hasNewer: boolean;

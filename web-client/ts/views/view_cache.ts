@@ -1,6 +1,6 @@
 /**
- * Keeps one endpoint's conversation lists and *views* (the objects that each show one conversation), so that a page gets
- * the same object each time it asks, without keeping every view in memory indefinitely.
+ * Keeps one endpoint's conversation lists and *views* (the objects that each show one conversation), so that a page
+ * gets the same object each time it asks, without keeping every view in memory indefinitely.
  */
 import { toConversationAddresses } from "../conversations/rules/address.js";
 import { groupOmitsViewer } from "../conversations/rules/membership.js";

@@ -223,7 +223,8 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
         ? undefined
         : await abortable(choice.registryKey ?? fetchRegistryKey(connection), signal);
       if (key !== undefined) await client.call("checkRegistryKey", [key], signal);
-      // The store owner responds in order, once it has verified the store, so `state` is complete once this call returns.
+      // The store owner responds in order, once it has verified the store, so `state` is complete once this call
+      // returns.
       await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
       await choice.recordDeployment?.();
       applyInvitationOptions(client, internalsOf(endpoint).userRegistry, options);

@@ -2,8 +2,8 @@
  * The wire format for messages between processes that share a store: one line of JSON per message, over a local socket.
  * Node, Bun and Deno have no common serialisation format for structured clones.
  *
- * JSON cannot represent `undefined`, infinity, bytes or errors, so these are encoded as arrays whose first element is a type tag.
- * Real arrays are tagged in the same way.
+ * JSON cannot represent `undefined`, infinity, bytes or errors, so these are encoded as arrays whose first element is a
+ * type tag. Real arrays are tagged in the same way.
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";

@@ -10,7 +10,9 @@ type UnknownRecord = Record<string, unknown>;
  */
 const reusedObjects = /* @__PURE__ */ new WeakMap<object, object>();
 
-/** Maps a list that `reuseUnchanged` returned to the equal one that it was given, whose start the next one may share. */
+/**
+ * Maps a list that `reuseUnchanged` returned to the equal one that it was given, whose start the next one may share.
+ */
 const sourceLists = /* @__PURE__ */ new WeakMap<readonly unknown[], readonly unknown[]>();
 
 /** Returns the key used to match a list item with its previous version after it has moved. */

@@ -21,8 +21,8 @@ import { commonPrefixLength } from "../../rules/util/common_prefix.js";
 export class RowCache {
   readonly #transcript = new Transcript();
   /**
-   * The arguments and result of the last call to `buildRows`. `rows` has one element per post, and `final` is the number
-   * of leading rows that no later post can change.
+   * The arguments and result of the last call to `buildRows`. `rows` has one element per post, and `final` is the
+   * number of leading rows that no later post can change.
    */
   #last: { posts: readonly ServedPost[]; facts: string; rows: readonly (Row | undefined)[]; final: number } | undefined;
 

@@ -12,8 +12,8 @@ import type { Row } from "../../../conversations/rules/types.js";
 export const ROWS_PER_GROUP = 32;
 
 /**
- * How many certified rows may share a group with the uncertified ones below them. Beyond that, the uncertified rows move
- * to a new group, or one that is stuck would keep every later post in its own.
+ * How many certified rows may share a group with the uncertified ones below them. Beyond that, the uncertified rows
+ * move to a new group, or one that is stuck would keep every later post in its own.
  */
 export const OVERTAKING_MAX = 4 * ROWS_PER_GROUP;
 

@@ -22,8 +22,8 @@ const canSkip = (frame: HTMLElement): boolean =>
 
 /**
  * Returns whether a group must be drawn wherever it is. New posts arrive below the last certified one, and screen
- * readers must announce them. Browsers should exempt the focus, a dialog and the selection themselves, but WebKit misses
- * those that predate the mark. Any selection counts, because a shadow root hides where it is.
+ * readers must announce them. Browsers should exempt the focus, a dialog and the selection themselves, but WebKit
+ * misses those that predate the mark. Any selection counts, because a shadow root hides where it is.
  */
 function isInUse(group: Element): boolean {
   const { activeElement } = group.getRootNode() as Document | ShadowRoot;
