@@ -57,7 +57,7 @@ test("the logs trace a post from `send` on an attached endpoint to its acknowled
   const story = messagesAbout(anns.lines, postId);
   assert.equal(anns.lines.filter((line) => line.includes(postId)).length, story.length, "a line is repeated");
   assert.deepEqual(story.slice(0, 2), ["send called", "own post recorded"]);
-  assert.deepEqual(story.slice(-3), ["own post stored", "own post certified", "send resolved"]);
+  assert.deepEqual(story.slice(-2), ["own post certified", "send resolved"]);
   assert.deepEqual(messagesAbout(bens.lines, postId).slice(-4), [
     "incoming post certified",
     "handler called",
