@@ -7,13 +7,14 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { internalsOf } from "../endpoint/internals.js";
+import { checkPostAuthor } from "../endpoint/posts/delivery.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
 import type { PostEvent } from "../rules/events.js";
 import { groupStates, isHiddenState, type StoredGroupChoice } from "../rules/group_states.js";
 import { strangerConversations } from "../rules/stranger_conversations.js";
 import type { AgentAddress, Contact, Message, Party } from "../rules/types.js";
-import { checkPostAuthor } from "../endpoint/posts/delivery.js";
+import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
 import { isLookupFailure } from "../users/device_directory.js";
 
 const SEEN = "notifications/seen";
@@ -77,7 +78,7 @@ export async function showUnseenPosts(endpoint: Endpoint, show: (unseen: UnseenP
     passed.add(post.hash);
     // Only check posts from trusted authors, so that a stranger's post triggers no lookup.
     const judgement = trusted.has(post.author)
-      ? await checkPostAuthor(internalsOf(endpoint).client, post.address, post)
+      ? await checkPostAuthor(internalsOf(endpoint).client, post.address, post, LIST_AGE_MS_MAX)
       : undefined;
     // If the Registry has not identified the author's user, show only the generic notification, because the device's
     // generated name would mean nothing to the recipient.

@@ -68,7 +68,7 @@ export function checkPostAuthor(
   client: EndpointClient,
   conversation: Address,
   post: AuthoredPost,
-  maxAgeMs = LIST_AGE_MS_MAX,
+  maxAgeMs: number,
   signal?: AbortSignal,
 ): Promise<AuthorCheck> {
   return client.call("checkAuthor", [conversation, post.author, post.position, maxAgeMs], signal);
