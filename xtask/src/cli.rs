@@ -305,9 +305,8 @@ pub(crate) struct BenchArguments {
     #[arg(long)]
     pub(crate) quick: bool,
     /// Compare the client (in Chromium) and the backend with those of COMMIT, whose builds are cached in
-    /// target/against. `CONCLAVE_BENCH_PARTS` selects a subset of: start, post, paced, counts, visit,
-    /// backend, cold, topics, read, single and readers, separated by commas without spaces.
-    #[arg(long, value_name = "COMMIT", conflicts_with = "families")]
+    /// target/against. Only the families browser, sockets and peer can be compared.
+    #[arg(long, value_name = "COMMIT")]
     pub(crate) against: Option<String>,
 }
 

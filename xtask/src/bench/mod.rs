@@ -72,16 +72,12 @@ impl Family {
 /// Runs the requested benchmark families and returns `true` if no result [is a
 /// regression](Figure::is_regression). Fails if a build, a benchmark or the page update fails.
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
+    let families = chosen_families(arguments)?;
     let revision = arguments.against.as_deref();
     let earlier = revision
         .map(|name| EarlierBuild::for_revision(workspace, name))
         .transpose()?;
     let tools = Tools::install_for_all_tests(workspace)?;
-    let families = match arguments.families.as_slice() {
-        [] if earlier.is_some() => Family::COMPARABLE,
-        [] => Family::value_variants(),
-        named => named,
-    };
     gateway::build_for_dev(workspace)?;
     for family in families {
         build::parts(workspace, &tools, family.parts(), Options::default())?;
@@ -124,6 +120,19 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
         ));
     }
     Ok(regressions.is_empty())
+}
+
+/// Returns the named families, or else all that the run supports. Fails if it does not support a named one.
+fn chosen_families(arguments: &BenchArguments) -> anyhow::Result<&[Family]> {
+    let supported = match arguments.against {
+        Some(_) => Family::COMPARABLE,
+        None => Family::value_variants(),
+    };
+    let named = arguments.families.as_slice();
+    if let Some(family) = named.iter().find(|family| !supported.contains(family)) {
+        anyhow::bail!("the family {} does not support --against", family.name());
+    }
+    Ok(if named.is_empty() { supported } else { named })
 }
 
 /// Whether the run is complete enough to replace its table in the README. A quick run is not, and a run of
@@ -176,6 +185,24 @@ fn measure(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_comparison_runs_only_comparable_families() {
+        let chosen = |families: &[Family]| {
+            let arguments = BenchArguments {
+                families: families.to_vec(),
+                quick: false,
+                against: Some("HEAD".to_owned()),
+            };
+            chosen_families(&arguments).map(<[Family]>::to_vec)
+        };
+        assert_eq!(chosen(&[]).unwrap(), Family::COMPARABLE);
+        assert_eq!(chosen(&[Family::Browser]).unwrap(), [Family::Browser]);
+        assert_eq!(
+            chosen(&[Family::Browser, Family::Node]).unwrap_err().to_string(),
+            "the family node does not support --against"
+        );
+    }
 
     #[test]
     fn is_full_run_is_false_for_a_quick_or_partial_benchmark_run() {
