@@ -1,12 +1,15 @@
 //! Tests the quotas that limit how much of member 0's store other agents can use.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
-use conclave_conversation::engine::{ConsentChoice, Effect, IgnoreReason, Input, ResourcePolicy, TimerId};
+use conclave_conversation::engine::{
+    CacheInput, ConsentChoice, Effect, IgnoreReason, Input, ResourcePolicy, TimerId,
+};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, RowRead, Snapshot, Table};
 use conclave_conversation::test_support::router_instance;
 
 use super::builders::completed_reanchor;
+use super::lazy::send_cache_input;
 use super::scenario::{inject, reanchor_body, world_with_genesis};
 use super::strangers::start_conversation;
 use super::world::World;
@@ -84,6 +87,33 @@ fn an_exhausted_quota_grows_over_time_even_if_the_local_agent_never_posts() {
     assert_eq!(world.chain(0, &pair).len(), certified + 1, "the post that waited");
     world.restart(0);
     assert!((1..=certified).contains(&fill(&mut world, 1, &pair)));
+}
+
+#[test]
+fn a_forgotten_members_quota_keeps_growing_in_a_shared_group() {
+    for is_lazy in [false, true] {
+        let mut world = World::new(3);
+        world.members[0].is_lazy = is_lazy;
+        world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
+        let everyone = world.everyone();
+        assert!(world.post(0, &everyone, "welcome"));
+        assert!(world.post(0, &world.membership(&[0, 1]), "between us"));
+        let name = world.members[1].agent.card.agent_name().clone();
+        world.handle(0, Input::Forget(name, None));
+        let certified = 1 + fill(&mut world, 1, &everyone);
+        world.advance_clock(QUOTA_GROWTH_DAYS * 86_400_000);
+        assert_eq!(
+            world.chain(0, &everyone).len(),
+            certified + 1,
+            "the post that waited"
+        );
+        world.restart(0);
+        if is_lazy {
+            send_cache_input(&mut world, CacheInput::Load(*everyone.conversation_id()));
+        }
+        let more = fill(&mut world, 1, &everyone);
+        assert!((1..=certified).contains(&more), "{more} posts, lazy: {is_lazy}");
+    }
 }
 
 #[test]

@@ -115,6 +115,9 @@ pub(super) struct UsageTracker {
     /// Whether each agent has posted in a conversation with us, which implies that it knows us and reads our
     /// direct topic.
     has_posted: LiteMap<AgentId, bool>,
+    /// For each stranger in an accepted group, when the oldest such group started. Its quota grows from then,
+    /// so that deleting a contact never halts a shared group permanently.
+    in_group_since_ms: LiteMap<Party, u64>,
 }
 
 impl UsageTracker {
@@ -131,6 +134,7 @@ impl UsageTracker {
             unloaded: LiteMap::new(),
             charges: LiteMap::new(),
             has_posted: LiteMap::new(),
+            in_group_since_ms: LiteMap::new(),
         }
     }
 
@@ -167,6 +171,7 @@ impl UsageTracker {
         };
         let days = row
             .since_ms
+            .or_else(|| self.in_group_since_ms.get(&row.party?).copied())
             .map_or(0, |since_ms| self.today.saturating_sub(since_ms / DAY_MS));
         let grown_bytes = self
             .contact_bytes
@@ -283,12 +288,29 @@ impl UsageTracker {
             let choice = self.contact_status_row(watched);
             apply_charges(&mut self.totals, choice.as_slice(), PartyUsageRow::add);
         }
+        self.find_strangers_in_groups(topics);
         for (id, conversation) in conversations {
             if let Some(watched) = topics.get(id) {
                 self.recount_conversation(watched, conversation);
             }
         }
         self.has_posted.retain(|_, has_posted| *has_posted);
+    }
+
+    fn find_strangers_in_groups(&mut self, topics: &WatchedConversationTable) {
+        self.in_group_since_ms.clear();
+        for watched in topics.iter() {
+            let row = watched.row();
+            if row.consent != ConversationConsent::Accepted || watched.peer(&self.local_id).is_some() {
+                continue;
+            }
+            for party in watched.membership().cards().iter().map(Party::from_card) {
+                if self.party_usage(party).contact_status == ContactStatus::Stranger {
+                    let since_ms = self.in_group_since_ms.entry(party).or_insert(row.created_ms);
+                    *since_ms = row.created_ms.min(*since_ms);
+                }
+            }
+        }
     }
 
     /// Recomputes the bytes that one conversation adds to each party's usage. Valid only if no watched
