@@ -96,6 +96,20 @@ describe("retiring with a pending post", { concurrency: true }, () => {
     );
   });
 
+  test("retirement warns about a group's first post while one member has not admitted it", async (t) => {
+    const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
+    t.after(() => deployment.stop());
+    await using author = await device(deployment, "uma");
+    await using first = await device(deployment, "vic");
+    await using second = await device(deployment, "wes");
+    await using chooser = await device(deployment, "xan", { accept: () => false });
+    await conversation(author, `group:${[author, first, second, chooser].map(({ name }) => name)}`).send("shall we?");
+    await until("three signatures", () => author.state.posts[0]?.signedBy.length === 3);
+    await settle(author);
+    const warning = { code: "delivery-pending", retryable: false, message: /never be certified/ };
+    await assert.rejects(retireDevice(author), warning);
+  });
+
   for (const when of ["before", "after"])
     test(`retirement warns once, then succeeds, if a post from ${when} a restore waits for an offline member`, async (t) => {
       const options = { shards: 1, state: path.join(folder.path, when) };

@@ -69,13 +69,13 @@ async function groupOf(size, hasHistory = true) {
   }
 
   /**
-   * Brings every member except `author` online in turn, until a round changes nothing. Resolves with the last member's
+   * Brings every member except `away` online in turn, until a round changes nothing. Resolves with the last member's
    * rows.
    */
-  async function goOnWithout(author) {
+  async function goOnWithout(...away) {
     for (let last; ; ) {
       const round = [];
-      for (const name of names) if (name !== author) round.push(await visit(name));
+      for (const name of names) if (!away.includes(name)) round.push(await visit(name));
       const state = JSON.stringify(
         round.flat().map(({ status, progress }) => [status, progress?.signedBy.length, progress?.storedBy.length]),
       );
@@ -112,7 +112,7 @@ test("the chat asks the author of a queued post to come back, and shows others w
   await visit(ann, "greeting", "bid");
   await assertSays(ann, address, {
     ".conclave-notice":
-      /^Waiting for ben, cem and dan \(since [^|]* You will need to be online again for your last post [^|]*$/,
+      /^Waiting for ben, cem and dan \(since [^|]* You will need to be online again for your last 2 posts [^|]*$/,
     ".conclave-outcome": /^Certified \| Sent, not certified \| Sent, not certified$/,
     ".conclave-summary-time": /^Come back to finish sending$/,
   });
@@ -123,14 +123,17 @@ test("the chat asks the author of a queued post to come back, and shows others w
   });
 });
 
-// `needing` lists the posts that cannot be certified without their author. `rival` is a member who posts before the
-// author does. If there are `signers`, they come online after the author, who then comes online once more.
-for (const [kind, { size, hasHistory, author = 0, rival, signers = [], needing }] of Object.entries({
+// `needing` lists the posts for which the author has not voted. `rival` is a member who posts before the author does.
+// If there are `signers`, they come online after the author, who then comes online once more. The member `absent` never
+// comes online again.
+for (const [kind, { size, hasHistory, author = 0, rival, signers = [], absent, needing }] of Object.entries({
   "only the author has signed, in a pair": { size: 2, needing: ["greeting", "bid"] },
   "only the author has signed, in a group of three": { size: 3, needing: ["greeting", "bid"] },
   "the author has also voted, in a group of three": { size: 3, signers: [1, 2], needing: ["bid"] },
+  "only the author has signed, in a group of four": { size: 4, absent: 3, needing: ["greeting", "bid"] },
+  "the author has also voted, in a group of four": { size: 4, signers: [1, 2], absent: 3, needing: ["bid"] },
   "another member posted first, in a group of four": { size: 4, rival: 1, needing: ["greeting", "bid"] },
-  "the author starts a group of four": { size: 4, hasHistory: false, needing: ["bid"] },
+  "the author starts a group of four": { size: 4, hasHistory: false, absent: 3, needing: ["greeting", "bid"] },
   "the author starts a group of four without knowing its secret": {
     size: 4,
     hasHistory: false,
@@ -138,15 +141,15 @@ for (const [kind, { size, hasHistory, author = 0, rival, signers = [], needing }
     needing: ["greeting", "bid"],
   },
 }))
-  test(`needsAuthor is set on exactly the posts that the others cannot certify: ${kind}`, async () => {
+  test(`needsAuthor is set on the posts that the others may be unable to certify: ${kind}`, async () => {
     const texts = ["greeting", "bid"];
     const { names, visit, goOnWithout } = await groupOf(size, hasHistory);
     if (rival !== undefined) await visit(names[rival], "earlier");
     let left = await visit(names[author], ...texts);
     for (const signer of signers) await visit(names[signer]);
     if (signers.length > 0) left = await visit(names[author]);
-    const warned = left.flatMap(({ text, needsAuthor }) => (needsAuthor ? text : []));
-    const later = await goOnWithout(names[author]);
+    const warned = left.flatMap(({ text, mine, needsAuthor }) => (mine && needsAuthor ? text : []));
+    const later = await goOnWithout(names[author], names[absent]);
     const uncertified = texts.filter((text) => later.find((row) => row.text === text)?.status !== "certified");
     assert.deepEqual({ warned, uncertified }, { warned: needing, uncertified: needing });
   });

@@ -51,8 +51,8 @@ describe("leaving a page", () => {
     }, group);
     const second = () =>
       page.evaluate(async () => {
-        const { needsAuthor, progress } = (await window.view.load()).rows[1];
-        return { needsAuthor, isSigned: progress.signedBy.includes("agent:cem") };
+        const { isSigning, signedBy } = (await window.view.load()).rows[1].progress;
+        return { isSigning, isSigned: signedBy.includes("agent:cem") };
       });
 
     const proposal = await until("the proposal to be sent", () => publishes[0]);
@@ -60,12 +60,12 @@ describe("leaving a page", () => {
 
     await proposal.continue();
     await until("the author to sign", async () => (await second()).isSigned);
-    assert.equal((await second()).needsAuthor, true);
+    assert.equal((await second()).isSigning, true);
     assert.equal(await asksBeforeLeaving(page), true);
 
     await owner.route("**/Publish", (route) => route.continue());
     for (const route of publishes.slice(1)) await route.continue();
-    await until("the signature to be published", async () => !(await second()).needsAuthor);
+    await until("the signature to be published", async () => !(await second()).isSigning);
     // The next post in the queue could wait for days, so it must not trigger the prompt.
     assert.equal(await asksBeforeLeaving(page), false);
   });

@@ -61,15 +61,24 @@ test("retireDevice() waits for a member who returns in time to certify the post"
   assert.equal(certifiedWhenRetired, 2);
 });
 
-test("retireDevice() does not warn about a post that the other members can certify by themselves", async () => {
+/** Sends a post that stays uncertified, reports the progress that `progressOf` returns for it, and retires. */
+async function retireAt(progressOf) {
   const { shop, engine, endpoint, send, retire } = await customerAndShop();
   shop.setNetwork(false);
   await send("I cancel my order");
-  const voted = [engine.address];
-  const progress = { stage: "stored", signedBy: [...voted, shop.address], storedBy: voted };
   const [post] = endpoint.state.posts;
-  engine.emit({ ...post, ...progress, content: JSON.stringify(post.content) });
-  await retire();
+  const signed = { stage: "stored", signedBy: [engine.address, shop.address] };
+  engine.emit({ ...post, ...signed, ...progressOf(engine.address), content: JSON.stringify(post.content) });
+  return retire();
+}
+
+test("retireDevice() does not warn about a post whose author's vote is published", async () => {
+  await assert.doesNotReject(retireAt((own) => ({ storedBy: [own] })));
+});
+
+test("retireDevice() warns about a post without its author's vote, even if the others could form a quorum", async () => {
+  const retired = retireAt(() => ({ storedBy: [], votesNeeded: 1 }));
+  await assert.rejects(retired, WARNING);
 });
 
 const OBSTACLES = {

@@ -35,6 +35,11 @@ impl Driver {
     fn post_event(&self, post: &PostProgress, with_content: bool) -> Option<Event> {
         let intent = &post.intent;
         let (address, membership) = self.address_and_members(&intent.conversation_id)?;
+        let is_own = |post_id| intent.author_agent_id == self.local_id && post_id == Some(intent.post_id);
+        let mut stored_by = post.stored_by.clone();
+        if is_own(self.engine.post_with_unsent_vote(&intent.conversation_id)) {
+            stored_by.retain(|voter| *voter != self.local_id);
+        }
         Some(Event::Post {
             address,
             hash: intent.hash().to_string(),
@@ -43,15 +48,14 @@ impl Driver {
             content: with_content.then(|| intent.content.as_str().to_owned()),
             stage: to_public_stage(post.stage),
             signed_by: addresses(membership, &post.signed_by),
-            stored_by: addresses(membership, &post.stored_by),
+            stored_by: addresses(membership, &stored_by),
             signatures_needed: if post.is_genesis {
                 membership.len()
             } else {
                 membership.quorum()
             },
             votes_needed: membership.quorum(),
-            is_signing: intent.author_agent_id == self.local_id
-                && self.engine.post_with_unsent_signature(&intent.conversation_id) == Some(intent.post_id),
+            is_signing: is_own(self.engine.post_with_unsent_signature(&intent.conversation_id)),
         })
     }
 

@@ -13,9 +13,9 @@ import { RetirementGuard } from "./retirement_guard.js";
  * Permanently revokes one of the current user's devices, by default this one. Idempotent. The device keeps its history
  * until `Endpoint.deleteStore` is called on it.
  *
- * - Before retiring itself, this device waits until the other members can certify all of its posts without it,
- *   including those from earlier sends in all its tabs. If a post still needs the device after 10 to 20 seconds, the
- *   call fails with `delivery-pending` and the device is not retired.
+ * - Before retiring itself, this device waits until it has published its vote for each of its posts, including those
+ *   from earlier sends in all its tabs. If a post still needs the device after 10 to 20 seconds, the call fails with
+ *   `delivery-pending` and the device is not retired.
  * - If that happens even though the device is online, for example because a member is absent or a limit holds back the
  *   device's vote, the error is not `retryable`. Warn the user, because later calls ignore the post, even after a
  *   restart, and it is then never certified.

@@ -11,12 +11,12 @@ import {
   cannotCertifyError,
   cannotSendError,
   isUnsent,
+  needsAuthor,
   REPORTED_BY_RETIREMENT,
   stillSendingError,
 } from "../rules/unsent_posts.js";
 import { membersOf } from "../conversations/rules/address.js";
 import { conversationEndError, type StoredMemberInfo } from "../conversations/rules/membership.js";
-import { needsAuthorToCertify } from "../conversations/rules/posts_needing_author.js";
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
@@ -25,8 +25,8 @@ const HOW_TO_CONFIRM = "if this device is retired now; try again to confirm";
 /** Waits until no post needs this device any more before `retireDevice` retires it. Create one for each attempt. */
 export class RetirementGuard {
   readonly #endpoint: Endpoint;
-  /** The members of each conversation in which this device has an uncertified post. Loaded on demand. */
-  readonly #members = new Map<Address, readonly StoredMemberInfo[] | "ended">();
+  /** Whether each conversation in which a post needs this device has ended. Loaded on demand. */
+  readonly #hasEnded = new Map<Address, boolean>();
   /** The post ids and obstacles that an earlier attempt has warned about. Loaded on demand. */
   #reported: readonly string[] | undefined;
 
@@ -35,8 +35,8 @@ export class RetirementGuard {
   }
 
   /**
-   * Waits until the other members can certify all of this agent's posts without it, and then calls `retire`. Ignores
-   * posts in conversations that have ended, and anything that an earlier attempt has warned about.
+   * Waits until this agent has published its vote for each of its posts, and then calls `retire`. Ignores posts in
+   * conversations that have ended, and anything that an earlier attempt has warned about.
    *
    * It waits twice: first while new sends are still allowed, and then with sends rejected in every tab. Sends stay
    * blocked afterwards, unless the attempt fails.
@@ -94,7 +94,7 @@ export class RetirementGuard {
         const posts = this.#unreportedPosts();
         if (posts.length > 0) throw await this.#warn(posts);
       }
-      // A post's progress includes this device's vote before that vote has been published.
+      // The wait also ends when a post is certified here, which can be before this device's vote is published.
       return hasWaited ? flush(signal) : flushed;
     });
   }
@@ -103,22 +103,20 @@ export class RetirementGuard {
   async #isNeeded(): Promise<boolean> {
     for (const { address } of this.#unreportedPosts()) {
       await this.#loadReported();
-      if (!this.#members.has(address)) this.#members.set(address, await this.#loadMembers(address));
+      if (!this.#hasEnded.has(address)) this.#hasEnded.set(address, await this.#loadHasEnded(address));
     }
     return this.#unreportedPosts().length > 0;
   }
 
   /**
    * Returns the newest post that needs this device in each conversation. Posts are certified in order, so it represents
-   * the earlier ones too. Until a conversation's members are loaded, its uncertified posts all count.
+   * the earlier ones too.
    */
   #neededPosts(): PostEvent[] {
     const { state, address: own } = this.#endpoint;
-    const needed = state.posts.filter((post) => {
-      const members = this.#members.get(post.address);
-      if (post.author !== own || members === "ended") return false;
-      return members === undefined || isUnsent(state, own, post) || needsAuthorToCertify(post, members);
-    });
+    const needed = state.posts.filter(
+      (post) => post.author === own && needsAuthor(post) && !this.#hasEnded.get(post.address),
+    );
     return [...new Map(needed.map((post) => [post.address, post])).values()];
   }
 
@@ -155,17 +153,17 @@ export class RetirementGuard {
   }
 
   /**
-   * Returns a conversation's members, or `ended` if too many of them are retired. Uses only the stored device lists,
-   * without querying the Registry.
+   * Returns whether a conversation has ended because too many of its members are retired. Uses only the stored device
+   * lists, without querying the Registry.
    */
-  async #loadMembers(address: Address): Promise<StoredMemberInfo[] | "ended"> {
+  async #loadHasEnded(address: Address): Promise<boolean> {
     const memberOf = async (agent: AgentAddress): Promise<StoredMemberInfo> => {
       const retired = await internalsOf(this.#endpoint).client.call("findRetired", [agent]);
       return { agent, user: retired?.user, device: retired ? "retired" : "ok" };
     };
     const members = await Promise.all(membersOf(address, this.#endpoint.address).map(memberOf));
-    if (members.every(({ device }) => device !== "retired")) return members;
+    if (members.every(({ device }) => device !== "retired")) return false;
     const { total } = await this.#endpoint.history(address, { after: Number.MAX_SAFE_INTEGER });
-    return conversationEndError(members, this.#endpoint.address, total) === undefined ? members : "ended";
+    return conversationEndError(members, this.#endpoint.address, total) !== undefined;
   }
 }

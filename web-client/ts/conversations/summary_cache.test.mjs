@@ -16,7 +16,7 @@ const hashOf = (number) => `pit_${String(number).padStart(43, "0")}`;
 /** Returns 40 posts that Ben has announced. */
 const announced = (content) =>
   Array.from({ length: 40 }, (_, at) => ({
-    ...{ kind: "post", address: BEN, author: BEN, hash: hashOf(at), postId: `${at}`, stage: "sent" },
+    ...{ kind: "post", address: BEN, author: BEN, hash: hashOf(at), postId: `${at}`, stage: "sent", storedBy: [] },
     content: JSON.stringify(content),
   }));
 

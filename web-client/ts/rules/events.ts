@@ -256,7 +256,10 @@ export interface PostEvent extends Post {
   readonly stage: PostStage;
   /** The members whose signatures on the post this agent holds. */
   readonly signedBy: readonly AgentAddress[];
-  /** The members that have confirmed storing the post. */
+  /**
+   * The members that have confirmed storing the post. Until a post is certified, its author is listed only once the
+   * backend has that confirmation.
+   */
   readonly storedBy: readonly AgentAddress[];
   /** The number of signatures needed to certify the post. */
   readonly signaturesNeeded: number;

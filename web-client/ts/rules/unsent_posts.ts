@@ -34,6 +34,13 @@ export const isUnsent = (state: EndpointState, own: AgentAddress, post: PostEven
   post.author === own && (post.stage === "recorded" || post.isSigning || isRecovering(state, post));
 
 /**
+ * Returns whether an uncertified post still needs its author, which it does until the backend has the author's vote.
+ * Even where the other members could form a quorum, one of them may refuse, be retired or stay away. The author's own
+ * device does not list its vote until it is published, nor during a recovery.
+ */
+export const needsAuthor = ({ author, storedBy }: PostEvent): boolean => !storedBy.includes(author);
+
+/**
  * Returns the id of the newest unsent post in each conversation. Posts are sent in order, so the newest one represents
  * all earlier ones too.
  */

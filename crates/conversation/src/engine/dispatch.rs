@@ -129,7 +129,7 @@ impl Engine {
         let mut builder = StepBuilder::new(context);
         if self.shared.fatal_error().is_none() {
             self.start_sending(&mut builder);
-            self.report_signing_changes(&mut builder);
+            self.report_unsent_evidence(&mut builder);
             self.store_buckets(&mut builder);
             self.end_tick(&mut builder);
             if let Some(reason @ FatalError::Unloadable(_)) = self.shared.fatal_error() {

@@ -2,6 +2,7 @@
 
 use conclave_conversation::engine::PostStage::{Announced, Certified, Proposed, Recorded, Sent, Stored};
 use conclave_conversation::engine::{PostStage, StepBatch};
+use conclave_conversation::values::ConversationId;
 
 use super::deviating::world_with_superseded_lock;
 use super::lazy::with_lazy_engine;
@@ -92,6 +93,79 @@ fn a_local_post_is_reported_when_its_signature_becomes_unsent_and_when_it_is_con
     world.transmit_one(0);
     assert!(!is_signing(&world));
     assert_reports(&mut world, 0, &[("hi", Proposed, 1, 0)]);
+}
+
+/// Returns a group of three in which member 0 has just voted for its own post, and has not published that
+/// vote. Member 2 has signed the post and gone offline without voting.
+fn world_with_unsent_vote() -> (World, ConversationId) {
+    let (mut world, everyone) = world_with_genesis(3);
+    let id = *everyone.conversation_id();
+    world.crash(1);
+    world.send(0, &everyone, "hi");
+    world.settle();
+    assert_eq!(world.engine(0).post_with_unsent_vote(&id), None);
+    world.crash(0);
+    world.crash(2);
+    world.restart(1);
+    world.settle();
+    world.open(0);
+    world.attach(0);
+    while world
+        .engine(0)
+        .locked_post(&id)
+        .is_some_and(|post| post.stage != Stored)
+    {
+        assert!(world.deliver_one(0) || world.transmit_one(0));
+    }
+    (world, id)
+}
+
+#[test]
+fn a_local_post_is_reported_when_its_vote_is_confirmed() {
+    let (mut world, id) = world_with_unsent_vote();
+    let post = world.engine(0).locked_post(&id).map(|post| post.intent.post_id);
+    assert_eq!(world.engine(0).post_with_unsent_vote(&id), post);
+    world.crash(0);
+    world.open(0);
+    assert_eq!(world.engine(0).post_with_unsent_vote(&id), post);
+
+    world.attach(0);
+    clear_reports(&mut world);
+    while world.transmit_one(0) {}
+    assert_eq!(world.engine(0).post_with_unsent_vote(&id), None);
+    assert_reports(&mut world, 0, &[("hi", Stored, 3, 1)]);
+    world.restart(0);
+    assert_eq!(world.engine(0).post_with_unsent_vote(&id), None);
+}
+
+#[test]
+fn a_confirmed_vote_counts_as_unsent_during_a_recovery() {
+    let (mut world, id) = world_with_unsent_vote();
+    world.settle();
+    assert_eq!(world.engine(0).post_with_unsent_vote(&id), None);
+    clear_reports(&mut world);
+    world.restart_router(1);
+    world.settle();
+    assert!(world.engine(0).post_with_unsent_vote(&id).is_some());
+    assert_reports(&mut world, 0, &[("hi", Stored, 3, 2)]);
+}
+
+#[test]
+fn a_vote_for_another_members_post_is_never_reported_as_unsent() {
+    let (mut world, pair) = world_with_genesis(2);
+    let id = pair.conversation_id();
+    world.crash(1);
+    world.send(0, &pair, "hi");
+    world.settle();
+    world.open(1);
+    world.attach(1);
+    while world.deliver_one(1) {}
+    assert_eq!(
+        world.engine(1).locked_post(id).map(|post| post.stage),
+        Some(Stored)
+    );
+    assert!(world.engine(1).has_unsent_messages());
+    assert_eq!(world.engine(1).post_with_unsent_vote(id), None);
 }
 
 #[test]

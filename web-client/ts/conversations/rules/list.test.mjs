@@ -9,7 +9,7 @@ import { buildRowHeader } from "./post_rows.ts";
 /** Returns the row of a post that its author has dated `at`. */
 const row = (hash, at, more) =>
   buildRowHeader(
-    { author: "agent:bob", hash, content: withContext(hash, { at, after: null }), check: "ok", ...more },
+    { author: "agent:bob", hash, content: withContext(hash, { at, after: null }), check: "ok", storedBy: [], ...more },
     { viewer: { address: "agent:own" }, members: [], start: 0 },
   );
 

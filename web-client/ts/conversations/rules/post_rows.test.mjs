@@ -23,7 +23,8 @@ function rows(entries, pending = [], more = {}) {
     { agent: OWN, user: "user:ann", device: "ok" },
     { agent: "agent:phone", user: "user:ann", device: "ok" },
   ];
-  const served = appendPending(entries, pending).map((one) => ({ key: rowKey(one), check: "ok", ...one }));
+  const unvoted = pending.map((one) => ({ storedBy: [], ...one }));
+  const served = appendPending(entries, unvoted).map((one) => ({ key: rowKey(one), check: "ok", ...one }));
   const inputs = { viewer: { address: OWN, user: "user:ann" }, members, start: 0, ...more };
   return [...new RowCache().buildRows(served, inputs)].flat();
 }

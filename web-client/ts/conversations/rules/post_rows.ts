@@ -8,9 +8,9 @@ import { readContext } from "../../rules/content/read.js";
 import type { AuthorState } from "../../rules/display/display.js";
 import type { PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry, Post } from "../../rules/types.js";
+import { needsAuthor } from "../../rules/unsent_posts.js";
 import type { DeviceCheck } from "../../users/rules/author_check.js";
 import { isViewerDevice, type StoredMemberInfo, partyOfMember, type Viewer } from "./membership.js";
-import { needsAuthorToCertify } from "./posts_needing_author.js";
 import type { RowHeader } from "./types.js";
 
 /** What the store knows about a post, apart from the post itself. */
@@ -79,7 +79,7 @@ export function appendPending<E extends PostIdentity, P extends PostIdentity>(
   return [...entries, ...pending.filter((post) => !certified.has(rowKey(post)))];
 }
 
-function rowStatusFields(post: HistoryEntry | PostEvent, author: StoredMemberInfo, { endReason, members }: RowInputs) {
+function rowStatusFields(post: HistoryEntry | PostEvent, author: StoredMemberInfo, { endReason }: RowInputs) {
   const rest = { error: undefined, progress: undefined, entry: undefined, needsAuthor: false };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
   // Only the author can propose a post, so an unproposed post from a retired device is treated as abandoned.
@@ -87,7 +87,7 @@ function rowStatusFields(post: HistoryEntry | PostEvent, author: StoredMemberInf
   const error = endReason ?? (isAbandoned ? `its author ${author.agent} is retired` : undefined);
   if (error !== undefined) return { ...rest, status: "failed", error, progress: post } as const;
   const status = post.stage === "recorded" ? "waiting" : "sent";
-  return { ...rest, status, progress: post, needsAuthor: needsAuthorToCertify(post, members) } as const;
+  return { ...rest, status, progress: post, needsAuthor: needsAuthor(post) } as const;
 }
 
 function findAuthorMember({ author }: Post, { members }: RowInputs): StoredMemberInfo {

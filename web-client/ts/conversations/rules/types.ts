@@ -65,9 +65,9 @@ export interface Row extends PostDisplay {
   /** The reason for the failure if `status` is `failed`. */
   readonly error: string | undefined;
   /**
-   * Whether the other members cannot certify this post until its author's device is back online, as far as this device
-   * knows. If so, tell the author. `false` does not guarantee that they can finish without the author: they may all
-   * have to come online first, and the author's vote may not have been sent yet.
+   * Whether this post is uncertified and its author's device has yet to publish its vote, as far as this device knows.
+   * If so, tell the author to stay online or come back. `false` does not guarantee certification, because other members
+   * may still have to come online.
    */
   readonly needsAuthor: boolean;
   readonly isUnread: boolean;

@@ -30,7 +30,7 @@ const post = (author, text, context) => ({
   content: context ? withContext(text, { at: 1, ...context }) : [{ type: "text", text }],
   check: "ok",
 });
-const announced = (posts) => posts.map((one) => ({ ...one, stage: "sent" }));
+const announced = (posts) => posts.map((one) => ({ ...one, stage: "sent", storedBy: [] }));
 const previewed = (posts) => announced(posts).map((one) => ({ ...one, isPreview: true }));
 const certified = (posts) =>
   posts.map((one, position) => ({

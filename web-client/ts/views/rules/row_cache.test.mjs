@@ -33,7 +33,7 @@ test("appending a post builds one new row and reuses all the others", () => {
 
 test("cached rows equal freshly built rows after any change to the inputs", () => {
   const [a, b, c] = history(3);
-  const announced = { ...post(2), stage: "sent" };
+  const announced = { ...post(2), stage: "sent", storedBy: [] };
   const states = Object.entries({
     plain: [[a, b, c]],
     announced: [[a, b, announced]],

@@ -3,6 +3,7 @@
 
 use crate::engine::Engine;
 use crate::engine::io::{PostProgress, StepBuilder};
+use crate::engine::notices::UnsentEvidence;
 use crate::values::{ConversationId, PostId};
 
 impl Engine {
@@ -20,13 +21,20 @@ impl Engine {
     }
 
     /// Reports the posts that have started or stopped being the
-    /// [`post_with_unsent_signature`](Self::post_with_unsent_signature). Call this at the end of each batch.
-    pub(crate) fn report_signing_changes(&mut self, builder: &mut StepBuilder<'_>) {
+    /// [`post_with_unsent_signature`](Self::post_with_unsent_signature) or the
+    /// [`post_with_unsent_vote`](Self::post_with_unsent_vote). Call this at the end of each batch.
+    pub(crate) fn report_unsent_evidence(&mut self, builder: &mut StepBuilder<'_>) {
         for id in self.notices.conversation_ids() {
-            let signing = self.post_with_unsent_signature(&id);
-            let previous = self.notices.replace_signing(&id, signing);
-            if previous != signing {
-                for post_id in previous.into_iter().chain(signing) {
+            let unsent = UnsentEvidence {
+                signature: self.post_with_unsent_signature(&id),
+                vote: self.post_with_unsent_vote(&id),
+            };
+            let previous = self.notices.replace_unsent(&id, unsent);
+            for (old, new) in [
+                (previous.signature, unsent.signature),
+                (previous.vote, unsent.vote),
+            ] {
+                for post_id in old.into_iter().chain(new).filter(|_| old != new) {
                     self.report_own_post(&id, post_id, builder);
                 }
             }

@@ -364,8 +364,9 @@ pub enum Effect {
         result: Result<(), AcknowledgeError>,
     },
     /// A post is new, has advanced, or has started or stopped being the
-    /// [`post_with_unsent_signature`](crate::engine::Engine::post_with_unsent_signature). Also emitted for
-    /// each uncertified post when the engine opens or loads a conversation.
+    /// [`post_with_unsent_signature`](crate::engine::Engine::post_with_unsent_signature) or the
+    /// [`post_with_unsent_vote`](crate::engine::Engine::post_with_unsent_vote). Also emitted for each
+    /// uncertified post when the engine opens or loads a conversation.
     ///
     /// The host may show an uncertified post, but **must not act on it**. It may never be certified, and a
     /// dishonest author can get different content certified under the same id.

@@ -32,14 +32,21 @@ pub(crate) enum PostNoticeMatch {
     Differs,
 }
 
+/// The local posts whose author signature or vote the Router has yet to confirm.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct UnsentEvidence {
+    pub(crate) signature: Option<PostId>,
+    pub(crate) vote: Option<PostId>,
+}
+
 #[derive(Debug)]
 pub(super) struct PostNoticeList {
     id: ConversationId,
     notices: Vec<OpenPostNotice>,
     /// The estimated stored bytes of the received notices, by author.
     bytes: LiteMap<AgentId, u64>,
-    /// The local post that was last reported as having an unsent signature.
-    pub(super) signing: Option<PostId>,
+    /// What was last reported as unsent.
+    pub(super) unsent_evidence: UnsentEvidence,
 }
 
 impl PostNoticeList {
@@ -48,7 +55,7 @@ impl PostNoticeList {
             id,
             notices: Vec::new(),
             bytes: LiteMap::new(),
-            signing: None,
+            unsent_evidence: UnsentEvidence::default(),
         }
     }
 

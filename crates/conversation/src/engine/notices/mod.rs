@@ -26,7 +26,7 @@ use crate::store::rows::NoticeRow;
 use crate::values::{ConversationId, PostId, PostIntent};
 
 pub use self::list::AnnouncedPost;
-pub(crate) use self::list::PostNoticeMatch;
+pub(crate) use self::list::{PostNoticeMatch, UnsentEvidence};
 pub(crate) use self::notice::notice_bytes;
 
 /// The open post notices (posts that are announced but not yet certified) of all conversations.
@@ -188,9 +188,12 @@ impl PostNoticeTracker {
         list.map_or(Vec::new(), |list| list.on_receipt(outbox))
     }
 
-    /// Records which of a conversation's local posts has an unsent signature, and returns the previous one.
-    pub(crate) fn replace_signing(&mut self, id: &ConversationId, post: Option<PostId>) -> Option<PostId> {
-        std::mem::replace(&mut self.lists.get_mut(id)?.signing, post)
+    /// Records which of a conversation's local posts have unsent evidence, and returns the previous value.
+    pub(crate) fn replace_unsent(&mut self, id: &ConversationId, unsent: UnsentEvidence) -> UnsentEvidence {
+        let list = self.lists.get_mut(id);
+        list.map_or(unsent, |list| {
+            std::mem::replace(&mut list.unsent_evidence, unsent)
+        })
     }
 
     /// Adds the unsent local post notices to the outbox, after the proposals made in the current batch.

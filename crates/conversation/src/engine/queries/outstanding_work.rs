@@ -65,6 +65,13 @@ impl Engine {
         post.map(|post| post.post_id)
     }
 
+    /// Returns the uncertified local post whose author vote the Router has not yet acknowledged, if any. The
+    /// other members may be unable to certify the post without that vote.
+    pub fn post_with_unsent_vote(&self, conversation_id: &ConversationId) -> Option<PostId> {
+        let conversation = self.conversations.get(conversation_id)?;
+        Some(conversation.post_with_unsent_vote(&self.shared)?.post_id)
+    }
+
     /// Returns whether strangers write to `feed`, which is the case for the invitation feed and for pending
     /// invitations.
     pub fn is_stranger_feed(&self, feed: Feed) -> bool {

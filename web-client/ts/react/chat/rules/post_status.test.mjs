@@ -27,17 +27,22 @@ function said(stage, { group = "abcd", signed = "", stored = "", retired = "", r
 test("the status of the user's own post shows who it waits for and whether the user must be online", () => {
   assert.equal(said("recorded"), "waitingToSend");
   assert.equal(said("sent"), "mustBeOnline");
-  assert.equal(said("proposed", { signed: "ab" }), "waitingFor c d");
+  assert.equal(said("proposed", { signed: "ab" }), "waitingThenMustBeOnline c d");
   assert.equal(said("proposed", { group: "ab", signed: "a" }), "waitingThenMustBeOnline b");
   assert.equal(said("stored", { group: "abc", signed: "abc", stored: "ac" }), "waitingFor b");
 });
 
 test("a post shows `mustBeOnline` until the backend has its author's signature", () => {
   assert.equal(said("proposed", { signed: "a", isSigning: true }), "mustBeOnline");
-  assert.equal(said("proposed", { signed: "a" }), "waitingFor b c d");
+  assert.equal(said("proposed", { signed: "a" }), "waitingThenMustBeOnline b c d");
 });
 
-test("a post's status omits a retired device and warns that the quorum now needs the author online", () => {
+test("a post needs its author until the author has voted, even if the others could form a quorum", () => {
+  assert.equal(said("stored", { signed: "abc", stored: "bc" }), "waitingThenMustBeOnline d");
+  assert.equal(said("stored", { signed: "abc", stored: "ab" }), "waitingFor c d");
+});
+
+test("a post's status omits a retired device", () => {
   assert.equal(said("proposed", { signed: "a", retired: "d" }), "waitingThenMustBeOnline b c");
 });
 

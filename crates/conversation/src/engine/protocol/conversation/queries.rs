@@ -69,6 +69,16 @@ impl Conversation {
         is_unsent.then(|| record.core().post_intent())
     }
 
+    /// Returns the locked post if the local agent is its author and has voted for it, but the Router has not
+    /// confirmed the vote. During a recovery no confirmation counts, because the Router may have lost the vote.
+    pub(crate) fn post_with_unsent_vote(&self, shared: &SharedState) -> Option<&PostIntent> {
+        let record = self.lock.staged_action()?.record();
+        let vote = MessageKindHint::Vote(*record.hash());
+        let is_unsent = *record.author() == shared.local_id
+            && (!self.is_operating_normally() || shared.outbox.is_first_copy_pending(&self.id(), vote));
+        is_unsent.then(|| record.core().post_intent())
+    }
+
     pub(crate) fn item_counts(&self) -> MemoryItemCounts {
         MemoryItemCounts {
             actions: self.actions().count(),
