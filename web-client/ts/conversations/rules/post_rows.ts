@@ -105,21 +105,32 @@ export const isInWindow = (post: ServedPost, { start }: Pick<RowInputs, "start">
   !("position" in post) || post.position >= start;
 
 /**
+ * Each post's latest header, and the inputs that it depends on. A member who catches up may have hundreds of
+ * uncertified posts, whose headers are asked for again at each stage of the first.
+ */
+const builtHeaders = /* @__PURE__ */ new WeakMap<ServedPost, { readonly basis: string; readonly header: RowHeader }>();
+
+/**
  * Returns the header of a post's row, or `undefined` if the post precedes the loaded window or its author's device has
  * not been accepted yet.
  */
 export function buildRowHeader(served: ServedPost, facts: RowInputs): RowHeader | undefined {
   const state = authorState(served, facts);
   if (!isInWindow(served, facts) || state === "hidden") return undefined;
+  const member = findAuthorMember(served, facts);
+  const from = partyOfMember(member);
+  const mine = isViewerDevice(member, facts.viewer);
+  const basis = `${from} ${mine} ${member.device} ${facts.endReason}`;
+  const last = builtHeaders.get(served);
+  if (last?.basis === basis) return last.header;
   const { key, receivedAt, isUnread, check: _check, isPreview: _isPreview, ...post } = served;
   const { author, content, hash, postId } = post;
   const context = readContext(content);
-  const member = findAuthorMember(post, facts);
-  return {
+  const header = {
     key,
-    from: partyOfMember(member),
+    from,
     author,
-    mine: isViewerDevice(member, facts.viewer),
+    mine,
     at: context?.at,
     replyTo: context?.replyTo,
     receivedAt,
@@ -130,4 +141,6 @@ export function buildRowHeader(served: ServedPost, facts: RowInputs): RowHeader 
     hash,
     postId,
   };
+  builtHeaders.set(served, { basis, header });
+  return header;
 }

@@ -31,6 +31,13 @@ test("appending a post builds one new row and reuses all the others", () => {
   );
 });
 
+test("a change to an uncertified post keeps the progress of those behind it", () => {
+  const cache = new RowCache();
+  const [first, second] = [0, 1].map((name) => ({ ...post(name), stage: "sent", storedBy: [] }));
+  const progressBehind = (ahead) => [...cache.buildRows([ahead, second], FACTS)].flat()[1].progress;
+  assert.equal(progressBehind(first), progressBehind({ ...first, stage: "proposed" }));
+});
+
 test("cached rows equal freshly built rows after any change to the inputs", () => {
   const [a, b, c] = history(3);
   const announced = { ...post(2), stage: "sent", storedBy: [] };
@@ -45,6 +52,7 @@ test("cached rows equal freshly built rows after any change to the inputs", () =
     unread: [[a, { ...b, isUnread: true }, c]],
     retired: [[a, { ...b, check: "retired" }, c]],
     hidden: [[{ ...a, check: "unaccepted" }, b, c]],
+    abandoned: [[a, b, announced], { members: [{ ...FACTS.members[0], device: "retired" }] }],
     "an unknown user": [[a, b, c], { members: [] }],
   });
   const cache = new RowCache();
@@ -53,7 +61,7 @@ test("cached rows equal freshly built rows after any change to the inputs", () =
       const facts = { ...FACTS, ...more };
       assert.deepEqual(
         [...cache.buildRows(posts, facts)].flat(),
-        [...new RowCache().buildRows(posts, facts)].flat(),
+        [...new RowCache().buildRows(structuredClone(posts), facts)].flat(),
         `${first[0]}, ${name}`,
       );
     }
