@@ -101,16 +101,19 @@ fn a_forgotten_members_quota_keeps_growing_in_a_shared_group() {
         let name = world.members[1].agent.card.agent_name().clone();
         world.handle(0, Input::Forget(name, None));
         let certified = 1 + fill(&mut world, 1, &everyone);
+        // Nobody is online meanwhile, because a month of resends and cache ticks would be slow to simulate.
+        (0..3).for_each(|member| world.crash(member));
         world.advance_clock(QUOTA_GROWTH_DAYS * 86_400_000);
+        (0..3).for_each(|member| world.restart(member));
+        if is_lazy {
+            send_cache_input(&mut world, CacheInput::Load(*everyone.conversation_id()));
+        }
+        world.settle();
         assert_eq!(
             world.chain(0, &everyone).len(),
             certified + 1,
             "the post that waited"
         );
-        world.restart(0);
-        if is_lazy {
-            send_cache_input(&mut world, CacheInput::Load(*everyone.conversation_id()));
-        }
         let more = fill(&mut world, 1, &everyone);
         assert!((1..=certified).contains(&more), "{more} posts, lazy: {is_lazy}");
     }

@@ -28,6 +28,9 @@ pub(super) struct QuotaLevels {
     /// For each member, whether it has reached each of three limits: its own quota, and the `initiator_bytes`
     /// and `contact_bytes` limits on unanswered conversations.
     members: Vec<[bool; 3]>,
+    /// The bytes used by the strangers among the members who have exceeded their initial quota. Beyond it,
+    /// their quota differs between groups.
+    overdrawn_bytes: Vec<u64>,
     /// The bytes used by strangers' established conversations and by their unfinished first posts. `None`
     /// until the strangers' quota runs low, because everything fits until then.
     strangers_bytes: Option<(u64, u64)>,
@@ -79,8 +82,14 @@ impl<'a> StorageQuotaView<'a> {
     /// Returns how the usage of these members and of the strangers compares with the limits. The result must
     /// cover every count that `read_status` depends on.
     pub(super) fn usage_levels(&self, membership: &Membership) -> QuotaLevels {
-        let members = membership.cards().iter().map(|card| {
-            let usage = self.tracker.usage(&card.agent_id());
+        let usages = membership
+            .cards()
+            .iter()
+            .map(|card| self.tracker.usage(&card.agent_id()));
+        let overdrawn = usages
+            .clone()
+            .filter(|usage| usage.contact_status == ContactStatus::Stranger && usage.is_quota_exhausted());
+        let members = usages.map(|usage| {
             [
                 usage.is_quota_exhausted(),
                 usage.unanswered_bytes >= self.policy.initiator_bytes,
@@ -90,6 +99,7 @@ impl<'a> StorageQuotaView<'a> {
         let strangers = self.tracker.strangers_usage();
         QuotaLevels {
             members: members.collect(),
+            overdrawn_bytes: overdrawn.map(|usage| usage.used_bytes).collect(),
             strangers_bytes: self
                 .is_running_low
                 .then_some((strangers.started_bytes, strangers.unfinished_bytes)),
@@ -138,7 +148,8 @@ impl<'a> StorageQuotaView<'a> {
             .unwrap_or(initiator);
         let wanted_bytes = watched.bytes_awaiting_quota().filter(|_| is_from_stranger);
         if wanted_bytes.is_none() && self.tracker.has_own_quota(&author, watched) {
-            let is_used_up = author != self.local_id && self.tracker.usage(&author).is_quota_exhausted();
+            let is_used_up =
+                author != self.local_id && self.tracker.usage_in(&author, watched).is_quota_exhausted();
             return if is_used_up {
                 ReadStatus::QuotaExhausted(author)
             } else {
@@ -204,10 +215,10 @@ impl<'a> StorageQuotaView<'a> {
     ) -> bool {
         let author = post.author_agent_id;
         let bytes = notice_bytes(post);
-        let usage = self.tracker.usage(&author);
         let Some(watched) = topics.get(&post.conversation_id) else {
             return false;
         };
+        let usage = self.tracker.usage_in(&author, watched);
         if usage.contact_status == ContactStatus::Blocked {
             return false;
         }

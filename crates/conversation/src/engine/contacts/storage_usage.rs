@@ -115,9 +115,6 @@ pub(super) struct UsageTracker {
     /// Whether each agent has posted in a conversation with us, which implies that it knows us and reads our
     /// direct topic.
     has_posted: LiteMap<AgentId, bool>,
-    /// For each stranger in an accepted group, when the oldest such group started. Its quota grows from then,
-    /// so that deleting a contact never halts a shared group permanently.
-    in_group_since_ms: LiteMap<Party, u64>,
 }
 
 impl UsageTracker {
@@ -134,7 +131,6 @@ impl UsageTracker {
             unloaded: LiteMap::new(),
             charges: LiteMap::new(),
             has_posted: LiteMap::new(),
-            in_group_since_ms: LiteMap::new(),
         }
     }
 
@@ -153,6 +149,25 @@ impl UsageTracker {
         self.party_usage(self.party(agent))
     }
 
+    /// Returns the usage of `agent`, with the quota that applies in `watched`. A stranger's quota in an accepted
+    /// group grows from the group's start, so that deleting a contact never halts that group permanently.
+    pub(super) fn usage_in(&self, agent: &AgentId, watched: &WatchedConversation) -> PartyUsage {
+        let mut usage = self.usage(agent);
+        let row = watched.row();
+        if usage.contact_status == ContactStatus::Stranger && row.consent == ConversationConsent::Accepted {
+            usage.quota_bytes = usage.quota_bytes.saturating_add(self.grown_bytes(row.created_ms));
+        }
+        usage
+    }
+
+    /// Returns how much a quota has grown since `since_ms`.
+    fn grown_bytes(&self, since_ms: u64) -> u64 {
+        let days = self.today.saturating_sub(since_ms / DAY_MS);
+        self.contact_bytes
+            .div_ceil(QUOTA_GROWTH_DAYS)
+            .saturating_mul(days)
+    }
+
     pub(super) fn party_usage(&self, party: Party) -> PartyUsage {
         match self.totals.get(&Some(party)) {
             Some(row) => self.usage_from_row(row),
@@ -169,18 +184,10 @@ impl UsageTracker {
             None if !self.is_own_user(row.party) => ContactStatus::Stranger,
             _ => ContactStatus::Known,
         };
-        let days = row
-            .since_ms
-            .or_else(|| self.in_group_since_ms.get(&row.party?).copied())
-            .map_or(0, |since_ms| self.today.saturating_sub(since_ms / DAY_MS));
-        let grown_bytes = self
-            .contact_bytes
-            .div_ceil(QUOTA_GROWTH_DAYS)
-            .saturating_mul(days);
         let granted = [
             row.agreed_bytes,
             self.contact_bytes,
-            grown_bytes,
+            row.since_ms.map_or(0, |since_ms| self.grown_bytes(since_ms)),
             row.earned_bytes,
         ];
         PartyUsage {
@@ -288,29 +295,12 @@ impl UsageTracker {
             let choice = self.contact_status_row(watched);
             apply_charges(&mut self.totals, choice.as_slice(), PartyUsageRow::add);
         }
-        self.find_strangers_in_groups(topics);
         for (id, conversation) in conversations {
             if let Some(watched) = topics.get(id) {
                 self.recount_conversation(watched, conversation);
             }
         }
         self.has_posted.retain(|_, has_posted| *has_posted);
-    }
-
-    fn find_strangers_in_groups(&mut self, topics: &WatchedConversationTable) {
-        self.in_group_since_ms.clear();
-        for watched in topics.iter() {
-            let row = watched.row();
-            if row.consent != ConversationConsent::Accepted || watched.peer(&self.local_id).is_some() {
-                continue;
-            }
-            for party in watched.membership().cards().iter().map(Party::from_card) {
-                if self.party_usage(party).contact_status == ContactStatus::Stranger {
-                    let since_ms = self.in_group_since_ms.entry(party).or_insert(row.created_ms);
-                    *since_ms = row.created_ms.min(*since_ms);
-                }
-            }
-        }
     }
 
     /// Recomputes the bytes that one conversation adds to each party's usage. Valid only if no watched
