@@ -10,7 +10,7 @@ import { createRoot } from "react-dom/client";
 import { conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
-import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { CALLS_OVER_HTTP, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 
 const folder = temporaryFolder();
@@ -18,13 +18,14 @@ let deployment;
 let groups = 0;
 
 before(async () => {
-  deployment = await Deployment.start({ shards: 1 });
+  deployment = await Deployment.start({ shards: 1, variables: CALLS_OVER_HTTP });
   const window = new Window();
   Object.assign(globalThis, { window, document: window.document, innerWidth: 0, innerHeight: 0 });
 });
 after(() => deployment?.stop().finally(() => folder.remove()));
 
-const open = (name) => Endpoint.open({ url: deployment.url, name, store: path.join(folder.path, `${name}.db`) });
+const open = (name, options) =>
+  Endpoint.open({ url: deployment.url, name, store: path.join(folder.path, `${name}.db`), ...options });
 
 /**
  * Returns `names` sorted by member id. The order is read from the certificate of a larger group, which lists its
@@ -45,7 +46,7 @@ async function groupOf(size, hasHistory = true) {
   groups += 1;
   let names = ["ann", "ben", "cem", "dan"].slice(0, size).map((name) => `${name}-${groups}`);
   const address = `group:${names}`;
-  const all = await Promise.all(names.map(open));
+  const all = await Promise.all(names.map((name) => open(name)));
   if (hasHistory) {
     await all[0].send(address, "first");
     for (const one of all) await until("the first post", async () => (await one.history(address)).total === 1);
@@ -121,6 +122,26 @@ test("the chat asks the author of a queued post to come back, and shows others w
     ".conclave-notice": /^Waiting for ann\b[^|]*$/,
     ".conclave-outcome": /^Certified \| Certified \| Sent, not certified$/,
   });
+});
+
+test("a post keeps needsAuthor while its author's vote is stored but not published", async () => {
+  const { names, address, visit } = await groupOf(3);
+  const [ann, ...others] = names;
+  await visit(ann, "bid");
+  for (const name of others) await visit(name);
+  const held = Promise.withResolvers();
+  await using author = await open(ann, {
+    async fetch(url, init) {
+      if (`${url}`.endsWith("/Publish")) await held.promise;
+      return fetch(url, init);
+    },
+  });
+  const bid = async () => (await conversation(author, address).load()).rows[1];
+  await until("the author's vote", async () => (await bid()).progress.stage === "stored");
+  assert.equal((await bid()).needsAuthor, true);
+  held.resolve();
+  await until("the vote to be published", async () => !(await bid()).needsAuthor);
+  assert.equal((await bid()).status, "sent");
 });
 
 // `needing` lists the posts for which the author has not voted. `rival` is a member who posts before the author does.

@@ -23,7 +23,7 @@ const TERMS = { name: "terms.pdf", mimeType: "application/pdf", buffer: Buffer.f
 /**
  * Code that exposes the client library on `window`, so that a test can act as a dishonest user with the browser's
  * console. `isLastUsed` reports whether the Registry lists this device as its user's most recently used, and
- * `needsAuthor` whether the latest post still needs this device.
+ * `hasSigned` whether this device has published its signature on the latest post.
  */
 const CONSOLE = `
   import { Endpoint, withContext } from "@conclave/client";
@@ -41,9 +41,10 @@ const CONSOLE = `
       for (const { agent } of await listDevices(endpoint))
         if (agent !== endpoint.address) await retireDevice(endpoint, agent);
     }),
-    needsAuthor: opening(async (endpoint) => {
+    hasSigned: opening(async (endpoint) => {
       const [{ address }] = await endpoint.conversations();
-      return (await conversation(endpoint, address).load()).rows.at(-1).needsAuthor;
+      const { progress } = (await conversation(endpoint, address).load()).rows.at(-1);
+      return progress.signedBy.includes(endpoint.address) && !progress.isSigning;
     }),
   });`;
 
@@ -167,7 +168,7 @@ describe("the deal room", () => {
   test("the app's server learns of an agreement while no page is open", async () => {
     await ann.locator("input[type=file]").setInputFiles(TERMS);
     await say(ann, "The bike for 400 EUR, on the attached terms?", "sent");
-    await eventually("Ann's part", () => ann.evaluate(async () => !(await window.needsAuthor())));
+    await eventually("Ann's signature", () => ann.evaluate(() => window.hasSigned()));
     await leave(ann);
 
     await control("days-ago/130");

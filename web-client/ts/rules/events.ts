@@ -258,7 +258,7 @@ export interface PostEvent extends Post {
   readonly signedBy: readonly AgentAddress[];
   /**
    * The members that have confirmed storing the post. Until a post is certified, its author is listed only once the
-   * backend has that confirmation.
+   * backend has that confirmation, and not on its own device while the conversation is recovering.
    */
   readonly storedBy: readonly AgentAddress[];
   /** The number of signatures needed to certify the post. */

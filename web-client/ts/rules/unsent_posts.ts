@@ -26,9 +26,9 @@ const isRecovering = ({ conversations }: EndpointState, post: PostEvent): boolea
   conversations.some(({ address }) => address === post.address);
 
 /**
- * Returns whether this device still has to publish something before the other members can certify `post`. That includes
- * its own posts in a recovering conversation, even if they were already proposed, because only the author can propose
- * them again after a re-anchor.
+ * Returns whether this device has yet to publish `post`, or its signature on a proposal of it. That includes its own
+ * posts in a recovering conversation, even if they were already proposed, because only the author can propose them
+ * again after a re-anchor.
  */
 export const isUnsent = (state: EndpointState, own: AgentAddress, post: PostEvent): boolean =>
   post.author === own && (post.stage === "recorded" || post.isSigning || isRecovering(state, post));
@@ -85,7 +85,7 @@ export function stillSendingError(addresses: readonly Address[]): ConclaveError 
   });
 }
 
-/** Creates the one-time warning about a published post that the other members cannot certify without this device. */
+/** Creates the one-time warning about a published post that still needs this device. */
 export function cannotCertifyError(addresses: readonly Address[], consequence: string): ConclaveError {
   return new ConclaveError(
     "delivery-pending",

@@ -1,6 +1,6 @@
 /**
- * Finds the posts in a conversation that cannot be certified until their author is back online. If a user presses Send
- * and closes the laptop, the other members can read the post, but often cannot certify it. Does no I/O.
+ * Finds the posts in a conversation that still need their author to be online. If a user presses Send and closes the
+ * laptop, the other members can read the post, but often cannot certify it. Does no I/O.
  */
 import type { AgentAddress } from "../../rules/types.js";
 import type { StoredMemberInfo } from "./membership.js";
@@ -16,7 +16,7 @@ export function isStuckOnRetiredAuthor(rows: readonly RowHeader[], members: read
   return members.some(({ agent, device }) => device === "retired" && rows.some((row) => isUnsignedBy(agent, row)));
 }
 
-/** Returns the posts that cannot be certified until their author, the device `own`, is back online, oldest first. */
+/** Returns the posts that still need their author, the device `own`, to be online, oldest first. */
 export function postsNeedingAuthor(
   own: AgentAddress | undefined,
   rows: readonly RowHeader[],

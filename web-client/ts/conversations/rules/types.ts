@@ -282,7 +282,7 @@ export interface ConversationSummary extends ConversationAddresses {
    */
   readonly last: (RowHeader & PostExcerpt) | undefined;
   /**
-   * This device's oldest post that {@link Row.needsAuthor | cannot be certified until the device is back online}. It is
+   * This device's oldest post that {@link Row.needsAuthor | still needs the device to be online}. It is
    * not necessarily the same post as `last`.
    */
   readonly postNeedingAuthor: RowHeader | undefined;

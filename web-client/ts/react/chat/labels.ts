@@ -54,7 +54,7 @@ export interface ChatLabels {
   readonly statusInvitation: string;
   /** The status in the conversation list for a conversation that has ended because devices were retired. */
   readonly statusEnded: string;
-  /** The status in the conversation list when a post cannot be certified unless this device is online again. */
+  /** The status in the conversation list when a post needs this device to be online again. */
   readonly statusMustBeOnline: string;
   /**
    * The status in the conversation list when a post could not be stored. The preview still shows the last post that was

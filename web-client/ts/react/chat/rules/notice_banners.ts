@@ -47,8 +47,8 @@ export interface ChatState {
   /** Whether the chat is still loading older pages that contain unread posts. */
   readonly isLoadingUnread: boolean;
   /**
-   * The number of the user's posts that cannot be certified unless this device is online again. It is 0 until one of
-   * this device's posts is overdue.
+   * The number of the user's posts that need this device to be online again. It is 0 until one of this device's
+   * posts is overdue.
    */
   readonly postsNeedingYou: number;
   /** Set if the user has skipped past unread rows without seeing them, or if older pages contain unread posts. */
