@@ -149,8 +149,9 @@ impl UsageTracker {
         self.party_usage(self.party(agent))
     }
 
-    /// Returns the usage of `agent`, with the quota that applies in `watched`. A stranger's quota in an accepted
-    /// group grows from the group's start, so that deleting a contact never halts that group permanently.
+    /// Returns the usage of `agent`, with the quota that applies in `watched`. A stranger's quota in an
+    /// accepted group grows from the group's start, so that deleting a contact never halts that group
+    /// permanently.
     pub(super) fn usage_in(&self, agent: &AgentId, watched: &WatchedConversation) -> PartyUsage {
         let mut usage = self.usage(agent);
         let row = watched.row();

@@ -65,9 +65,9 @@ impl Engine {
         post.map(|post| post.post_id)
     }
 
-    /// Returns the uncertified local post whose author vote the Router has not yet acknowledged, if any. During
-    /// a recovery, no acknowledgment counts. The other members may be unable to certify the post without that
-    /// vote.
+    /// Returns the uncertified local post whose author vote the Router has not yet acknowledged, if any.
+    /// During a recovery, no acknowledgment counts. The other members may be unable to certify the post
+    /// without that vote.
     pub fn post_with_unsent_vote(&self, conversation_id: &ConversationId) -> Option<PostId> {
         let conversation = self.conversations.get(conversation_id)?;
         Some(conversation.post_with_unsent_vote(&self.shared)?.post_id)

@@ -70,7 +70,8 @@ impl Conversation {
     }
 
     /// Returns the locked post if the local agent is its author and has voted for it, but the Router has not
-    /// confirmed the vote. During a recovery no confirmation counts, because the Router may have lost the vote.
+    /// confirmed the vote. During a recovery no confirmation counts, because the Router may have lost the
+    /// vote.
     pub(crate) fn post_with_unsent_vote(&self, shared: &SharedState) -> Option<&PostIntent> {
         let record = self.lock.staged_action()?.record();
         let vote = MessageKindHint::Vote(*record.hash());
