@@ -79,7 +79,7 @@ export function appendPending<E extends PostIdentity, P extends PostIdentity>(
   return [...entries, ...pending.filter((post) => !certified.has(rowKey(post)))];
 }
 
-function rowStatusFields(post: HistoryEntry | PostEvent, author: StoredMemberInfo, { endReason }: RowInputs) {
+function rowStatusFields(post: HistoryEntry | PostEvent, author: StoredMemberInfo, endReason: string | undefined) {
   const rest = { error: undefined, progress: undefined, entry: undefined, needsAuthor: false };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
   // Only the author can propose a post, so an unproposed post from a retired device is treated as abandoned.
@@ -135,7 +135,7 @@ export function buildRowHeader(served: ServedPost, facts: RowInputs): RowHeader 
     replyTo: context?.replyTo,
     receivedAt,
     content,
-    ...rowStatusFields(post, member, facts),
+    ...rowStatusFields(post, member, facts.endReason),
     isUnread,
     isRetired: state === "retired",
     hash,
