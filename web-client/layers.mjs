@@ -26,7 +26,7 @@ const RULES_LIBRARIES = {
   "node_modules/bidi-js/": "rules/content/bidi.ts",
   "node_modules/image-dimensions/": "rules/content/picture.ts",
   "node_modules/linkify-it/": "rules/content/linkify.ts",
-  "node_modules/@noble/hashes/(?!utils)": "conversations/rules/conversation_key.ts",
+  "node_modules/@noble/hashes/(?!utils)": "rules/conversation_key.ts",
   "node_modules/@noble/hashes/utils": "rules/util/hex.ts",
 };
 
@@ -41,8 +41,10 @@ const CORE = [
   "owner", // Runs the wasm module for one store. Start at local_endpoint.ts.
   "store", // Reads histories and values through the engine's operations. Start at owned_store.ts.
   "users", // Looks up users' devices, and detects posts from retired or suspended ones. Start at author_checker.ts.
+  "files", // Stores, transfers and fetches encrypted files. Start at file_keeper.ts.
+  "outbox", // Holds the posts that views have sent until the engine can take them. Start at outbox.ts.
   "conversations", // Loads what each view shows, and sends it to the view's tab. Start at view_server.ts.
-  "services", // Offers the two folders above, and the engine, to all tabs. Start at store_services.ts.
+  "services", // Offers the four folders above, and the engine, to all tabs. Start at store_services.ts.
   "tabs", // Elects the store owner, and relays calls and events to and from it. Start at tab_client.ts.
   "endpoint", // The public class: opening, sending, histories and files. Start at endpoint.ts.
 ];

@@ -42,9 +42,11 @@ describe("the release", () => {
       "@bufbuild/protobuf",
       "@exodus/bytes",
       "bidi-js",
+      "client-zip",
       "image-dimensions",
       "linkify-it",
       "uc.micro",
+      "unzipit",
     ];
     const site = [...client, "@noble/ciphers", "@noble/curves", "@noble/hashes", "lunr", "minisearch", "typedoc"];
     for (const [folder, names] of Object.entries({

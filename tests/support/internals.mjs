@@ -11,5 +11,6 @@ export const internalsOf = (endpoint) => endpoint[Symbol.for("conclave.internals
 export async function waitUntilIdle(endpoint, quietMs = 1_000) {
   const { pendingSends, client } = internalsOf(endpoint);
   await pendingSends.waitUntilEmpty();
+  await client.call("flushOutbox", [true]);
   await client.call("settled", [quietMs]);
 }

@@ -43,15 +43,22 @@ const pureEnums = sourceTransformPlugin(/\/descriptor_pb\.js$/, (text) =>
   ),
 );
 
+/** Removes an import that only unzipit's optional workers use. Its specifier is a variable, which bundlers warn about. */
+const withoutNodeWorkers = sourceTransformPlugin(/\/unzipit\.module\.js$/, (text) =>
+  text.replace("await import(moduleId)", "{}"),
+);
+
 await build({
   entryPoints: [
     "backend/transport/protobuf.js",
+    "evidence/zip_reader.js",
     "hosts/text_decoding.js",
     "rules/content/bidi.js",
     "rules/content/linkify.js",
     "rules/content/picture.js",
     "rules/util/hex.js",
-    "conversations/rules/conversation_key.js",
+    "rules/conversation_key.js",
+    "views/zip_writer.js",
   ].map((script) => path.join(dist, script)),
   outdir: dist,
   outbase: dist,
@@ -61,6 +68,6 @@ await build({
   target: "es2022",
   // Otherwise the protobuf library would read an environment variable that turns its 64-bit integers into strings.
   define: { process: "undefined" },
-  plugins: [plainDescriptors, pureEnums],
+  plugins: [plainDescriptors, pureEnums, withoutNodeWorkers],
 });
 for (const file of fs.globSync("generated/**/*.js", { cwd: transport })) fs.rmSync(path.join(transport, file));

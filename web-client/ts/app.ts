@@ -29,6 +29,7 @@ export { serve } from "./app/serve.js";
 export { readMarks } from "./agents/read_marks.js";
 export type * from "./agents/types.js";
 export { addressWith } from "./app/address_with.js";
+export { archiveExport, type ExportArchive } from "./app/archive_export.js";
 export { parseAgentName } from "./conversations/rules/address.js";
 export { conversation, conversations } from "./app/conversations.js";
 export type * from "./views/types.js";

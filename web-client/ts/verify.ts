@@ -6,6 +6,7 @@
  * @module verify
  */
 export { checkExport, EXIT_BY_VERDICT } from "./evidence/check_export.js";
+export { unpackArchive } from "./evidence/unpack_archive.js";
 export { renderReport } from "./evidence/render/render_report.js";
 export { renderComparison } from "./evidence/render/render_comparison.js";
 export type { AppStatement, RenderOptions } from "./evidence/render/options.js";

@@ -2,7 +2,14 @@
  * The page that verifies an exported history. Its inputs are the export, any attachments, the server's key and
  * optionally a second export to compare. The entry point is `check`.
  */
-import { checkExport, ConclaveError, renderComparison, renderReport, type Report } from "@conclave/client/verify";
+import {
+  checkExport,
+  ConclaveError,
+  renderComparison,
+  renderReport,
+  type Report,
+  unpackArchive,
+} from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
 
@@ -33,7 +40,7 @@ function reset(): void {
 }
 
 async function check(inputs: Inputs): Promise<void> {
-  const { file, other, key = "", attached = [] } = inputs;
+  const { file, other, key = "", attached: chosen = [] } = inputs;
   reset();
   const { signal } = (running = new AbortController());
   keyField.value = key;
@@ -42,16 +49,20 @@ async function check(inputs: Inputs): Promise<void> {
   try {
     if (!isSecureContext) throw new Error("open this page over HTTPS, or save it and open the saved copy");
     const wasm = await verifierModule();
-    const totalBytes = file.size + (other?.size ?? 0);
-    const checkOne = async (one: File, bytesBefore: number) => {
+    const unpacked = await unpackArchive(file);
+    const otherUnpacked = other && (await unpackArchive(other));
+    // A second archive's attachments are left out, because the first export may not have their posts.
+    const attached = [...chosen, ...unpacked.files];
+    const totalBytes = unpacked.file.size + (otherUnpacked?.file.size ?? 0);
+    const checkOne = async (one: Blob, fileName: string, bytesBefore: number) => {
       const onProgress = ({ bytes }: { bytes: number }): void => {
         progress.value = (bytesBefore + bytes) / totalBytes;
       };
       const report = await checkExport(one, { key: key || undefined, files: attached, wasm, signal, onProgress });
-      return { report, fileName: one.name };
+      return { report, fileName };
     };
-    const first = await checkOne(file, 0);
-    const second = other && (await checkOne(other, file.size));
+    const first = await checkOne(unpacked.file, file.name, 0);
+    const second = otherUnpacked && (await checkOne(otherUnpacked.file, other.name, unpacked.file.size));
     const options = { files: attached, signal, onCompareFingerprint: focusKeyField };
     let { report } = first;
     if (second) report = await renderComparison(byId("outcome"), [first, second], options);
@@ -60,7 +71,7 @@ async function check(inputs: Inputs): Promise<void> {
     reset();
     show(report, first.report, file === sample);
     const { files } = report;
-    shown = { ...inputs, matched: attached.filter((_, index) => files.some(({ supplied }) => supplied === index)) };
+    shown = { ...inputs, matched: chosen.filter((_, index) => files.some(({ supplied }) => supplied === index)) };
   } catch (error) {
     if (signal.aborted) return;
     reset();
@@ -109,7 +120,8 @@ function showError(error: unknown): void {
   byId("error").textContent = `The file was not checked: ${error instanceof Error ? error.message : String(error)}`;
 }
 
-const isExport = ({ name }: File): boolean => name.toLowerCase().endsWith(".jsonl");
+/** Also matches an archive, whose name a browser may have changed to `Ann.jsonl (1).zip`. */
+const isExport = ({ name }: File): boolean => /\.jsonl(?:.*\.zip)?$/i.test(name);
 
 /**
  * Checks one or two exports, treating the other chosen files as attachments. A lone file is treated as an export
@@ -121,7 +133,7 @@ function onFilesChosen(files: readonly File[]): void {
   const [file, other] = exports;
   if (file === undefined || exports.length > 2) {
     reset();
-    showError("choose one or two conversation files (ending in .jsonl), plus any attached files.");
+    showError("choose one or two conversation files (ending in .jsonl or .jsonl.zip), plus any attached files.");
   } else void check({ file, other, attached: files.filter((one) => !exports.includes(one)) });
 }
 

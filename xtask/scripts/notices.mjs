@@ -148,10 +148,12 @@ if (process.argv[1] === import.meta.filename) {
             protobufSection(),
             packageSection("@exodus/bytes", "LICENSE"),
             packageSection("bidi-js", "LICENSE.txt"),
+            packageSection("client-zip", "LICENSE.txt"),
             packageSection("@noble/hashes", "LICENSE"),
             packageSection("image-dimensions", "license"),
             packageSection("linkify-it", "LICENSE"),
             packageSection("uc.micro", "LICENSE.txt"),
+            packageSection("unzipit", "LICENSE.md"),
           ]
         : [];
     const sections = [heading, ...scripts, standardLibrarySection(), ...crateSections(program)];

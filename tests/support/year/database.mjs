@@ -1,6 +1,5 @@
 // @ts-nocheck
-// An in-memory `Database` that supports the single table and the two kinds of lookup that `key_value_row_store.ts`
-// uses.
+// An in-memory `Database` that supports the single table of the values and the citations of files.
 
 /**
  * Joins a key's parts into one string. No part contains a NUL character, so the strings sort in the same order as the
@@ -24,7 +23,7 @@ export class MemoryDatabase {
 
   /** Returns the keys stored in `Endpoint.values`. */
   keys() {
-    return this.#sorted.flatMap((text) => text.split("\0")[1] ?? []);
+    return this.#sorted.flatMap((text) => (text.startsWith("note\0") ? text.slice("note\0".length) : []));
   }
 
   /** Returns the entries of `Endpoint.values` as `[key, bytes]` pairs. */
@@ -35,6 +34,7 @@ export class MemoryDatabase {
   #find([, kind, key, limit, end]) {
     const text = textOf(key);
     if (kind === "at") return this.#rows.has(text) ? [this.#rows.get(text)] : [];
+    if (kind === "below") return this.#find([undefined, "after", key, limit, [...key, "\uffff"]]);
     const start = this.#indexAfter(text);
     const texts = this.#sorted.slice(start, start + limit).filter((one) => !end || one < textOf(end));
     return texts.map((one) => this.#rows.get(one));

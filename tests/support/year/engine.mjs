@@ -6,10 +6,12 @@
 import { LiveStateCache } from "../../../web-client/ts/owner/live_state_cache.ts";
 import { INBOX_PAGE_MAX } from "../../../web-client/ts/owner/raw_events.ts";
 import { ValueRowStore } from "../../../web-client/ts/owner/key_value_row_store.ts";
+import { PublishRefusals } from "../../../web-client/ts/owner/publish_refusals.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
 import { Topic } from "./conversation.mjs";
 import { MemoryDatabase } from "./database.mjs";
+import { citationRows, SimulatedDisk } from "./files.mjs";
 import { Owner } from "./owner.mjs";
 import { SECOND } from "./scheduler.mjs";
 
@@ -23,10 +25,14 @@ const noResponseError = () => new ConclaveError("network-unavailable", "no answe
 
 export class Engine {
   database = new MemoryDatabase();
+  disk = new SimulatedDisk();
+  refusals = new PublishRefusals();
   /** This agent's state in each conversation, keyed by the conversation's canonical address. */
   sides = new Map();
   /** The agents whose conversations with this agent have been deleted. */
   forgotten = new Set();
+  /** This agent's posts by the id that their call had, so that repeating a call is harmless. */
+  sent = new Map();
   processes = new Set();
   live = new LiveStateCache();
   /** The unacknowledged deliveries, keyed by id, oldest first. */
@@ -126,6 +132,8 @@ export class Engine {
   }
 
   emit(event) {
+    if (event.kind === "post" && event.stage === "certified")
+      void this.database.transact(true, [], [], () => citationRows(event));
     this.#notify(this.live.apply(event));
   }
 
@@ -300,12 +308,17 @@ export class Engine {
   }
 }
 
-function send(engine, to, json, postId, untilStored, key) {
-  if (!untilStored) throw new TypeError("the simulated engine cannot wait for a post");
+function checkSendsAllowed(engine) {
   if (engine.live.state().connection.reason === "retired")
     throw new ConclaveError("device-retired", "this device is retired");
+}
+
+function send(engine, to, json, postId, untilStored, key) {
+  if (!untilStored) throw new TypeError("the simulated engine cannot wait for a post");
+  checkSendsAllowed(engine);
   return engine.whenReady(to, (side) => {
-    const post = side.send(JSON.parse(json), postId, key);
+    const post = engine.sent.get(postId) ?? side.send(JSON.parse(json), postId, key);
+    engine.sent.set(postId, post);
     return { postId: post.postId, hash: post.hash };
   });
 }
@@ -313,6 +326,9 @@ function send(engine, to, json, postId, untilStored, key) {
 export const OPERATIONS = {
   send,
   sendOnce: send,
+  sendFromOutbox: (engine, ...post) => send(engine, ...post, true),
+  checkSendsAllowed,
+  createUpload: (engine, digest) => engine.roundTrip(() => engine.world.files.authorize(digest)),
   findSent(engine, to, key) {
     const side = engine.storedAt(to);
     const post = side?.byKey.get(key);
@@ -331,12 +347,14 @@ export const OPERATIONS = {
   readValue: ({ database }, key) => new ValueRowStore(database).read(key),
   listValues: ({ database }, ...page) => new ValueRowStore(database).list(...page),
   async writeValue(engine, key, json, options) {
+    if (json !== null) engine.disk.checkRoom();
     const rows = new ValueRowStore(engine.database, { bytesMax: engine.world.limits.valuesBytes });
     const result = await rows.write({ key, json }, options).catch((error) => {
       if (error.code === "quota-exceeded") engine.world.noteLimit("valuesBytes");
       throw error;
     });
-    if (result.before !== result.after) engine.emit({ kind: "value", key });
+    if (result.before !== result.after)
+      for (const changed of options.reportedKeys ?? [key]) engine.emit({ kind: "value", key: changed });
     return result;
   },
   history(engine, address, query) {
@@ -384,7 +402,6 @@ export const OPERATIONS = {
   clockOffset: () => 0,
   // These are no-ops because a retirement has already waited for its own tab's sends by this point, and waiting for
   // other tabs is not simulated.
-  announceSends: () => undefined,
   holdSends: () => undefined,
   drain: () => undefined,
 };

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Simulates one term of a process as the store owner. It runs the real services and the real RPC on a simulated engine.
 
+import { FileStore } from "../../../web-client/ts/files/file_store.ts";
 import { START_EVENT } from "../../../web-client/ts/owner/live_state_cache.ts";
 import { StoreServices } from "../../../web-client/ts/services/store_services.ts";
 import { OwnedStore } from "../../../web-client/ts/store/owned_store.ts";
@@ -22,6 +23,8 @@ export class Owner {
     const ifRunning = (work) => (this.#isRunning ? work() : new Promise(() => {}));
     const settled = (promise) => promise.finally(() => ifRunning(() => undefined));
     const local = {
+      database: engine.database,
+      refusals: engine.refusals,
       closed: this.#ended.promise,
       call: (...call) => ifRunning(() => settled(process.call(...call))),
       state: () => engine.live.state(),
@@ -32,7 +35,12 @@ export class Owner {
     this.store = new OwnedStore(settings, Promise.resolve(local), AbortSignal.abort());
     Object.assign(this.store, { clock: process.clock, now: process.clock.now });
     this.registry = process.simulateRegistry(new UserRegistry(this.store, {}, address));
-    this.services = new StoreServices(identity.agentName, this.store, this.registry);
+    this.services = new StoreServices(identity.agentName, this.store, this.registry, {
+      files: new FileStore(engine.disk.host(), "store", this.store.ended),
+      http: engine.world.files.httpClient(engine),
+      place: process.place,
+      asksAboutNewDevices: process.asksAboutNewDevices,
+    });
     this.server = new RpcServer(this.services, "epoch");
   }
 

@@ -92,8 +92,8 @@ export class Page {
         world.vanishedRows.push({ page: this, side: visit.side, row });
     visit.shown = snapshot;
     // Remember the first hash seen for each uncertified row, to detect a later replacement.
-    for (const { key, hash, entry } of snapshot.rows)
-      if (entry === undefined && !visit.announced.has(key)) visit.announced.set(key, hash);
+    for (const { key, hash, entry, outbox } of snapshot.rows)
+      if (entry === undefined && !outbox && !visit.announced.has(key)) visit.announced.set(key, hash);
     this.#noteTransientRows(visit.side, snapshot.rows);
     const isWaiting = snapshot.members.some(({ isAwaited }) => isAwaited);
     visit.waitingSince = isWaiting ? (visit.waitingSince ?? world.time.now) : undefined;
@@ -126,7 +126,7 @@ export class Page {
     announced.clear();
     const facts = { side, isFirst: side.phase !== "stored" };
     const { value } = await this.#call(name, facts, () => view.send(content), facts.isFirst ? FIRST_POST_MS : 0);
-    if (value !== undefined) world.posts.push({ name, side, hash: value.hash, at: world.time.now });
+    if (value !== undefined) world.posts.push({ name, side, postId: value.postId, at: world.time.now });
   }
 
   /** Marks the rows that the view currently shows as read. */

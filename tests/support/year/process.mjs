@@ -15,9 +15,9 @@ import { StoreOwnerLink } from "../../../web-client/ts/tabs/store_owner_link.ts"
 import { OPERATIONS } from "./engine.mjs";
 
 /** The operations that write to disk, and therefore take simulated time. */
-const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
+const WRITES = new Set(["writeValue", "send", "sendOnce", "sendFromOutbox", "acknowledge", "choose", "forget"]);
 /** The operations that touch neither the store nor the network, so their order does not matter. */
-const PURE = new Set(["arrivals", "waitingFor", "announceSends", "holdSends", "drain", "noteActivity"]);
+const PURE = new Set(["arrivals", "waitingFor", "checkSendsAllowed", "holdSends", "drain", "noteActivity"]);
 
 /** How long a response takes to reach a process that is dropping events. */
 const DEAF_RESPONSE_MS = 100;
@@ -42,7 +42,7 @@ export class Process {
    */
   #busyUntil = 0;
 
-  constructor(engine, { asksAboutNewDevices = false, isObject = false } = {}) {
+  constructor(engine, { asksAboutNewDevices = false, isObject = false, place = "program", login } = {}) {
     const { world, identity } = engine;
     [this.#engine, this.time] = [engine, world.time];
     this.closed = this.#ended.promise;
@@ -51,12 +51,12 @@ export class Process {
     this.log.write = (level, message, fields = {}) => world.noteLog(this, identity, level, message, fields);
     const now = () => world.time.now;
     this.clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
-    Object.assign(this, { isObject, asksAboutNewDevices });
+    Object.assign(this, { isObject, asksAboutNewDevices, place });
     engine.attach(this);
 
     const { agentName: name, user } = identity;
-    const settings = { name, user, policy: { admitsAll: engine.admitsAll }, asksAboutNewDevices };
-    this.endpoint = new Endpoint(isObject ? { lazy: {} } : {}, settings, this, {});
+    const settings = { name, user, store: "store", policy: { admitsAll: engine.admitsAll }, asksAboutNewDevices };
+    this.endpoint = new Endpoint(engine.disk.host(isObject), settings, this, world.files.connection(), login);
     Object.assign(this.endpoint, { now, checkedNow: async () => now() });
     Object.assign(internalsOf(this.endpoint), { clock: this.clock, limits: world.limits });
     this.simulateRegistry(internalsOf(this.endpoint).userRegistry);

@@ -4,6 +4,7 @@
 
 import { QUIET_MS, SOON_MS } from "./checkers.mjs";
 import { Device } from "./device.mjs";
+import { SimulatedBucket } from "./files.mjs";
 import { seedCrypto } from "./identity.mjs";
 import { SMALL_LIMITS } from "./limits.mjs";
 import { ObjectShop } from "./object_shop.mjs";
@@ -29,6 +30,7 @@ export class World {
   /** Every agent's simulated engine, keyed by address. */
   engines = new Map();
   devices = [];
+  files = new SimulatedBucket();
   /** The public API calls that are still pending. */
   calls = new Set();
   /** The logged warnings and errors that have not been checked yet. */
@@ -36,7 +38,7 @@ export class World {
   /** The pages that may still be open. Closed pages are removed lazily. */
   pages = new Set();
   /**
-   * The posts for which `view.send()` has resolved. Each entry has the post's `name` and `hash`, its author's `side` of
+   * The posts for which `view.send()` has resolved. Each entry has the post's `name` and `postId`, its author's `side` of
    * the conversation, and the time when the call resolved (`at`).
    */
   posts = [];

@@ -224,9 +224,10 @@ impl Driver {
         let changes = view_changes(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
-            let times = self.build_timestamp_rows(&step);
+            let mut locals = self.build_timestamp_rows(&step);
+            locals.extend(self.build_citation_rows(&step));
             self.store
-                .apply(std::mem::take(&mut step.transitions), times)
+                .apply(std::mem::take(&mut step.transitions), locals)
                 .await?;
             self.observer.on_transitions_committed(stored);
         }

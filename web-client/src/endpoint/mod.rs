@@ -20,6 +20,7 @@ mod driver;
 mod endpoint_handle;
 mod export_signing;
 mod feed_events;
+mod file_citations;
 mod forget_conversation;
 mod history;
 mod idempotency_keys;

@@ -14,9 +14,13 @@ import {
   needsAuthor,
   REPORTED_BY_RETIREMENT,
   stillSendingError,
+  type UnsentEntry,
 } from "../rules/unsent_posts.js";
 import { membersOf } from "../conversations/rules/address.js";
 import { conversationEndError, type StoredMemberInfo } from "../conversations/rules/membership.js";
+
+/** A post that needs this device, in the engine or still in the outbox. */
+type NeededPost = PostEvent | UnsentEntry;
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
@@ -29,6 +33,7 @@ export class RetirementGuard {
   readonly #hasEnded = new Map<Address, boolean>();
   /** The post ids and obstacles that an earlier attempt has warned about. Loaded on demand. */
   #reported: readonly string[] | undefined;
+  #outbox: readonly UnsentEntry[] = [];
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
@@ -45,10 +50,13 @@ export class RetirementGuard {
    *   messages back; otherwise the error from `retire`, or the signal's reason.
    */
   async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
-    const { pendingSends } = internalsOf(this.#endpoint);
+    const { client, pendingSends } = internalsOf(this.#endpoint);
     const earlierFailure = pendingSends.lastFailure;
     // The first wait does not block new sends, so an attempt that fails here leaves the app undisturbed.
-    await this.#waitForPosts((late) => pendingSends.waitUntilEmpty(late), signal);
+    await this.#waitForPosts(async (late) => {
+      await pendingSends.waitUntilEmpty(late);
+      await client.call("flushOutbox", [false], late);
+    }, signal);
     const hold = new AbortController();
     try {
       const isHeldBack = await this.#waitForPosts(
@@ -101,6 +109,7 @@ export class RetirementGuard {
 
   /** Returns whether any unreported post needs this device, after loading the facts that decide it. */
   async #isNeeded(): Promise<boolean> {
+    this.#outbox = await internalsOf(this.#endpoint).client.call("listUnsent", []);
     for (const { address } of this.#unreportedPosts()) {
       await this.#loadReported();
       if (!this.#hasEnded.has(address)) this.#hasEnded.set(address, await this.#loadHasEnded(address));
@@ -112,15 +121,14 @@ export class RetirementGuard {
    * Returns the newest post that needs this device in each conversation. Posts are certified in order, so it represents
    * the earlier ones too.
    */
-  #neededPosts(): PostEvent[] {
+  #neededPosts(): NeededPost[] {
     const { state, address: own } = this.#endpoint;
-    const needed = state.posts.filter(
-      (post) => post.author === own && needsAuthor(post) && !this.#hasEnded.get(post.address),
-    );
+    const posts = [...state.posts.filter((post) => post.author === own && needsAuthor(post)), ...this.#outbox];
+    const needed = posts.filter(({ address }) => !this.#hasEnded.get(address));
     return [...new Map(needed.map((post) => [post.address, post])).values()];
   }
 
-  #unreportedPosts(): PostEvent[] {
+  #unreportedPosts(): NeededPost[] {
     return this.#neededPosts().filter(({ postId }) => !this.#reported?.includes(postId));
   }
 
@@ -139,7 +147,7 @@ export class RetirementGuard {
    * Persists the current posts and obstacles so that the next attempt ignores them, and returns the warning about
    * `posts`, or about the messages that are held back if there are no posts.
    */
-  async #warn(posts: readonly PostEvent[]): Promise<ConclaveError> {
+  async #warn(posts: readonly NeededPost[]): Promise<ConclaveError> {
     const { address: own, state } = this.#endpoint;
     const { exemptValues } = internalsOf(this.#endpoint);
     await exemptValues.put(REPORTED_BY_RETIREMENT, [
@@ -147,7 +155,7 @@ export class RetirementGuard {
       ...this.#obstacles(),
     ]);
     const addresses = posts.map(({ address }) => address);
-    return posts.length > 0 && posts.every((post) => isUnsent(state, own, post))
+    return posts.length > 0 && posts.every((post) => "outlook" in post || isUnsent(state, own, post))
       ? cannotSendError(addresses, `will never be sent ${HOW_TO_CONFIRM}`)
       : cannotCertifyError(addresses, `may never be certified ${HOW_TO_CONFIRM}`);
   }

@@ -58,7 +58,7 @@ export class ErasureLeftovers {
       // A damaged conversation must still be erased. That deletes the keys of any files that stay in the cache.
       if (!hasCode(thrown, "corrupt")) throw thrown;
     }
-    await this.#internals.files.evict(digests);
+    await this.#internals.files.erase(digests);
     return posts;
   }
 
@@ -79,7 +79,7 @@ export class ErasureLeftovers {
 
   /** Deletes the cached copies of `files`, and unsubscribes from and dequeues those `topics` that are queued. */
   async purge({ topics, files }: PurgeRequest): Promise<void> {
-    await this.#internals.files.evict(new Set(files));
+    await this.#internals.files.erase(new Set(files));
     const queued = topics.filter((topic) => this.#kv.get(PREFIX + topic) !== undefined);
     const encoded = queued.map((topic) => toBase64url(fromHex(topic)));
     if (queued.length > 0) await this.#internals.client.call("unsubscribePush", [encoded]);

@@ -11,7 +11,6 @@ import {
   type CitedFile,
   type DownloadOutcome,
   nextBatch,
-  refusalReason,
   type TrackedFile,
 } from "./rules/record_files.js";
 import { internalsOf } from "../endpoint/internals.js";
@@ -27,14 +26,12 @@ export interface Downloads {
 const describeFiles = ({ hash, content }: Post): RecordedFileDescription[] =>
   readFiles(content).map(({ name, type, size, sha256 }) => ({ post: hash, name, type, size, sha256 }));
 
-/** Returns the attachments of a record's new posts. */
+/** Returns the attachments of a record's posts. */
 export function citedFiles({ posts, report }: RecordWithoutFiles): CitedFile[] {
   const parties = report.result?.members.map(({ agent, user }) => user ?? agent) ?? [];
-  return posts
-    .filter(({ isNew }) => isNew)
-    .flatMap(({ position, from, content }) =>
-      readFiles(content).map(({ size }, index) => ({ position, index, size, payer: parties.indexOf(from) })),
-    );
+  return posts.flatMap(({ position, from, content }) =>
+    readFiles(content).map(({ size }, index) => ({ position, index, size, payer: parties.indexOf(from) })),
+  );
 }
 
 /** Downloads the next batch of files for up to `ms`. A file that fails or is not reached stays pending. */
@@ -76,7 +73,7 @@ export function listMissingFiles({ posts }: RecordWithoutFiles, { tracked, faile
   const earlier = failed.flatMap(({ position, ...file }) => (position < (posts[0]?.position ?? 0) ? [file] : []));
   const own = posts.flatMap((post) =>
     describeFiles(post).flatMap((file, index): MissingFile[] => {
-      const reason = states.get(`${post.position}.${index}`) ?? refusalReason(file.size);
+      const reason = states.get(`${post.position}.${index}`) ?? "over-budget";
       return reason === "kept" ? [] : [{ ...file, reason }];
     }),
   );

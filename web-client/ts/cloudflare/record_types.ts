@@ -66,12 +66,11 @@ export interface MissingFile extends RecordedFileDescription {
    * Why the file is missing. Every reason except `pending` is final.
    *
    * - `pending`: it has not been downloaded yet. A later record includes it, or gives another reason.
-   * - `too-large`: it exceeds 8 MiB, the most that a Durable Object can download.
    * - `over-budget`: its author's files in this conversation would exceed 64 MiB. Each counts as at least 256 KiB.
    * - `invalid`: the upload does not match the signed hashes.
    * - `unavailable`: every download failed for about a week, for example because the file had expired.
    */
-  readonly reason: "pending" | "too-large" | "over-budget" | "invalid" | "unavailable";
+  readonly reason: "pending" | "over-budget" | "invalid" | "unavailable";
 }
 
 /** The context passed to `onRecord` along with the record. */

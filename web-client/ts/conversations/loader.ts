@@ -3,9 +3,15 @@
  * conversation and its entry in the conversation list both use this class, so that they follow the same rules. Start at
  * `loadPosts`.
  */
+import type { FileKeeper } from "../files/file_keeper.js";
+import type { Outbox } from "../outbox/outbox.js";
+import type { OutboxEntry } from "../outbox/rules/entries.js";
 import type { RawPostEvent } from "../owner/raw_events.js";
+import { readFiles } from "../rules/content/read.js";
 import { isHiddenState } from "../rules/group_states.js";
 import type { Address, Content, HistoryEntry } from "../rules/types.js";
+import type { Refusal } from "../rules/unsent_posts.js";
+import { reuseUnchanged } from "../rules/util/reuse_unchanged.js";
 import type { OwnedStore } from "../store/owned_store.js";
 import { Catalog } from "./catalog.js";
 import type { MemberCache } from "./member_cache.js";
@@ -13,11 +19,18 @@ import { PostCache } from "./post_cache.js";
 import { type AddressFilter, isGroup } from "./rules/address.js";
 import { type HistoryWindow, moveWindow } from "./rules/history_window.js";
 import type { StoredMemberInfo } from "./rules/membership.js";
+import { awaitsPublish, describeUnsent, toPostEvent } from "./rules/outbox_posts.js";
 import { findUnloadedUnread } from "./rules/post_row_gaps.js";
 import { appendPending, type PostFacts, rowKey, type ServedPost, uncertifiedPosts } from "./rules/post_rows.js";
 import type { ConversationQuery, ConversationStatus, ServedConversation } from "./rules/served.js";
 import { unreadHashes, withoutUnacceptedAuthors } from "./rules/unread.js";
 import { type UnackedDelivery, UnreadTracker } from "./unread_tracker.js";
+
+/** What the store owner knows about unsent posts and about files. */
+export interface LoaderParts {
+  readonly outbox: Pick<Outbox, "listeners" | "load" | "postsIn" | "addresses">;
+  readonly keeper: Pick<FileKeeper, "listeners" | "findUnsaved">;
+}
 
 /** A window of a conversation's posts, and its read state, at one point in time. */
 export interface LoadedPosts extends Pick<ServedConversation, "posts" | "hasPending"> {
@@ -30,6 +43,8 @@ export interface LoadedPosts extends Pick<ServedConversation, "posts" | "hasPend
 
 /** How many of a history's latest posts can still gain signatures. Matches the engine's `RETAINED_ACTIONS_MAX`. */
 const UNSETTLED_POSTS = 4;
+
+const CHANGING_FACTS = ["receivedAt", "isUnread", "check", "outbox", "refusal"] as const;
 
 const NO_POSTS = { posts: [], hasPending: false, unread: 0, hasReadDeliveries: false, unloaded: undefined } as const;
 
@@ -50,7 +65,12 @@ export class ConversationLoader {
   readonly catalog: Catalog;
   readonly cache: PostCache;
   readonly unread: UnreadTracker;
+  readonly outbox: LoaderParts["outbox"];
+  /** Why the endpoint's last publish did not succeed, if it did not. */
+  refusal: Refusal | undefined;
   readonly #store: OwnedStore;
+  readonly #keeper: LoaderParts["keeper"];
+  readonly #unsentEvents = new WeakMap<OutboxEntry, RawPostEvent>();
   readonly #members: MemberCache;
   /** The last form in which each post was served. Reusing it keeps an unchanged post out of the next patch. */
   readonly #served = new WeakMap<HistoryEntry | RawPostEvent, ServedPost>();
@@ -58,9 +78,15 @@ export class ConversationLoader {
   readonly #loaded = new WeakMap<HistoryWindow, LoadedPosts & { readonly basis: string }>();
 
   /** `onChange` is called with the conversations that have changed without an event of their own. */
-  constructor(store: OwnedStore, members: MemberCache, onChange: (affected: AddressFilter) => void) {
+  constructor(
+    store: OwnedStore,
+    members: MemberCache,
+    parts: LoaderParts,
+    onChange: (affected: AddressFilter) => void,
+  ) {
     this.#store = store;
     this.#members = members;
+    ({ outbox: this.outbox, keeper: this.#keeper } = parts);
     this.isVerified = store.early === undefined;
     this.catalog = new Catalog(store, onChange);
     this.cache = new PostCache(store.unverified);
@@ -106,7 +132,7 @@ export class ConversationLoader {
     const [loadedStatus] = await Promise.all([this.loadStatus(query.address), this.isVerified && this.unread.load()]);
     const status = { ...loadedStatus, isVerified: this.isVerified };
     // A hidden group gets no posts, so that none can be recorded as shown or marked as read.
-    if (status.isHidden) return { ...status, ...NO_POSTS, window: undefined, newerDevices: [] };
+    if (status.isHidden) return { ...status, ...NO_POSTS, window: undefined, newerDevices: [], unsavedFiles: {} };
     const { members } = status;
     const { window, posts, hasPending, unread, deliveries } = await this.loadPosts(query, members);
     const entries = posts.slice(window.start - window.from);
@@ -115,8 +141,13 @@ export class ConversationLoader {
     // The post may be on either side of the window, and a delivery does not include its position in the history.
     if (first && window.end < Infinity && ((await this.unread.findPosition(first.id)) ?? Infinity) >= window.start)
       first = undefined;
+    const withFiles = (this.isVerified ? entries : []).flatMap(({ author, content }) => {
+      const files = readFiles(content);
+      return files.length > 0 ? { author, files } : [];
+    });
     return {
       ...status,
+      unsavedFiles: await this.#keeper.findUnsaved(query.address, withFiles),
       total: window.total,
       window,
       posts,
@@ -132,13 +163,16 @@ export class ConversationLoader {
   async loadPosts(query: Omit<ConversationQuery, "kind">, members: readonly StoredMemberInfo[]): Promise<LoadedPosts> {
     const store = this.#store;
     const { address } = query;
-    if (this.isVerified) await this.unread.load();
+    if (this.isVerified) await Promise.all([this.unread.load(), this.outbox.load()]);
 
-    // Take the length of the history, the uncertified posts and the inbox without awaiting in between, so that no post
-    // can move from one to another.
+    // Take the length of the history, the uncertified posts, the outbox and the inbox without awaiting in between, so
+    // that no post can move from one to another.
     const total = this.catalog.posts.get(address) ?? 0;
     const { pending, preview } = uncertifiedPosts(this.isVerified ? store.state : { posts: [], previews: [] }, address);
-    const uncertified = [...pending, ...preview];
+    const unsent = this.#unsentPosts(address, pending, members.length, total === 0);
+    const uncertified = [...pending, ...unsent.keys(), ...preview];
+    // Being offline explains itself.
+    const refusal = this.refusal && store.state.connection.state !== "offline" ? this.refusal : undefined;
     const window = moveWindow(query.window, query.move, total, query.pageSize);
     const marks = await this.unread.getReadState(address, uncertified.length > 0);
 
@@ -167,6 +201,10 @@ export class ConversationLoader {
         isUnread: unread.has(post.hash),
         check: checks?.get(post) ?? "ok",
         isPreview: previewed.has(post),
+        outbox: undefined,
+        refusal:
+          refusal && "stage" in post && post.author === store.address && awaitsPublish(post) ? refusal : undefined,
+        ...("stage" in post && unsent.get(post)),
       });
     const loaded = {
       window,
@@ -179,10 +217,31 @@ export class ConversationLoader {
     return loaded;
   }
 
+  /** Returns a conversation's posts in the outbox, except one that the engine has just added to `pending`. */
+  #unsentPosts(
+    address: Address,
+    pending: readonly RawPostEvent[],
+    members: number,
+    isFirst: boolean,
+  ): Map<RawPostEvent, Pick<PostFacts, "outbox" | "refusal">> {
+    const own = this.#store.address;
+    const all = this.isVerified ? this.outbox.postsIn(address) : [];
+    const [first] = all;
+    if (first === undefined) return new Map();
+    const isTaken = pending.some(({ author, postId }) => author === own && postId === first.entry.postId);
+    return new Map(
+      all.slice(Number(isTaken)).map(({ entry, attempt }) => {
+        const event = this.#unsentEvents.get(entry) ?? toPostEvent({ ...entry, address }, own, members, isFirst);
+        this.#unsentEvents.set(entry, event);
+        return [event, describeUnsent(entry, attempt, first.entry)];
+      }),
+    );
+  }
+
   #serve(post: HistoryEntry | RawPostEvent, facts: Omit<PostFacts, "key">): ServedPost {
     const last = this.#served.get(post);
-    if (last && last.receivedAt === facts.receivedAt && last.isUnread === facts.isUnread && last.check === facts.check)
-      return last;
+    const isSame = (fact: keyof typeof facts): boolean => reuseUnchanged(last?.[fact], facts[fact]) === last?.[fact];
+    if (last && CHANGING_FACTS.every(isSame)) return last;
     const content = last?.content ?? ("stage" in post ? (JSON.parse(post.content) as Content) : post.content);
     const served = { ...post, content, key: rowKey(post), ...facts };
     this.#served.set(post, served);

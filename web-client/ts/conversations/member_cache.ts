@@ -72,6 +72,16 @@ export class MemberCache {
     return Promise.all(membersOf(address, this.#store.address).map((agent) => this.#getMember(agent)));
   }
 
+  /** Like `membersOf`, but never uses the network. A device that is in no stored list counts, and has no user. */
+  storedMembersOf(address: Address): Promise<StoredMemberInfo[]> {
+    const read = async (agent: AgentAddress): Promise<StoredMemberInfo> => {
+      const isKnown =
+        agent === this.#store.address || (looksLikeDevice(agent) && (await this.#users.directory.storedUserOf(agent)));
+      return isKnown ? this.#getMember(agent) : { agent, user: undefined, device: "ok" };
+    };
+    return Promise.all(membersOf(address, this.#store.address).map(read));
+  }
+
   /** Returns the agent's user, or the agent itself if it has none. */
   async resolveParty(agent: AgentAddress): Promise<Party> {
     return partyOfMember(await this.#getMember(agent));

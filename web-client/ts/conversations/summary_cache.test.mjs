@@ -6,7 +6,7 @@ import { countSteps } from "../../../tests/support/steps.mjs";
 
 const { SummaryCache } = await import("./summary_cache.ts");
 const { ConversationLoader } = await import("./loader.ts");
-const { conversationValueKey } = await import("./rules/conversation_key.ts");
+const { conversationValueKey } = await import("../rules/conversation_key.ts");
 const { SORT_POSITION_PREFIX } = await import("../rules/conversation_keys.ts");
 
 const BEN = "agent:ben";

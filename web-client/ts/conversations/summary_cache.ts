@@ -14,7 +14,7 @@ import type { Listing } from "./catalog.js";
 import type { ConversationLoader, LoadedPosts } from "./loader.js";
 import type { MemberCache } from "./member_cache.js";
 import { type AddressFilter, isGroup, toConversationAddresses } from "./rules/address.js";
-import { conversationValueKey } from "./rules/conversation_key.js";
+import { conversationValueKey } from "../rules/conversation_key.js";
 import {
   canPickLastPost,
   canRecomputePosition,
@@ -111,6 +111,7 @@ export class SummaryCache {
   async #sortedEntries(section: ListSection): Promise<SummaryEntry[]> {
     const { store, loader } = this.#sources;
     this.#storedPositions ??= new Map(await store.values.list<SortPosition>(SORT_POSITION_PREFIX));
+    if (loader.isVerified) await loader.outbox.load();
     const listing = await loader.catalog.get();
     const isInSection = ({ address }: SummaryEntry): boolean =>
       listing.fromStrangers.has(address) === (section === "strangers");
@@ -134,7 +135,7 @@ export class SummaryCache {
     const { store, loader } = this.#sources;
     const { posts } = loader.catalog;
     // The conversations with uncertified posts.
-    const busy = new Set(store.state.posts.map(({ address }) => address));
+    const busy = new Set([...store.state.posts.map(({ address }) => address), ...loader.outbox.addresses()]);
     const addresses = new Set([...posts.keys(), ...invitations.keys(), ...busy]);
     for (const address of this.#entries.keys()) if (!addresses.has(address)) this.#entries.delete(address);
     for (const address of addresses) {
@@ -224,6 +225,7 @@ class SummaryEntry {
       members: others,
       last,
       postNeedingAuthor: loaded && postsNeedingAuthor(store.address, loaded.rows, members)[0],
+      unsentPost: loaded?.rows.find(({ outbox }) => outbox),
       unread: loaded?.unread.size ?? 0,
       isFromStranger: fromStrangers.has(address),
       isInvitation: invitations.has(address),

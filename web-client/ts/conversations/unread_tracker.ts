@@ -15,7 +15,7 @@ import { readLines } from "../store/history.js";
 import type { OwnedStore } from "../store/owned_store.js";
 import { ValueCache } from "../users/key_value_cache.js";
 import type { AddressFilter } from "./rules/address.js";
-import { conversationValueKey } from "./rules/conversation_key.js";
+import { conversationValueKey } from "../rules/conversation_key.js";
 import type { StoredMemberInfo } from "./rules/membership.js";
 import { uncertifiedPosts } from "./rules/post_rows.js";
 import {

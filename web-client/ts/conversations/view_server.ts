@@ -4,9 +4,10 @@
  */
 import type { RawEvent, ViewEvent } from "../owner/raw_events.js";
 import type { Address } from "../rules/types.js";
+import type { Refusal } from "../rules/unsent_posts.js";
 import type { OwnedStore } from "../store/owned_store.js";
 import type { Users } from "../users/users.js";
-import { ConversationLoader } from "./loader.js";
+import { ConversationLoader, type LoaderParts } from "./loader.js";
 import { MemberCache } from "./member_cache.js";
 import type { AddressFilter } from "./rules/address.js";
 import type { HistoryWindow } from "./rules/history_window.js";
@@ -30,15 +31,21 @@ export class ViewServer {
   readonly verified: Promise<Sources>;
   readonly #store: OwnedStore;
   readonly #users: Users;
+  readonly #parts: LoaderParts;
   readonly #watches = new Map<string, Watch>();
   /** The windows of the views that closed last, oldest first. */
   readonly #idleWindows = new Map<Address, HistoryWindow>();
   readonly #refreshes = new Set<Promise<void>>();
   #sources: Sources;
 
-  constructor(store: OwnedStore, users: Users) {
+  constructor(store: OwnedStore, users: Users, parts: LoaderParts) {
     this.#store = store;
     this.#users = users;
+    this.#parts = parts;
+    parts.outbox.listeners.add((changed) => this.#onChange((address) => address === changed || !changed.includes(":")));
+    parts.keeper.listeners.add(() => {
+      for (const watch of this.#watches.values()) if (watch.query.kind === "conversation") this.#track(watch.refresh());
+    });
     this.members = new MemberCache(store, users, (affected) => this.#onChange(affected));
     this.#sources = this.#createSources();
     store.whenOpen((engine) => {
@@ -50,6 +57,8 @@ export class ViewServer {
       store.listen((event) =>
         event.kind === "unloaded" ? this.#onUnloaded(event.address as Address) : this.#apply(event),
       );
+      engine.refusals.listeners.add(() => this.#onRefusalChange(engine.refusals.last));
+      this.#onRefusalChange(engine.refusals.last);
       this.#onChange(() => true);
       return engine.watchCommits((event) => this.#apply(event));
     });
@@ -88,7 +97,7 @@ export class ViewServer {
 
   #createSources(): Sources {
     const { members } = this;
-    const loader = new ConversationLoader(this.#store, members, (affected) => this.#onChange(affected));
+    const loader = new ConversationLoader(this.#store, members, this.#parts, (affected) => this.#onChange(affected));
     const { directory } = this.#users;
     return { loader, summaries: new SummaryCache({ store: this.#store, directory, members, loader }) };
   }
@@ -101,7 +110,16 @@ export class ViewServer {
     if ("stored" in event || event.kind === "post" || event.kind === "preview")
       this.#onChange((address) => address === event.address);
     else if (event.kind === "connection" && event.reason === "retired") this.#onChange(() => true);
+    else if (event.kind === "connection" && this.#sources.loader.refusal)
+      this.#onRefusalChange(this.#sources.loader.refusal);
     if (!("stored" in event) && event.kind === "post" && event.stage === "certified") this.#trim(event.address);
+  }
+
+  #onRefusalChange(refusal: Refusal | undefined): void {
+    const { state, address: own } = this.#store;
+    this.#sources.loader.refusal = refusal;
+    const affected = new Set(state.posts.flatMap(({ author, address }) => (author === own ? address : [])));
+    if (affected.size > 0) this.#onChange((address) => affected.has(address));
   }
 
   #onUnloaded(unloaded: Address): void {

@@ -46,7 +46,6 @@ import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./o
 import { openEndpoint } from "./opening/open_endpoint.js";
 import type { KeyedPost, StoreInspection } from "../wasm/result_types.js";
 import { SelectedStore, type StoreOptions } from "./opening/store_maintenance.js";
-import { UserActivityWatcher } from "./user_activity_watcher.js";
 import { checkOptions } from "./option_checks.js";
 import { deploymentClock } from "../store/deployment_clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
@@ -128,7 +127,6 @@ export class Endpoint {
 
   readonly #internals: EndpointInternals;
   readonly #client: EndpointClient;
-  readonly #activity: UserActivityWatcher | undefined;
   readonly #snapshots = new HistorySnapshotCache();
 
   private constructor(...parts: ConstructorParameters<typeof EndpointInternals>) {
@@ -144,7 +142,6 @@ export class Endpoint {
     this.closed = client.closed;
     ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client, events));
     this.#client = client;
-    this.#activity = this.user === undefined || client.isReadOnly ? undefined : new UserActivityWatcher(client);
     // Close in a later task, so that the page first removes the message field, which saves its draft.
     const closeSoon = () => nextTask().then(this.close).catch(log.failureHandler("closing after a sign-out"));
     login?.onChange(() => login.state === "signed-out" && void closeSoon());
@@ -256,7 +253,7 @@ export class Endpoint {
     options: SendOptions = {},
   ): Promise<SentPost> {
     checkOptions.send(options);
-    this.#activity?.onSend();
+    this.#internals.activity?.onSend();
     return send(this.#client, this.#internals.pendingSends, to, content, options);
   }
 
@@ -276,7 +273,7 @@ export class Endpoint {
     options: SendOptions = {},
   ): Promise<SentPost> {
     checkOptions.send(options);
-    this.#activity?.onSend();
+    this.#internals.activity?.onSend();
     return sendOnce(this.#client, this.#internals.pendingSends, to, key, content, options);
   }
 
@@ -693,7 +690,7 @@ export class Endpoint {
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
     await waitUntilIdle(this.#internals, options);
-    await throwIfNewlyUnsent(this.state, this.address, this.#internals.exemptValues);
+    await throwIfNewlyUnsent(this.#internals);
   }
 
   /**

@@ -1,4 +1,4 @@
-/** Implements `Endpoint.forget`, which deletes a direct conversation and the values that the client keeps about it. */
+/** Implements `Endpoint.forget`, which deletes a direct conversation and all that the client keeps about it. */
 import { checkAgentAddress } from "../rules/addresses.js";
 import { conversationValueKeys } from "../rules/conversation_keys.js";
 import type { AgentAddress } from "../rules/types.js";
@@ -18,6 +18,7 @@ export async function forget({ client }: EndpointInternals, agent: AgentAddress,
   // The engine resumes an interrupted deletion, but nothing would resume this one, so it comes first.
   await deleteValues();
   await client.call("forget", [agent, bars]);
+  await client.call("forgetRemains", [agent]);
   // An open view may have written again in the meantime.
   await deleteValues();
 }

@@ -21,6 +21,7 @@ import { OpeningGate } from "./opening/opening_gate.js";
 import { watchReconnectTriggers } from "./opening/reconnect_triggers.js";
 import { PendingSends } from "./posts/pending_sends.js";
 import { UnloadPrompt } from "./posts/unload_prompt.js";
+import { UserActivityWatcher } from "./user_activity_watcher.js";
 import { UserRegistry } from "../users/user_registry.js";
 
 /** @internal */
@@ -45,6 +46,8 @@ export class EndpointInternals {
   readonly events: EventDispatcher;
   readonly userRegistry: UserRegistry;
   readonly pendingSends: PendingSends;
+  /** Reports when the user is at this device. `undefined` for a named agent and a read-only endpoint. */
+  readonly activity: UserActivityWatcher | undefined;
   readonly files: FileTransfers;
   /** Controls which conversations are in memory. `undefined` unless they are loaded lazily, as in a Durable Object. */
   readonly conversationCache: ConversationCache | undefined;
@@ -70,7 +73,8 @@ export class EndpointInternals {
     this.exemptValues = createValues(client, true);
     this.events = new EventDispatcher(client, address, host.lazy !== undefined);
     this.userRegistry = new UserRegistry(client, connection, address);
-    this.pendingSends = new PendingSends(client, { canRetire: settings.user !== undefined });
+    this.pendingSends = new PendingSends(client);
+    this.activity = settings.user === undefined || client.isReadOnly ? undefined : new UserActivityWatcher(client);
     this.files = new FileTransfers(host, settings.store, client, connection);
     this.conversationCache = host.lazy && new ConversationCache(client);
 

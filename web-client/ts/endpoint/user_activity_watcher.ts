@@ -4,6 +4,7 @@
  * for user activity and reports it to the store owner (the tab or worker that runs the engine), which informs the
  * Registry (`owner/device_activity_reporter.ts`).
  */
+import { isServiceWorker } from "../hosts/browser/environment.js";
 import type { UserActivityKind } from "../rules/users/activity_report_throttle.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
@@ -48,7 +49,7 @@ export class UserActivityWatcher {
   }
 
   #reportIfVisible(activity: UserActivityKind): void {
-    const isUnattended = this.#page?.hidden ?? "ServiceWorkerGlobalScope" in globalThis;
+    const isUnattended = this.#page?.hidden ?? isServiceWorker();
     if (!isUnattended) this.#notifyOwner(activity);
   }
 

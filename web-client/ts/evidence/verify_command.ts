@@ -13,6 +13,7 @@ import { checkExport, EXIT_BY_VERDICT } from "./check_export.js";
 import { readFirstLine, UnrepairableFileError } from "./repair_export_file.js";
 import type { Report } from "./report.js";
 import { formatReportChunks } from "./report_output.js";
+import { unpackArchive } from "./unpack_archive.js";
 
 /** The maximum size of a key file, far above that of a key with its rotations. */
 const KEY_FILE_MIB_MAX = 1;
@@ -42,7 +43,7 @@ type NamedBlob = Blob & { readonly name: string };
 export interface VerifyCommand {
   /** The words of the command line, before parsing. */
   readonly args: readonly string[];
-  /** The path of the export. */
+  /** The path of the export, or of an archive that contains it. */
   readonly file: string;
   /** The paths of the files to compare with the export's attachments. */
   readonly attached: readonly string[];
@@ -68,8 +69,8 @@ export async function runVerifyCommand(command: VerifyCommand): Promise<number> 
   const { signal } = command;
   rejectFilesNamedAsOptions(command.args);
   const key = command.key === undefined ? await command.defaultKey?.() : await resolveKey(command.key);
-  const file = await openFile(command.file);
-  const files: NamedBlob[] = [];
+  const { file, files: archived } = await unpackArchive(await openFile(command.file));
+  const files: NamedBlob[] = [...archived];
   for (const path of command.attached) files.push(await openFile(path));
   const report = await checkExport(file, { key, files, ...(signal && { signal }) });
   await rejectSecondExport(report, files);

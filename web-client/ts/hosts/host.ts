@@ -142,11 +142,6 @@ export interface StorageHost extends Databases {
   describe?(store: string): string;
   /** Returns the absolute path of a file-backed store. */
   storePath?(store: string): string;
-  /**
-   * The maximum size of a file transfer, set only on hosts with little memory. Such hosts also transfer only one file
-   * at a time.
-   */
-  readonly fileBytesMax?: number;
   peers(store: string): PeerConnector;
   /**
    * Checks that the engine in this page or worker has not lost `store` to another tab, and rejects with `closed` if it

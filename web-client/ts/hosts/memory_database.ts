@@ -3,10 +3,7 @@
  * writes, so it runs on an in-memory copy.
  */
 import type { RowChange, Database, TransactionCallback, RowKey, RowLookup, TableRow } from "./host.js";
-import { rowsWithPrefix } from "./row_lookups.js";
-
-/** The largest row limit that IndexedDB accepts. */
-const ALL_ROWS = 2 ** 32 - 1;
+import { ALL_ROWS, rowsWithPrefix } from "./row_lookups.js";
 
 /**
  * Compares two keys element by element. Numbers sort before strings, and a key sorts before any longer key that it is a

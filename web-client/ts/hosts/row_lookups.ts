@@ -4,6 +4,9 @@
  */
 import type { RowKey, RowLookup } from "./host.js";
 
+/** The largest row limit that IndexedDB accepts. */
+export const ALL_ROWS = 2 ** 32 - 1;
+
 export const rowAt = (table: string, key: RowKey): RowLookup => [table, "at", key, 1];
 
 export const rowsWithPrefix = (table: string, prefix: RowKey, limit: number): RowLookup => [

@@ -1,10 +1,10 @@
 /** Lists the databases that make up a store, so that code that deletes a store misses none of them. */
 
 /**
- * Returns the names of a store's databases in the order in which they are deleted: the file cache, the store itself,
+ * Returns the names of a store's databases in the order in which they are deleted: the files, the store itself,
  * and its backup.
  */
-export const storeDatabases = (store: string): string[] => [cacheDatabase(store), store, `${store} backup`];
+export const storeDatabases = (store: string): string[] => [filesDatabase(store), store, `${store} backup`];
 
-/** Returns the name of the database that holds a store's file cache. */
-export const cacheDatabase = (store: string): string => `${store} files`;
+/** Returns the name of the database that holds a store's files. */
+export const filesDatabase = (store: string): string => `${store} files`;

@@ -48,6 +48,8 @@ export interface WriteOptions {
   readonly condition: WriteCondition;
   /** Further entries to write in the same commit, if the write changes the value. */
   readonly indexEntries?: readonly ValueEntry[];
+  /** The keys to report in `value` events if the write changes the value. Defaults to the value's own key. */
+  readonly reportedKeys?: readonly string[];
   /** Whether to write even if the quota would be exceeded. */
   readonly isExempt?: boolean;
 }

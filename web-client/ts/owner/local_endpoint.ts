@@ -9,7 +9,7 @@ import { deserializeError } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { SentPost } from "../rules/types.js";
 import type { UserActivityKind } from "../rules/users/activity_report_throttle.js";
-import type { StorageHost } from "../hosts/host.js";
+import type { Database, StorageHost } from "../hosts/host.js";
 import { loadStoreCore } from "../hosts/load_core.js";
 import { sleep } from "../time/timer.js";
 import {
@@ -38,6 +38,7 @@ import { isCurrent, migrateValues, readValuesVersion, findVersionRejection } fro
 import { ActivityReporter } from "./device_activity_reporter.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { PushTarget } from "./push/rules/recipient_state.js";
+import type { PublishRefusals } from "./publish_refusals.js";
 import { RetirementSendGate } from "./retirement_send_gate.js";
 import { waitUntilSettled } from "./wait_until_settled.js";
 import { checkTopicsForMissedEnvelopes } from "./missed_message_sweep.js";
@@ -108,9 +109,12 @@ export const OPERATIONS = {
   send: defineOperation([String, String, String, toFlag], (context, ...post) => send(context, ...post, undefined)),
   sendOnce: defineOperation([String, String, String, toFlag, String], (context, ...post) => send(context, ...post)),
   holdSends: defineOperation([], (context) => runLongLivedCall(context, (end) => context.gate.closeUntil(end))),
-  announceSends: defineOperation([], (context) =>
-    runLongLivedCall(context, (end) => context.gate.delayClosingUntil(end)),
-  ),
+  checkSendsAllowed: defineOperation([], checkSendsAllowed),
+  // The outbox has accepted this post already, so a retirement waits for it instead of rejecting it.
+  sendFromOutbox: defineOperation([String, String, String], ({ handle, retired }, ...post): Promise<SentPost> => {
+    retired.throwIfAborted();
+    return handle.send(...post, true, undefined, undefined);
+  }),
   findSent: defineOperation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   // Reads an unacknowledged message for `Endpoint.inbox`, without taking it away from an `Endpoint.messages` loop.
   peek: defineOperation([Number, toFlag], (context, from, waits) =>
@@ -144,7 +148,8 @@ export const OPERATIONS = {
   ),
   writeValue: defineOperation([String, stringOrNull, writeOptions], async (context, key, json, options) => {
     const result = await valueRowsOf(context).write({ key, json }, options);
-    if (result.before !== result.after) context.events.onStoreChange({ kind: "value", key });
+    for (const changed of result.before === result.after ? [] : (options.reportedKeys ?? [key]))
+      context.events.onStoreChange({ kind: "value", key: changed });
     return result;
   }),
   history: defineOperation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
@@ -304,6 +309,14 @@ export class LocalEndpoint {
     this.#parts = parts;
   }
 
+  get database(): Database {
+    return this.#parts.handle.database();
+  }
+
+  get refusals(): PublishRefusals {
+    return this.#parts.transport.refusals;
+  }
+
   /** Runs an operation on behalf of any tab. Rejects with a typed error, or with the signal's abort reason. */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     const result = abortable(this.#dispatch(operation, args, signal), signal).catch((thrown: unknown) => {
@@ -378,16 +391,21 @@ export class LocalEndpoint {
   }
 }
 
+function checkSendsAllowed({ gate, retired }: OperationContext): void {
+  retired.throwIfAborted();
+  gate.check();
+}
+
 /**
  * Sends a post. Fails as soon as the agent is known to be retired, because no post can be certified after that.
  * However, a running `untilStored` call awaits the engine, or it could report a post that does get stored as unsent.
  */
 async function send(
-  { handle, gate, retired, signal }: OperationContext,
+  context: OperationContext,
   ...post: [to: string, contentJson: string, postId: string, untilStored: boolean, key: string | undefined]
 ): Promise<SentPost> {
-  retired.throwIfAborted();
-  gate.check();
+  const { handle, retired, signal } = context;
+  checkSendsAllowed(context);
   const [, , , untilStored] = post;
   return abortable(handle.send(...post, signal), untilStored ? undefined : retired);
 }
@@ -451,12 +469,12 @@ async function awaitDelivery(
  * Resolves once the engine has sent everything or the agent is retired. When closing (`isClosing`), it also gives up if
  * the endpoint is offline, and otherwise brings the push subscriptions up to date.
  *
- * When retiring, it always waits until every tab's sends are stored. It does not wait for messages held back by a
+ * When retiring, it always waits until the engine's sends are stored. It does not wait for messages held back by a
  * recovery, and waits only `LIMIT_WAIT_MS` for those held up by a limit, because either can last for a day or more.
  * It then resolves with whether any messages are still held back.
  */
 async function drain(
-  { handle, events, push, gate, retired, signal }: OperationContext,
+  { handle, events, push, retired, signal }: OperationContext,
   isClosing: boolean,
 ): Promise<boolean> {
   const isOffline = () => events.live.state().connection.state === "offline";
@@ -464,7 +482,6 @@ async function drain(
   const limitDeadline = performance.now() + LIMIT_WAIT_MS;
   const hasWork = async (): Promise<boolean> => {
     if (isClosing) return handle.has_unsent_work(true);
-    if (gate.isWaitingForTab) return true;
     const isHeldUp = events.live.state().limits.length > 0 && performance.now() > limitDeadline;
     return isHeldUp ? handle.has_unstored_send() : handle.has_unsent_work(false);
   };

@@ -17,6 +17,7 @@ import { isCredentialRejected, isPermanentRejection, isRetryable } from "../back
 import { CallFailure, type CallStatus, localStatus } from "../backend/transport/status.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { type PrefetchedResponses, TopicFeed, type FeedEvent, GET_INSTANCE } from "./topic_feed.js";
+import { PublishRefusals } from "./publish_refusals.js";
 import { RateLimitWaits } from "./rate_limit_waits.js";
 
 /** How long a post waits for the server's clock to be read again after the local clock has jumped. */
@@ -53,6 +54,7 @@ export class CoreTransport {
   readonly #proofs = new AgentProofSource(() => this.#fetchDeploymentIdentifier());
   /** Aborts when the deployment reports that the agent is a retired device. */
   readonly retired = this.#proofs.retired;
+  readonly refusals = new PublishRefusals();
   /**
    * The calls that `connect_early` started ahead of time, whose responses the `TopicFeed` (the reader of the endpoint's
    * topics) uses when it starts.
@@ -108,10 +110,21 @@ export class CoreTransport {
 
   start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): InFlightCall {
     const abort = new AbortController();
-    const onLimit = (category: string, delayMs: number) => this.#limitWaits.start(abort, category, delayMs);
+    const refusals = path.endsWith("/Publish") ? this.refusals : undefined;
+    const onLimit = (category: string, delayMs: number): void => {
+      this.#limitWaits.start(abort, category, delayMs);
+      refusals?.onLimit(abort, category);
+    };
     const outcome = this.connection
       .unary(path, message, { expectedRouterInstance, onLimit, signal: abort.signal })
-      .catch(toFailedCall);
+      .then(
+        (response) => (refusals?.onEnd(abort), response),
+        (thrown: unknown) => {
+          const failure = toCallFailure(thrown);
+          refusals?.onEnd(abort, failure);
+          return { kind: failureKind(failure.status), text: failure.message, routerInstance: failure.routerInstance };
+        },
+      );
     let isRunning = true;
     void outcome.then(() => {
       isRunning = false;
@@ -130,6 +143,7 @@ export class CoreTransport {
       if (event.kind === "online") {
         if (event.instance !== (this.#routerInstance ?? event.instance)) this.onNewInstance();
         this.#routerInstance = event.instance;
+        this.refusals.reset();
       }
       listener(event);
     };
@@ -166,11 +180,8 @@ export class CoreTransport {
   }
 }
 
-function toFailedCall(thrown: unknown): FailedCall {
-  const { status, message, routerInstance } =
-    thrown instanceof CallFailure ? thrown : new CallFailure(localStatus("cancelled", describeError(thrown)));
-  return { kind: failureKind(status), text: message, routerInstance };
-}
+const toCallFailure = (thrown: unknown): CallFailure =>
+  thrown instanceof CallFailure ? thrown : new CallFailure(localStatus("cancelled", describeError(thrown)));
 
 function failureKind(status: CallStatus): FailedCall["kind"] {
   if (status.awaitsCredential) return "credential-failed";

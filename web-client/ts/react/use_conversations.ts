@@ -54,6 +54,9 @@ function bindActions(
   };
   return {
     send: async (content, options) => open().send(content, { ...options, shown: options?.shown ?? rows }),
+    retryUnsent: async (row) => open().retryUnsent(row),
+    removeUnsent: async (row) => open().removeUnsent(row),
+    removeFiles: async () => open().removeFiles(),
     markRead: async (shown) => view?.markRead(rowsToMark(shown, rows)),
     loadOlder: async () => view?.loadOlder(),
     loadNewer: async () => view?.loadNewer(),

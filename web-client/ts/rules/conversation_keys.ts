@@ -1,7 +1,7 @@
 /**
  * The key prefixes under which views store per-conversation entries in `Endpoint.values`. They are listed in one place
  * because `Endpoint.forget` must delete those entries.
- * `conversations/rules/conversation_key.ts` builds the full key for any conversation.
+ * `conversation_key.ts` builds the full key for any conversation.
  */
 import type { AgentAddress } from "./types.js";
 
@@ -13,14 +13,14 @@ export const SHOWN_LOG_PREFIX = "conversations/shown/";
 export const SORT_POSITION_PREFIX = "conversations/latest/";
 /** The key prefix for the unsent text in the chat's message field, stored as a `SavedDraft`. */
 export const DRAFT_PREFIX = "conversations/draft/";
-/** The key prefix for the chat's posts that have failed or await an upload, stored as an array of `SavedPost`s. */
-export const UNSENT_PREFIX = "conversations/unsent/";
+/** The key prefix for each `OutboxEntry`. It is followed by the post's id, not by an address. */
+export const OUTBOX_PREFIX = "conversations/outbox/";
 /** The key prefix for the user's choice to hide or unmute a group, stored as a `StoredGroupChoice`. */
 export const GROUP_CHOICE_PREFIX = "conversations/group/";
 
 /** The prefixes under which a direct conversation can have a value. */
-const PREFIXES = [SEEN_PREFIX, SHOWN_LOG_PREFIX, SORT_POSITION_PREFIX, DRAFT_PREFIX, UNSENT_PREFIX] as const;
-export type KeyPrefix = (typeof PREFIXES)[number] | typeof GROUP_CHOICE_PREFIX;
+const PREFIXES = [SEEN_PREFIX, SHOWN_LOG_PREFIX, SORT_POSITION_PREFIX, DRAFT_PREFIX] as const;
+export type KeyPrefix = (typeof PREFIXES)[number] | typeof GROUP_CHOICE_PREFIX | typeof OUTBOX_PREFIX;
 
 /**
  * Returns all `Endpoint.values` keys that views use for the direct conversation with `agent`. An agent's address always

@@ -270,7 +270,7 @@ export type ErrorCode =
   | "migration-failed"
   // Files
   /**
-   * The file is larger than 25 MiB (8 MiB in a Durable Object), or larger than the deployment or its proxy allows.
+   * The file is larger than 25 MiB, or larger than the deployment or its proxy allows.
    * Final: send a smaller file.
    */
   | "too-large"

@@ -9,6 +9,18 @@ import type { Address, AgentAddress } from "./types.js";
 
 const NAMED_MAX = 3;
 
+/** The reason why a post could not be sent. */
+export type Refusal = Pick<ConclaveError, "code" | "message">;
+
+/** What `settled`, retirement and transfer need to know about a post in the outbox. */
+export interface UnsentEntry {
+  readonly address: Address;
+  readonly postId: string;
+  /** Whether the post is on its way, waits for the network or a check of the login, or cannot leave by itself. */
+  readonly outlook: "leaving" | "waiting" | "stuck";
+  readonly hasFiles: boolean;
+}
+
 /** The `Endpoint.values` key for the ids of the unsent posts that `Endpoint.settled` has already reported. */
 export const REPORTED_BY_SETTLED = "conversations/unsent/settled";
 /**
@@ -44,20 +56,13 @@ export const needsAuthor = ({ author, storedBy }: PostEvent): boolean => !stored
  * Returns the id of the newest unsent post in each conversation. Posts are sent in order, so the newest one represents
  * all earlier ones too.
  */
-export function newestUnsentPostIds(state: EndpointState, own: AgentAddress): Map<Address, string> {
-  const unsent = state.posts.filter((post) => isUnsent(state, own, post));
-  return new Map(unsent.map(({ address, postId }) => [address, postId]));
-}
-
-/** Returns the conversations whose newest unsent post is not listed in `reported`. */
-export function conversationsWithUnsent(
+export function newestUnsentPostIds(
   state: EndpointState,
   own: AgentAddress,
-  reported: readonly string[] = [],
-): Address[] {
-  return [...newestUnsentPostIds(state, own)].flatMap(([address, postId]) =>
-    reported.includes(postId) ? [] : address,
-  );
+  outbox: readonly UnsentEntry[],
+): Map<Address, string> {
+  const unsent = [...state.posts.filter((post) => isUnsent(state, own, post)), ...outbox];
+  return new Map(unsent.map(({ address, postId }) => [address, postId]));
 }
 
 /**

@@ -1,22 +1,36 @@
 /**
- * The operations that the store owner offers on top of its engine's: who is behind a device or a post, and what a
- * conversation's view shows. After changing any name, argument or result, increment `PROTOCOL` in `tabs/protocol.ts`.
+ * The operations that the store owner offers on top of its engine's: who is behind a device or a post, what a
+ * conversation's view shows, the outbox and the files. After changing any name, argument or result, increment
+ * `PROTOCOL` in `tabs/protocol.ts`.
  */
+import { loadMemberStatus } from "../conversations/posting_checks.js";
 import type { ViewQuery } from "../conversations/rules/served.js";
 import type { ViewServer } from "../conversations/view_server.js";
-import { type Caller, defineOperation, type OPERATIONS, toStrings } from "../owner/local_endpoint.js";
+import type { FileKeeper } from "../files/file_keeper.js";
+import { toSealedFile } from "../files/rules/file_records.js";
+import type { AddOptions, Outbox } from "../outbox/outbox.js";
+import type { EntryState, OutboxEntry, Session } from "../outbox/rules/entries.js";
+import type { ValueEntry } from "../owner/key_value_row_store.js";
+import { type Caller, defineOperation, type OPERATIONS, toFlag, toStrings } from "../owner/local_endpoint.js";
 import { OWNER_ENDED } from "../owner/raw_events.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
+import type { UnsentEntry } from "../rules/unsent_posts.js";
 import { deviceUserCacheKey } from "../rules/users/principal.js";
 import type { OwnedStore } from "../store/owned_store.js";
 import { deleteHighWaterMarks } from "../users/author_checker.js";
+import type { UserRegistry } from "../users/user_registry.js";
 import type { Users } from "../users/users.js";
 
 export interface ServiceContext extends Users {
   readonly store: OwnedStore;
+  readonly registry: UserRegistry;
+  readonly outbox: Outbox;
+  readonly keeper: FileKeeper;
   /** Returns the server of views, which is created on first use because it makes every commit report what it stores. */
   readonly views: () => ViewServer;
+  /** Aborts when the caller cancels the call. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const define: <Args extends unknown[], Result>(
@@ -28,11 +42,22 @@ const toAgent = String as (value: unknown) => AgentAddress;
 const toAgents = toStrings as (value: unknown) => AgentAddress[];
 const toUser = String as (value: unknown) => UserAddress;
 /** Coerces an argument to an object. Its fields reach the wasm module only through the engine's own operations. */
-const toQuery = Object as (value: unknown) => ViewQuery;
+const toObject = <T>() => Object as (value: unknown) => T;
+const toVerdict = (value: unknown): Session | "ended" =>
+  value === null || typeof value === "number" ? value : "ended";
 const optional =
   <T>(check: (value: unknown) => T) =>
   (value: unknown): T | undefined =>
     value === undefined ? undefined : check(value);
+
+async function removeUnsent(
+  { outbox, keeper, store }: ServiceContext,
+  postId: string,
+  draft?: ValueEntry,
+): Promise<void> {
+  const { uploads } = await outbox.remove(postId, draft);
+  await keeper.deleteUnused(uploads.map(({ digest }) => digest)).catch(store.log.failureHandler("deleting files"));
+}
 
 export const SERVICE_OPERATIONS = {
   checkAuthor: define(
@@ -56,14 +81,20 @@ export const SERVICE_OPERATIONS = {
     await store.values.delete(deviceUserCacheKey(agent));
   }),
 
-  updateView: define([toQuery], async ({ store, views }, query) => {
+  updateView: define([toObject<ViewQuery>()], async ({ store, views }, query) => {
     if (await views().update(query)) return store.ended.aborted ? OWNER_ENDED : undefined;
     throw new ConclaveError("internal", "the view is not being watched");
   }),
   conversationStatus: define([toAddress], async ({ views }, address) =>
     (await views().verified).loader.loadStatus(address),
   ),
-  lookUpMembers: define([toAgents, Number], ({ views }, ...query) => views().members.lookUpDevices(...query)),
+  checkMembership: define([toAddress], loadMemberStatus),
+  // The posts to `holdsBack` stay in the outbox until the lookup has ended.
+  lookUpMembers: define([toAgents, Number, optional(toAddress)], ({ views, outbox }, agents, maxAgeMs, holdsBack) => {
+    const lookup = views().members.lookUpDevices(agents, maxAgeMs);
+    if (holdsBack !== undefined) outbox.waitFor(holdsBack, lookup);
+    return lookup;
+  }),
   markRead: define([toAddress, toStrings], async ({ views }, address, hashes) => {
     const { loader } = await views().verified;
     await loader.unread.markRead(address, hashes, await views().members.membersOf(address));
@@ -72,6 +103,36 @@ export const SERVICE_OPERATIONS = {
     const { unread } = (await views().verified).loader;
     await unread.load();
     return unread.findPosition(id);
+  }),
+
+  addUnsent: define([toObject<Omit<OutboxEntry, "order">>(), toObject<AddOptions>()], ({ outbox }, ...added) =>
+    outbox.add(...added),
+  ),
+  retryUnsent: define([String, toObject<EntryState>()], ({ outbox }, ...retried) => outbox.retry(...retried)),
+  removeUnsent: define([String, optional(toObject<ValueEntry>())], removeUnsent),
+  judgeHeld: define([toVerdict], ({ outbox }, verdict) => outbox.judgeHeld(verdict)),
+  listUnsent: define([], async ({ outbox }): Promise<UnsentEntry[]> => {
+    const entries = await outbox.list();
+    return entries.map(({ address, postId, outlook, uploads }) => ({
+      address,
+      postId,
+      outlook,
+      hasFiles: uploads.length > 0,
+    }));
+  }),
+  flushOutbox: define([toFlag], ({ outbox, signal }, includesWaiting) => outbox.flush(includesWaiting, signal)),
+
+  fetchFile: define([toAddress, toAgent, String, Number], ({ keeper }, address, author, digest, size) =>
+    keeper.fetchNow({ address, author }, toSealedFile({ digest, size })),
+  ),
+  noteFiles: define([toStrings], ({ keeper }, digests) => keeper.onStored(digests)),
+  releaseFiles: define([toStrings], ({ keeper }, digests) => keeper.deleteUnused(digests)),
+  removeFiles: define([toAddress], ({ keeper }, address) => keeper.release(address, "mark")),
+  // Deletes the unsent posts and the files of a conversation that the engine has forgotten.
+  forgetRemains: define([toAddress], async (context, address) => {
+    for (const entry of await context.outbox.list())
+      if (entry.address === address) await removeUnsent(context, entry.postId);
+    await context.keeper.release(address, "delete");
   }),
 };
 

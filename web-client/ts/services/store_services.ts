@@ -3,9 +3,17 @@
  * them. Start at `openStoreServices`.
  */
 import type { Connection } from "../backend/transport/connection.js";
+import { checkStoredStatus, loadPostingStatus } from "../conversations/posting_checks.js";
 import type { ViewChange, ViewQuery } from "../conversations/rules/served.js";
 import { ViewServer } from "../conversations/view_server.js";
+import { FileKeeper } from "../files/file_keeper.js";
+import { FileStore } from "../files/file_store.js";
+import { FileHttpClient } from "../files/http.js";
+import { browser } from "../hosts/browser/browser.js";
+import { isServiceWorker } from "../hosts/browser/environment.js";
 import type { StorageHost } from "../hosts/host.js";
+import { Courier } from "../outbox/courier.js";
+import { Outbox } from "../outbox/outbox.js";
 import type { EarlyReadAccess, OpeningListener } from "../owner/early_read_server.js";
 import { openLocalEndpoint } from "../owner/local_endpoint.js";
 import type { EventWatcher } from "../owner/raw_events.js";
@@ -44,7 +52,21 @@ export async function openStoreServices(
   const store = new OwnedStore({ address, user, isReadOnly, isLazy: !!host.lazy, log }, opening, signal, early);
   if (early) onOpening?.({ phase: "readable", name });
   else await store.opened;
-  return new StoreServices(name, store, new UserRegistry(store, connection, address));
+  return new StoreServices(name, store, new UserRegistry(store, connection, address), {
+    files: new FileStore(host, settings.store, store.ended),
+    http: new FileHttpClient(connection.url, connection.http, host === browser),
+    place: host !== browser ? "program" : isServiceWorker() ? "service-worker" : "page",
+    asksAboutNewDevices: settings.asksAboutNewDevices,
+  });
+}
+
+/** What the outbox and the files need, apart from the store. */
+export interface FileSettings {
+  readonly files: FileStore;
+  readonly http: Pick<FileHttpClient, "get" | "put">;
+  /** Where the store owner runs. A page's worker counts as a page. */
+  readonly place: "page" | "service-worker" | "program";
+  readonly asksAboutNewDevices: boolean;
 }
 
 export class StoreServices {
@@ -57,19 +79,52 @@ export class StoreServices {
   /** The services for each value of the `newDevices` option that a tab has used. See `toWireArguments`. */
   readonly #contexts = new Map<boolean, ServiceContext>();
   readonly #viewServers: ViewServer[] = [];
+  readonly #files: FileStore;
+  readonly #outbox: Outbox;
+  readonly #keeper: FileKeeper;
 
-  constructor(name: string, store: OwnedStore, registry: UserRegistry) {
+  constructor(name: string, store: OwnedStore, registry: UserRegistry, settings: FileSettings) {
+    const { files, http, place, asksAboutNewDevices } = settings;
     this.name = name;
     this.closed = store.closed;
     this.#store = store;
     this.#registry = registry;
+    this.#files = files;
+    const strictest = () => this.#contextFor(asksAboutNewDevices || this.#contexts.has(true));
+    const courier = new Courier({
+      store,
+      files,
+      http: place === "service-worker" ? undefined : http,
+      checkCanPost: (address) => loadPostingStatus(strictest(), address),
+    });
+    const outbox = (this.#outbox = new Outbox({
+      store,
+      courier,
+      releasesHeld: place !== "service-worker",
+      checkStored: (address) => checkStoredStatus(strictest(), address),
+      onStored: (digests) => this.#keeper.onStored(digests),
+    }));
+    this.#keeper = new FileKeeper({
+      store,
+      files,
+      http,
+      checker: () => strictest().checker,
+      fetches: place === "page" && !store.isReadOnly,
+      unsentContents: async () => (await outbox.list()).map(({ content }) => content),
+    });
+    if (store.isReadOnly) return;
+    const resuming = outbox.load().then(() => (store.isLazy ? undefined : this.#keeper.deleteOrphans()));
+    resuming.catch((error: unknown) => store.ended.aborted || store.log.failureHandler("reading the outbox")(error));
   }
 
   /** Runs an operation on behalf of any tab. Rejects with a typed error, or with the signal's abort reason. */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     if (!isServiceOperation(operation)) return this.#store.call(operation as never, args as never, signal);
     const [asks, ...rest] = args;
-    return abortable<unknown>(SERVICE_OPERATIONS[operation](this.#contextFor(asks), rest as never), signal);
+    return abortable<unknown>(
+      SERVICE_OPERATIONS[operation]({ ...this.#contextFor(asks), signal }, rest as never),
+      signal,
+    );
   }
 
   /** See `LocalEndpoint.watch`. The watcher receives nothing until the store has been verified. */
@@ -107,6 +162,7 @@ export class StoreServices {
       () => undefined,
     );
     await this.closed;
+    await this.#files.whenIdle();
   }
 
   #contextFor(flag: unknown): ServiceContext {
@@ -115,12 +171,13 @@ export class StoreServices {
     if (known !== undefined) return known;
     const store = this.#store;
     const users = createUsers(store, this.#registry, asks);
+    const parts = { outbox: this.#outbox, keeper: this.#keeper };
     let server: ViewServer | undefined;
     const views = (): ViewServer => {
-      if (server === undefined) this.#viewServers.push((server = new ViewServer(store, users)));
+      if (server === undefined) this.#viewServers.push((server = new ViewServer(store, users, parts)));
       return server;
     };
-    const context = { ...users, store, views };
+    const context = { ...users, ...parts, store, views, registry: this.#registry };
     this.#contexts.set(asks, context);
     return context;
   }

@@ -7,7 +7,7 @@ import { deserializeError, serializeError } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";
 
-const isSend = (operation: string): boolean => operation === "send" || operation === "sendOnce";
+const isSend = (operation: string): boolean => ["send", "sendOnce", "addUnsent"].includes(operation);
 
 /** Creates the error for a call that would exceed {@link IN_FLIGHT_MAX}. */
 export function tooManyCallsError(operation: string): ConclaveError {

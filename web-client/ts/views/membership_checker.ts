@@ -1,24 +1,19 @@
 /**
- * Checks the members' device lists before a post is stored. A conversation's members are a fixed set of devices: once
+ * Keeps the members' device lists fresh for a view. A conversation's members are a fixed set of devices: once
  * too many of them are retired, the conversation has *ended* and a new post would wait forever, and a post from another
  * of the user's devices would start a different conversation.
  *
  * The lists are refreshed when the view opens, when the user sends a post, when that post has to wait, and on a
- * `LookupSchedule`. Only the lookup on opening delays a send (decision 0067).
+ * `LookupSchedule`. Only the lookup on opening delays a post (decision 0067).
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { internalsOf } from "../endpoint/internals.js";
-import { canonicalAddress, looksLikeDevice } from "../rules/addresses.js";
+import { canonicalAddress } from "../rules/addresses.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
 import { agentsInAddress } from "../conversations/rules/address.js";
 import { LookupSchedule } from "./rules/registry_lookup_schedule.js";
-import {
-  checkMembership,
-  conversationEndError,
-  type StoredMemberInfo,
-  groupOmitsViewer,
-} from "../conversations/rules/membership.js";
+import { groupOmitsViewer, type StoredMemberInfo } from "../conversations/rules/membership.js";
 import type { ConversationStatus } from "../conversations/rules/served.js";
 
 /** The maximum age at which a refresh reuses a device list fetched by another view or tab. */
@@ -27,8 +22,6 @@ const REUSED_LIST_AGE_MS_MAX = LIST_AGE_MS_MAX / 2;
 /** The state of a view's Registry lookups since it opened. */
 interface LookupState {
   readonly schedule: LookupSchedule;
-  /** Resolves when the first lookup has succeeded, failed or timed out. */
-  readonly first: Promise<void>;
   /**
    * Set if the first lookup failed, to the connection's `since` timestamp at that time, so that the lookup is retried
    * when the connection state changes. Cleared once it has been retried.
@@ -37,10 +30,6 @@ interface LookupState {
   /** When the latest lookup started. Uses the wall clock, because the monotonic clock stops while a laptop sleeps. */
   startedAt: number;
 }
-
-/** Returns whether a member is a device whose user the Registry has not identified. */
-const isUnidentifiedDevice = ({ agent, user, device }: StoredMemberInfo): boolean =>
-  looksLikeDevice(agent) && user === undefined && device !== "retired";
 
 /** The address whose users `addressWith` has looked up most recently, for each endpoint. */
 const lookedUp = /* @__PURE__ */ new WeakMap<object, Address>();
@@ -65,7 +54,7 @@ export class MembershipChecker {
     this.#rawAddress = rawAddress;
   }
 
-  /** Treats the view as newly opened: its next lookup ignores the stored lists, and a send waits for it. */
+  /** Treats the view as newly opened: its next lookup ignores the stored lists, and new posts wait for it. */
   resetLookups(): void {
     this.#lookups = undefined;
   }
@@ -121,37 +110,24 @@ export class MembershipChecker {
    *
    * @throws the errors of `checkMembership` in `rules/membership.ts`, or of any lookup needed for the check.
    */
-  async checkMembership(): Promise<ConversationStatus> {
-    const endpoint = this.#endpoint;
-    const rawAddress = this.#rawAddress;
-    const status = await internalsOf(endpoint).client.call("conversationStatus", [
-      canonicalAddress(rawAddress, endpoint.address),
-    ]);
-    let { members } = status;
-    // Fetch agent cards (the Registry's signed records of devices) only when necessary, so that a conversation that has
-    // already started works offline.
-    if (members.some(isUnidentifiedDevice) && (groupOmitsViewer(rawAddress, endpoint) || status.total === 0))
-      members = await Promise.all(members.map((member) => this.#resolveUserFromCard(member)));
-    checkMembership(rawAddress, members, endpoint);
-    return { ...status, members };
+  checkMembership(): Promise<ConversationStatus> {
+    return internalsOf(this.#endpoint).client.call("checkMembership", [this.#rawAddress]);
   }
 
   /**
-   * Checks that this device can post: it must be a member, and the conversation must not have ended.
+   * Starts any lookup that a new post needs, without waiting for it. The outbox checks the members, but knows only the
+   * canonical address, so a link to a group that omits this device is checked here.
    *
-   * @throws the errors of `checkMembership` and of `conversationEndError`.
+   * @throws the errors of `checkMembership`.
    */
-  async checkCanPost(): Promise<ConversationStatus> {
+  async prepareToPost(): Promise<void> {
     const endpoint = this.#endpoint;
     await this.#startLookupIf(
       ({ startedAt }) => Math.abs(internalsOf(endpoint).clock.now() - startedAt) >= LIST_AGE_MS_MAX,
     );
-    await this.#lookups?.first;
-    const status = await this.checkMembership();
-    const ending = conversationEndError(status.members, endpoint.address, status.total);
-    if (ending !== undefined) throw ending;
+    if (groupOmitsViewer(this.#rawAddress, endpoint) && agentsInAddress(this.#rawAddress).length > 1)
+      await this.checkMembership();
     this.#hasNewPost = true;
-    return status;
   }
 
   /**
@@ -181,34 +157,23 @@ export class MembershipChecker {
     const isLookedUp =
       lookedUp.get(internalsOf(endpoint)) === this.#rawAddress && lookedUp.delete(internalsOf(endpoint));
     const maxAgeMs = isLookedUp ? REUSED_LIST_AGE_MS_MAX : 0;
-    const first = this.#lookUp(agentsInAddress(this.#rawAddress), maxAgeMs).then((hasSucceeded) => {
+    const address = canonicalAddress(this.#rawAddress, endpoint.address);
+    void this.#lookUp(agentsInAddress(this.#rawAddress), maxAgeMs, address).then((hasSucceeded) => {
       if (!hasSucceeded) lookups.failedOnConnection = connectedAt;
     });
     const lookups: LookupState = {
       schedule: new LookupSchedule(internalsOf(endpoint).clock.monotonic()),
-      first,
       failedOnConnection: undefined,
       startedAt: internalsOf(endpoint).clock.now(),
     };
     return lookups;
   }
 
-  /** See `MemberCache.lookUpDevices`. Never rejects. */
-  #lookUp(agents: readonly AgentAddress[], maxAgeMs: number): Promise<boolean> {
+  /** See `MemberCache.lookUpDevices`. The posts to `holdsBack` wait for it. Never rejects. */
+  #lookUp(agents: readonly AgentAddress[], maxAgeMs: number, holdsBack?: Address): Promise<boolean> {
     // Expected: the endpoint has ended or paused, which the caller's next call or the snapshot reports.
     return internalsOf(this.#endpoint)
-      .client.call("lookUpMembers", [[...agents], maxAgeMs])
+      .client.call("lookUpMembers", [[...agents], maxAgeMs, holdsBack])
       .catch(() => false);
-  }
-
-  /** Fills in the user of an unidentified device if its agent card shows that it belongs to the local user. */
-  async #resolveUserFromCard(member: StoredMemberInfo): Promise<StoredMemberInfo> {
-    const endpoint = this.#endpoint;
-    const { user } = endpoint;
-    const isOwn =
-      isUnidentifiedDevice(member) &&
-      user !== undefined &&
-      (await internalsOf(endpoint).userRegistry.isDeviceOf(user, member.agent));
-    return isOwn ? { ...member, user } : member;
   }
 }

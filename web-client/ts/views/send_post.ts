@@ -1,26 +1,30 @@
 /**
  * Sends a post from a view. Adds a *context* with the time and the posts that the author had been shown, because a
- * "yes" is only evidence together with what it replies to. The post is then written to the engine's outbox, which
- * survives a crash.
+ * "yes" is only evidence together with what it replies to. The post and its encrypted files are then stored in the
+ * outbox, without the network.
  */
+import type { Row } from "../conversations/rules/types.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { internalsOf } from "../endpoint/internals.js";
-import type { FileProgress } from "../endpoint/files/files.js";
 import { typedTextOf } from "../endpoint/login/rules/typed_text.js";
-import { withContext } from "../rules/content/post_context.js";
+import { newPostId } from "../endpoint/posts/sending.js";
+import { toSealedFile } from "../files/rules/file_records.js";
+import type { OutboxAnswer } from "../outbox/outbox.js";
+import type { ValueEntry } from "../owner/key_value_row_store.js";
+import { CONTENT_BYTES_MAX, encodeContent } from "../rules/content/encode.js";
 import { parseContent } from "../rules/content/parse.js";
-import { withoutContext } from "../rules/content/read.js";
+import { withContext } from "../rules/content/post_context.js";
+import { readFiles, withoutContext } from "../rules/content/read.js";
 import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
-import type { Address, Content, ContentPart, HistoryEntry, SentPost } from "../rules/types.js";
-import { abortable, linkedController } from "../rules/util/abort.js";
-import { isBlob } from "../rules/util/type_guards.js";
+import type { Address, Content, ContentPart, HistoryEntry } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
 import { createOptionCheck } from "../rules/util/options.js";
-import type { ShownPostDiscrepancies } from "./rules/shown_post_log.js";
-import { buildPostContext, type PostContextInputs } from "./rules/post_context.js";
-import type { Row } from "../conversations/rules/types.js";
+import { isBlob } from "../rules/util/type_guards.js";
+import { whenSettled } from "../rules/util/when_settled.js";
 import { removeLocations } from "./remove_locations.js";
-import { retryWhenOnline } from "./retry_when_online.js";
-import type { ConversationSendOptions, LocationChoice } from "./types.js";
+import { buildPostContext, lastCertifiedBeforeGap, type PostContextInputs } from "./rules/post_context.js";
+import type { ShownPostDiscrepancies } from "./rules/shown_post_log.js";
+import type { ConversationSendOptions, LocationChoice, QueuedPost } from "./types.js";
 
 const checkOptions = /* @__PURE__ */ createOptionCheck<ConversationSendOptions>({
   files: true,
@@ -28,12 +32,25 @@ const checkOptions = /* @__PURE__ */ createOptionCheck<ConversationSendOptions>(
   replyTo: true,
   shown: true,
   reachedUpTo: true,
-  beforeStoring: true,
+  commitWithDraft: true,
   signal: true,
   onProgress: true,
 });
 
 const LOCATION_CHOICES: readonly LocationChoice[] = ["remove", "remove-if-possible", "keep"];
+
+function checkSendOptions(options: ConversationSendOptions): void {
+  checkOptions(options);
+  const { files, shown = [], replyTo, location = "remove", onProgress } = options;
+  if (isBlob(files)) throw invalidOptionsError("`files` must be an array, such as `[file]`");
+  if (!Array.isArray(shown)) throw invalidOptionsError("`shown` must be an array of rows");
+  if (replyTo && replyTo.hash === undefined) throw invalidOptionsError("`replyTo` must be a row, not its hash");
+  if (replyTo?.outbox) throw invalidOptionsError("`replyTo` is still in the outbox, so it has no hash to cite yet");
+  if (!LOCATION_CHOICES.includes(location))
+    throw invalidOptionsError(`\`location\` must be one of: ${LOCATION_CHOICES.join(", ")}`);
+  if (onProgress !== undefined && typeof onProgress !== "function")
+    throw invalidOptionsError("`onProgress` is not a function");
+}
 
 /** Returns the content parts that the app passed, minus any context part, because the view writes its own. */
 function parseBody(content: string | Content, hasFiles: boolean): Content {
@@ -43,29 +60,28 @@ function parseBody(content: string | Content, hasFiles: boolean): Content {
   throw new ConclaveError("content-invalid", "a post needs at least one part or file");
 }
 
-/** Removes the locations from a post's files, uploads them concurrently, and reports their combined progress. */
-async function attachAll(
+/** Serialises a post. The engine would reject an oversized one only after its files had been uploaded. */
+function encodePost(post: Content): string {
+  const json = encodeContent(post);
+  if (new TextEncoder().encode(json).length <= CONTENT_BYTES_MAX) return json;
+  throw new ConclaveError("content-invalid", `the content is larger than ${CONTENT_BYTES_MAX} bytes`);
+}
+
+/** Removes the locations from a post's files, and encrypts and stores them. Adds each one's part to `attached`. */
+async function storeFiles(
   endpoint: Endpoint,
   originals: readonly Blob[],
-  { location = "remove", onProgress }: ConversationSendOptions,
-  signal: AbortSignal,
-): Promise<ContentPart[]> {
-  const files = await abortable(removeLocations(endpoint, originals, location, signal), signal);
+  { location = "remove", onProgress, signal }: ConversationSendOptions,
+  attached: ContentPart[],
+): Promise<void> {
+  const files = await abortable(removeLocations(originals, location), signal);
   let bytes = 0;
-  const uploads = files.map((file) => {
-    let fileBytes = 0;
-    const onFileProgress = (progress: FileProgress): void => {
-      // A retry starts again from 0.
-      if (progress.bytes < fileBytes) return;
-      bytes += progress.bytes - fileBytes;
-      fileBytes = progress.bytes;
-      onProgress?.({ bytes, total: files.reduce((total, { size }) => total + size, 0) });
-    };
-    // `attach` rejects an `onProgress` that is not a function.
-    const options = { signal, onProgress: typeof onProgress === "function" ? onFileProgress : onProgress };
-    return retryWhenOnline(endpoint, signal, () => endpoint.attach(file, options));
-  });
-  return Promise.all(uploads);
+  // One at a time, because each file is read into memory.
+  for (const file of files) {
+    signal?.throwIfAborted();
+    attached.push(await internalsOf(endpoint).files.storeForOutbox(file));
+    onProgress?.({ bytes: (bytes += file.size), total: files.reduce((total, { size }) => total + size, 0) });
+  }
 }
 
 /**
@@ -78,8 +94,8 @@ export type ShownPostState = Pick<PostContextInputs, "changed" | "absent" | "awa
 interface SendDependencies {
   readonly endpoint: Endpoint;
   readonly address: Address;
-  /** Rejects if the view cannot post now. */
-  readonly checkCanPost: () => Promise<void>;
+  /** Rejects if the view's address is not one that this device can post to. */
+  readonly prepareToPost: () => Promise<void>;
   /** The rows that count as shown to the author, unless the `shown` option overrides them. */
   readonly lastShown: readonly Row[];
   /**
@@ -95,50 +111,67 @@ interface SendDependencies {
   readonly onDiscrepanciesReported: (discrepancies: ShownPostDiscrepancies) => Promise<void>;
 }
 
-/** Uploads a post's files, adds its context and stores it for sending. Implements `ConversationActions.send`. */
+/** Takes a post that was refused at once out of the outbox again, and throws the reason. */
+async function withdrawIfRefused(endpoint: Endpoint, postId: string, { refusal }: OutboxAnswer): Promise<void> {
+  if (refusal === undefined) return;
+  const removing = internalsOf(endpoint).client.call("removeUnsent", [postId, undefined]);
+  // Expected: the endpoint has ended, or the post has left after all. It is still stored, so the send has succeeded.
+  const isRemoved = await removing.then(
+    () => true,
+    () => false,
+  );
+  if (isRemoved) throw new ConclaveError(refusal.code, refusal.message, { retryable: refusal.retryable ?? false });
+}
+
+/** Stores a post with its files and its context. Implements `ConversationActions.send`. */
 export function sendPost(
-  { endpoint, address, checkCanPost, lastShown, earlier, loadShownState, onDiscrepanciesReported }: SendDependencies,
+  { endpoint, address, prepareToPost, lastShown, earlier, loadShownState, onDiscrepanciesReported }: SendDependencies,
   content: string | Content,
   options: ConversationSendOptions,
-): Promise<SentPost> {
-  return internalsOf(endpoint).pendingSends.runWithPreparation(async (waitForTurn) => {
-    checkOptions(options);
-    const { shown = lastShown, reachedUpTo, beforeStoring, replyTo, location, signal } = options;
-    if (isBlob(options.files)) throw invalidOptionsError("`files` must be an array, such as `[file]`");
-    if (!Array.isArray(shown)) throw invalidOptionsError("`shown` must be an array of rows");
-    if (replyTo && replyTo.hash === undefined) throw invalidOptionsError("`replyTo` must be a row, not its hash");
-    if (location !== undefined && !LOCATION_CHOICES.includes(location))
-      throw invalidOptionsError(`\`location\` must be one of: ${LOCATION_CHOICES.join(", ")}`);
+): Promise<QueuedPost> {
+  const { client, pendingSends, login, activity, log } = internalsOf(endpoint);
+  return pendingSends.runWithPreparation(async (turn) => {
+    checkSendOptions(options);
+    const { shown = lastShown, commitWithDraft, replyTo, signal } = options;
     const files = Array.from(options.files ?? []);
-    const body = [...parseBody(content, files.length > 0)];
-    const rows = { own: endpoint.address, reached: [...shown], reachedUpTo, present: lastShown, earlier };
-    // Before uploading, look up which previously shown posts have changed or disappeared. A change that happens during
-    // a slow upload must be reported by the next post, not by this one.
-    const recalling = loadShownState(lastShown);
-    // Expected: the same error is thrown below, where `recalling` is awaited.
-    recalling.catch(() => undefined);
-    const uploading = linkedController(signal);
-    const upload = async (): Promise<void> => {
-      if (files.length === 0) return;
-      await abortable(checkCanPost(), signal);
-      body.push(...(await attachAll(endpoint, files, options, uploading.signal)));
+    const body = parseBody(content, files.length > 0);
+    const rows = { own: endpoint.address, reached: [...shown], present: lastShown, earlier };
+    const reachedUpTo = options.reachedUpTo ?? lastCertifiedBeforeGap(shown);
+    const entryState = login?.admitPost(files.length > 0 ? undefined : typedTextOf(body, replyTo !== undefined));
+    const attached: ContentPart[] = [];
+    const storing = storeFiles(endpoint, files, options, attached);
+    const prepare = async () => {
+      // Take a place in the conversation's queue now, so that a later post without files cannot be stored earlier.
+      const steps = [loadShownState(lastShown), turn.waitIn(address, signal), prepareToPost(), storing] as const;
+      const [recalled] = await abortable(Promise.all(steps), signal);
+      const context = buildPostContext({ ...rows, reachedUpTo: options.reachedUpTo, ...recalled });
+      const at = await endpoint.checkedNow();
+      signal?.throwIfAborted();
+      const post = withContext([...body, ...attached], { at, ...context, ...(replyTo && { replyTo: replyTo.hash }) });
+      return { recalled, json: encodePost(post) };
     };
-    // Check the login now too, because the post may wait for hours, until the user has signed in again.
-    const typedText = files.length > 0 ? undefined : typedTextOf(body, replyTo !== undefined);
-    const admission = internalsOf(endpoint).login?.guard(async () => undefined, typedText, signal);
-    // Take a place in the conversation's queue before uploading, so that a later post cannot be certified first. If
-    // one file fails, stop retrying the others.
-    await Promise.all([waitForTurn(address, signal), admission, upload()]).finally(() => uploading.abort());
-    await abortable(checkCanPost(), signal);
-    if (beforeStoring) await abortable(beforeStoring(), signal);
-    const recalled = await abortable(recalling, signal);
-    const context = buildPostContext({ ...rows, ...recalled });
-    const at = await endpoint.checkedNow();
-    signal?.throwIfAborted();
-    const post = withContext(body, { at, ...context, ...(replyTo && { replyTo: replyTo.hash }) });
-    // Do not pass the signal: if the call rejected although the post had been stored, the user would send it twice.
-    const sent = await endpoint.send(address, post, { until: "stored" });
-    if (recalled.changed.length > 0 || recalled.absent.length > 0) await onDiscrepanciesReported(recalled);
-    return sent;
+    const postId = newPostId();
+    const add = (json: string, draft?: ValueEntry): Promise<OutboxAnswer> => {
+      const uploads = readFiles(attached).map(toSealedFile);
+      const state = entryState?.() ?? { kind: "queued" };
+      const entry = { postId, address, content: json, uploads, reachedUpTo, state };
+      activity?.onSend();
+      // Do not pass the signal: if the call rejected although the post had been stored, the user would send it twice.
+      const adding = client.call("addUnsent", [entry, { draft, awaitsAnswer: commitWithDraft === undefined }]);
+      turn.pass();
+      return adding;
+    };
+    try {
+      const { recalled, json } = await prepare();
+      const answer = await (commitWithDraft?.((draft) => add(json, draft)) ?? add(json));
+      await withdrawIfRefused(endpoint, postId, answer);
+      if (recalled.changed.length > 0 || recalled.absent.length > 0) await onDiscrepanciesReported(recalled);
+      return { postId, hash: answer.hash };
+    } catch (error) {
+      const release = () => client.call("releaseFiles", [readFiles(attached).map(({ digest }) => digest)]);
+      if (files.length > 0)
+        whenSettled(storing).then(release).catch(log.failureHandler("deleting the files of a post"));
+      throw error;
+    }
   });
 }

@@ -13,7 +13,7 @@ import { SHOWN_LOG_PREFIX } from "../rules/conversation_keys.js";
 import type { LoadedConversation } from "./row_loader.js";
 import { ShownPostLog, type ShownPostLogEntry, type UncertifiedPostTail } from "./rules/shown_post_log.js";
 import type { Row } from "../conversations/rules/types.js";
-import { conversationValueKey } from "../conversations/rules/conversation_key.js";
+import { conversationValueKey } from "../rules/conversation_key.js";
 import { internalsOf } from "../endpoint/internals.js";
 
 const WRITE_DELAY_MS = 1_000;

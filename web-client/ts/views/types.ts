@@ -4,7 +4,8 @@
  */
 import type { AttachOptions } from "../endpoint/files/files.js";
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/export_conversation.js";
-import type { AgentAddress, Content, SentPost } from "../rules/types.js";
+import type { AgentAddress, Content } from "../rules/types.js";
+import type { ValueEntry } from "../owner/key_value_row_store.js";
 import type { Live } from "./live_value.js";
 import type { PostRef } from "./rules/post_context.js";
 import type { ConversationAddresses, ConversationSnapshot, Row } from "../conversations/rules/types.js";
@@ -15,12 +16,20 @@ import type { ConversationAddresses, ConversationSnapshot, Row } from "../conver
  */
 export type LocationChoice = "remove" | "remove-if-possible" | "keep";
 
+/** A post that a view has stored. */
+export interface QueuedPost {
+  /** The post's id, which its row has too. */
+  readonly postId: string;
+  /** The post's hash, or `undefined` if the post is still in the outbox. */
+  readonly hash: string | undefined;
+}
+
 /**
- * Options for sending a post from a view. `onProgress` reports the combined progress of all the files. If `signal`
- * aborts the call, nothing is stored.
+ * Options for sending a post from a view. `onProgress` reports how much of the files has been encrypted and stored, and
+ * the post's row reports their upload. If `signal` aborts the call, nothing is stored.
  */
 export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
-  /** Files to upload and attach, up to 25 MiB each. A `File` is attached under its own name. */
+  /** Files to attach, up to 25 MiB each. A `File` is attached under its own name. */
   readonly files?: Iterable<Blob> | ArrayLike<Blob> | undefined;
   /**
    * What to do with the location that a camera may have stored in the files.
@@ -35,7 +44,7 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
    * `Endpoint.download`.
    */
   readonly location?: LocationChoice | undefined;
-  /** The row that this post replies to. */
+  /** The row that this post replies to. It must have left the outbox. */
   readonly replyTo?: Row | undefined;
   /**
    * The rows that the author was shown. Defaults to all rows of the latest snapshot from `get`, `load` or `subscribe`,
@@ -47,8 +56,11 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
    *   Later rows in `shown` are ignored. See `PostContextInputs.reachedUpTo`.
    */
   readonly reachedUpTo?: PostRef | undefined;
-  /** @internal Called and awaited just before the post is stored. If it rejects, so does the send. */
-  readonly beforeStoring?: (() => Promise<void>) | undefined;
+  /**
+   * @internal Must call `commit` with the draft to write together with the post. With this option, `send` resolves as
+   *   soon as the post is in the outbox.
+   */
+  readonly commitWithDraft?: (<T>(commit: (draft?: ValueEntry) => Promise<T>) => Promise<T>) | undefined;
 }
 
 /** Options for listing conversations. */
@@ -67,31 +79,44 @@ export interface ConversationsOptions {
  */
 export interface ConversationActions {
   /**
-   * Sends a post, together with its time and a record of the posts that its author was shown. Resolves once the post is
-   * stored, after which it is sent exactly once, even after a crash. Storing works offline, **except for a
-   * conversation's first post**, or behind an earlier post whose files are not uploaded yet.
+   * Sends a post, together with its time and a record of the posts that its author was shown. Resolves once the post
+   * and its encrypted files are stored, which needs no network. The post then has a row in every tab, and is sent
+   * exactly once and in order, even after a crash.
    *
    * Wait for the view to load before sending. Until then no row counts as shown, so an export marks the post as written
    * without seeing the earlier posts.
    *
-   * In a newly opened view, the call first waits up to three seconds for the members' devices to be looked up. Later
-   * sends do not wait for a lookup, so a post can be stored for a device that has since been retired. If that
-   * retirement has ended the conversation, the post's row becomes `failed`.
-   *
-   * A post with files is stored once they are uploaded. While offline, the call waits for the network to return, unless
-   * `signal` aborts it. Until then the post has no row. It keeps its place, so all of this tab's later posts in the
-   * conversation wait for its upload. Reloading the page loses any post that is not yet stored, so the browser asks the
-   * user to confirm first.
+   * A post waits in the {@link Row.outbox | outbox} until its members have been looked up and its files uploaded. While
+   * online, the call waits up to five seconds for the lookups, and fails if they rule the post out. A post that is
+   * refused later becomes a `failed` row, and **holds back the conversation's later posts** until you call
+   * `retryUnsent` or `removeUnsent`.
    *
    * In a script, call `Endpoint.settled` before closing the endpoint, so that the posts are actually sent.
    *
-   * @throws the errors of `Endpoint.send` and `Endpoint.attach`, `location-not-removed`, `module-unavailable`,
+   * @throws the errors of `Endpoint.send`, `too-large`, `quota-exceeded`, `location-not-removed`,
    *   `not-a-member` and `user-not-in-group`. If the conversation has ended, the code is `certification-unavailable` or
    *   `device-retired`. The code is also `certification-unavailable` while `invitation.isWaiting` is set, so call
    *   `accept` first. It is `blocked` while `isHidden` is set. Nothing is stored when the call fails, so keep the text
    *   in the input field.
    */
-  send(content: string | Content, options?: ConversationSendOptions): Promise<SentPost>;
+  send(content: string | Content, options?: ConversationSendOptions): Promise<QueuedPost>;
+  /**
+   * Tries again now to send a post that is in the outbox.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if it has left the outbox, or is `interrupted`.
+   */
+  retryUnsent(row: Row): Promise<void>;
+  /**
+   * Deletes a post that is in the outbox, together with its files. No other member has seen it.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `not-found` if it has left the outbox, and will be sent.
+   */
+  removeUnsent(row: Row): Promise<void>;
+  /**
+   * Deletes the files of this conversation's certified posts from this device, unless another conversation has them
+   * too. They are not fetched again unless you download them, which works only until the deployment deletes them.
+   */
+  removeFiles(): Promise<void>;
   /**
    * Marks the `shown` rows as read, in every tab. `shown` defaults to the rows of the latest snapshot from `get`,
    * `load` or `subscribe`. The posts' deliveries are acknowledged, so `Endpoint.messages` no longer returns them. If a

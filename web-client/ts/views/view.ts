@@ -4,7 +4,7 @@
  * documented in `types.ts`. Start at `#read`.
  */
 import { isGroup, toConversationAddresses } from "../conversations/rules/address.js";
-import { conversationValueKey } from "../conversations/rules/conversation_key.js";
+import { conversationValueKey } from "../rules/conversation_key.js";
 import type { WindowMove } from "../conversations/rules/history_window.js";
 import { checkMembership } from "../conversations/rules/membership.js";
 import { gapReason } from "../conversations/rules/post_row_gaps.js";
@@ -15,10 +15,10 @@ import type { ExportedHistory, ExportOptions } from "../endpoint/history/export_
 import { type EndpointInternals, internalsOf } from "../endpoint/internals.js";
 import { checkAgentAddress } from "../rules/addresses.js";
 import { GROUP_CHOICE_PREFIX } from "../rules/conversation_keys.js";
-import { ConclaveError, hasCode, signedOutError } from "../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import type { EndpointEvent, PendingMembers } from "../rules/events.js";
 import type { GroupChoice, StoredGroupChoice } from "../rules/group_states.js";
-import type { Address, AgentAddress, Content, GroupAddress, SentPost } from "../rules/types.js";
+import type { Address, AgentAddress, Content, GroupAddress } from "../rules/types.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { readEntries } from "../store/history.js";
@@ -35,7 +35,7 @@ import { type PostRef, START } from "./rules/post_context.js";
 import type { ShownPostDiscrepancies } from "./rules/shown_post_log.js";
 import { type ShownPostState, sendPost } from "./send_post.js";
 import { ShownPostLogStore } from "./shown_post_log_store.js";
-import type { ConversationSendOptions, ConversationView } from "./types.js";
+import type { ConversationSendOptions, ConversationView, QueuedPost } from "./types.js";
 
 /**
  * How long a reply that is sent right after accepting an invitation waits for the post that it answers. It must be
@@ -57,6 +57,11 @@ const snapshotWithoutRows = ({ members }: LoadedConversation): ConversationSnaps
   isLoading: false,
   members: members.map((member) => ({ ...member, isAwaited: false })),
 });
+
+function unsentIdOf(row: Row): string {
+  if (typeof row?.postId !== "string") throw invalidOptionsError("expected a row");
+  return row.postId;
+}
 
 /** @internal */
 export class LiveConversationView implements ConversationView {
@@ -159,12 +164,12 @@ export class LiveConversationView implements ConversationView {
     return this.get();
   }
 
-  async send(content: string | Content, options: ConversationSendOptions = {}): Promise<SentPost> {
+  async send(content: string | Content, options: ConversationSendOptions = {}): Promise<QueuedPost> {
     const endpoint = this.#endpoint;
     const sender = {
       endpoint,
       address: this.address,
-      checkCanPost: () => this.#checkCanPost(),
+      prepareToPost: () => this.#roster.prepareToPost(),
       lastShown: this.#shown,
       earlier: this.#loaded?.earlier ?? [],
       loadShownState: (shown: readonly Row[]) => this.#loadShownState(shown),
@@ -173,6 +178,19 @@ export class LiveConversationView implements ConversationView {
     const post = await sendPost(sender, content, options);
     if (this.#loaded?.hasNewer) await this.#load("newest");
     return post;
+  }
+
+  async retryUnsent(row: Row): Promise<void> {
+    const { client, login } = this.#internals;
+    await client.call("retryUnsent", [unsentIdOf(row), login?.admitPost(undefined)() ?? { kind: "queued" }]);
+  }
+
+  async removeUnsent(row: Row): Promise<void> {
+    await this.#internals.client.call("removeUnsent", [unsentIdOf(row), undefined]);
+  }
+
+  async removeFiles(): Promise<void> {
+    await this.#internals.client.call("removeFiles", [this.address]);
   }
 
   async markRead(shown?: readonly Row[]): Promise<void> {
@@ -275,20 +293,6 @@ export class LiveConversationView implements ConversationView {
     await this.#load();
   }
 
-  /**
-   * Checks that the user is signed in, that the roster allows posting, that the group is not hidden, and that no
-   * invitation is waiting. An invitation's preview is not a row, so a reply's context could not list it, and the
-   * stranger could replace it without causing a warning.
-   */
-  async #checkCanPost(): Promise<void> {
-    if (this.#endpoint.state.connection.reason === "signed-out") throw signedOutError();
-    const { isHidden, invitation } = await this.#roster.checkCanPost();
-    if (isHidden)
-      throw new ConclaveError("blocked", "the group is hidden: call `unhide`, or unblock the sender of its invitation");
-    if (invitation?.isWaiting)
-      throw new ConclaveError("certification-unavailable", "the invitation is still waiting: call `accept` first");
-  }
-
   /** Waits for the endpoint to open, then loads the rows unless they were read from the verified store. */
   async #reloadUnverifiedRows(): Promise<void> {
     await this.#internals.opened;
@@ -355,10 +359,12 @@ export class LiveConversationView implements ConversationView {
   async #windowMoveForRow(key: string): Promise<WindowMove> {
     const endpoint = this.#endpoint;
     await this.#internals.opened;
+    const unsent = await this.#internals.client.call("listUnsent", []);
     const { pending, preview } = uncertifiedPosts(endpoint.state, this.address);
     if ([...pending, ...preview].some((post) => rowKey(post) === key)) return "newest";
     const named = parseRowKey(key);
     if (named === undefined) throw new ConclaveError("not-found", "this is not the `key` of a row");
+    if (unsent.some(({ postId }) => postId === named.postId)) return "newest";
     const { position } = await endpoint.proof(this.address, named.postId, { author: named.author });
     return { at: position };
   }
@@ -433,7 +439,7 @@ export class LiveConversationView implements ConversationView {
     // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
     // what is displayed.
     const described = describeMembers(loaded, awaited, wait?.since, endpoint.now(), this.#internals.limits.rowsPerPage);
-    const hasStarted = loaded.total > 0 || rows.length > 0 || invitation !== undefined;
+    const hasStarted = loaded.total > 0 || rows.some(({ outbox }) => !outbox) || invitation !== undefined;
     const { unregistered, nextInMs } = this.#registrations.poll(
       this.isWatched && !hasStarted && !isEnded ? members : [],
     );
@@ -447,6 +453,7 @@ export class LiveConversationView implements ConversationView {
       isLoading: false,
       error: undefined,
       rows: belowGap ? rows.with(0, { ...belowGap, followsGap: true }) : rows,
+      unsavedFiles: loaded.unsavedFiles,
       hasOlder: loaded.hasOlder,
       hasNewer: loaded.hasNewer,
       unread: loaded.unread,

@@ -2,14 +2,13 @@
  * Decides which attachments an agent downloads for its records. A short post can cite many large files, so each author
  * has a budget per conversation, and one author cannot use up another's.
  */
-import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
 import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 
 export const AUTHOR_BYTES_MAX = 64 << 20;
 /** The minimum charge for a file, which bounds the number of files too. */
 export const FILE_CHARGE_MIN = 256 << 10;
-/** The most that one record holds in memory. */
-export const BATCH_MAX = { files: 20, bytes: OBJECT_FILE_BYTES_MAX };
+/** The most that one record holds in memory. A larger file has a record to itself. */
+export const BATCH_MAX = { files: 20, bytes: 8 << 20 };
 
 const RETRY_MS = { first: 10_000, longest: DAY_MS };
 /** The number of downloads after which a file is given up. A mismatch is retried too, because a proxy can cause one. */
@@ -40,22 +39,20 @@ const chargeOf = ({ size }: CitedFile): number => Math.max(size, FILE_CHARGE_MIN
 
 export const isPending = (file: TrackedFile): file is PendingFile => file.state === "pending";
 
-/** Returns `tracked`, followed by those files of new posts that the agent will download. */
+/** Returns `tracked`, followed by those other `cited` files that the agent will download. */
 export function admitFiles(tracked: readonly TrackedFile[], cited: readonly CitedFile[]): TrackedFile[] {
   const spent = new Map<number, number>();
   for (const file of tracked) spent.set(file.payer, (spent.get(file.payer) ?? 0) + chargeOf(file));
   const admitted = [...tracked];
+  const known = new Set(tracked.map(({ position, index }) => `${position}.${index}`));
   for (const file of cited) {
     const total = (spent.get(file.payer) ?? 0) + chargeOf(file);
-    if (file.size > OBJECT_FILE_BYTES_MAX || total > AUTHOR_BYTES_MAX) continue;
+    if (known.has(`${file.position}.${file.index}`) || total > AUTHOR_BYTES_MAX) continue;
     spent.set(file.payer, total);
     admitted.push({ ...file, state: "pending", attempts: 0, dueAt: 0 });
   }
   return admitted;
 }
-
-/** Returns why `admitFiles` left out a file of this size. */
-export const refusalReason = (size: number) => (size > OBJECT_FILE_BYTES_MAX ? "too-large" : "over-budget");
 
 /** Returns the files to download for one record. Those that have failed least often come first. */
 export function nextBatch(tracked: readonly TrackedFile[], now: number): PendingFile[] {
@@ -63,7 +60,7 @@ export function nextBatch(tracked: readonly TrackedFile[], now: number): Pending
   const batch: PendingFile[] = [];
   let bytes = 0;
   for (const file of due.sort((one, other) => one.attempts - other.attempts)) {
-    if (batch.length === BATCH_MAX.files || bytes + file.size > BATCH_MAX.bytes) continue;
+    if (batch.length === BATCH_MAX.files || (batch.length > 0 && bytes + file.size > BATCH_MAX.bytes)) continue;
     batch.push(file);
     bytes += file.size;
   }

@@ -106,3 +106,24 @@ export function conversationEndError(
   const who = `${retired.map(describeMember).join(" and ")} ${retired.length > 1 ? "are" : "is"}`;
   return new ConclaveError("certification-unavailable", `the conversation has ended, because ${who} retired`);
 }
+
+/** The facts that decide whether a member can post to a conversation. */
+interface PostingFacts {
+  readonly members: readonly StoredMemberInfo[];
+  readonly total: number;
+  readonly isHidden: boolean;
+  readonly invitation: { readonly isWaiting: boolean } | undefined;
+}
+
+/**
+ * Checks that the conversation has not ended, is not hidden, and is not a waiting invitation. An invitation's preview
+ * is not a row, so a reply's context could not list it, and the stranger could replace it without causing a warning.
+ */
+export function checkCanPost({ members, total, isHidden, invitation }: PostingFacts, own: AgentAddress): void {
+  const ending = conversationEndError(members, own, total);
+  if (ending !== undefined) throw ending;
+  if (isHidden)
+    throw new ConclaveError("blocked", "the group is hidden: call `unhide`, or unblock the sender of its invitation");
+  if (invitation?.isWaiting)
+    throw new ConclaveError("certification-unavailable", "the invitation is still waiting: call `accept` first");
+}

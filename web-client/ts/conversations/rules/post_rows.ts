@@ -8,13 +8,15 @@ import { readContext } from "../../rules/content/read.js";
 import type { AuthorState } from "../../rules/display/display.js";
 import type { PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry, Post } from "../../rules/types.js";
-import { needsAuthor } from "../../rules/unsent_posts.js";
+import { needsAuthor, type Refusal } from "../../rules/unsent_posts.js";
 import type { DeviceCheck } from "../../users/rules/author_check.js";
 import { isViewerDevice, type StoredMemberInfo, partyOfMember, type Viewer } from "./membership.js";
 import type { RowHeader } from "./types.js";
 
 /** What the store knows about a post, apart from the post itself. */
-export interface PostFacts extends Pick<RowHeader, "key" | "receivedAt" | "isUnread"> {
+export interface PostFacts extends Pick<RowHeader, "key" | "receivedAt" | "isUnread" | "outbox"> {
+  /** Why this device could not send the post, or its signature or vote for it. */
+  readonly refusal: Refusal | undefined;
   /** The result of checking the device that wrote the post. */
   readonly check: DeviceCheck;
   /** Whether the post is one of the newest, which were fetched ahead of the others while the endpoint catches up. */
@@ -79,13 +81,21 @@ export function appendPending<E extends PostIdentity, P extends PostIdentity>(
   return [...entries, ...pending.filter((post) => !certified.has(rowKey(post)))];
 }
 
-function rowStatusFields(post: HistoryEntry | PostEvent, author: StoredMemberInfo, endReason: string | undefined) {
-  const rest = { error: undefined, progress: undefined, entry: undefined, needsAuthor: false };
+function rowStatusFields(
+  post: HistoryEntry | PostEvent,
+  author: StoredMemberInfo,
+  endReason: string | undefined,
+  { outbox, refusal }: Pick<PostFacts, "outbox" | "refusal">,
+) {
+  const reason = { error: refusal?.message, errorCode: refusal?.code };
+  const rest = { ...reason, outbox, progress: undefined, entry: undefined, needsAuthor: false };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
   // Only the author can propose a post, so an unproposed post from a retired device is treated as abandoned.
   const isAbandoned = post.stage === "sent" && author.device === "retired";
   const error = endReason ?? (isAbandoned ? `its author ${author.agent} is retired` : undefined);
-  if (error !== undefined) return { ...rest, status: "failed", error, progress: post } as const;
+  if (error !== undefined) return { ...rest, status: "failed", error, errorCode: undefined, progress: post } as const;
+  if (outbox?.state === "refused" || outbox?.state === "interrupted")
+    return { ...rest, status: "failed", progress: post } as const;
   const status = post.stage === "recorded" ? "waiting" : "sent";
   return { ...rest, status, progress: post, needsAuthor: needsAuthor(post) } as const;
 }
@@ -123,7 +133,7 @@ export function buildRowHeader(served: ServedPost, facts: RowInputs): RowHeader 
   const basis = `${from} ${mine} ${member.device} ${facts.endReason}`;
   const last = builtHeaders.get(served);
   if (last?.basis === basis) return last.header;
-  const { key, receivedAt, isUnread, check: _check, isPreview: _isPreview, ...post } = served;
+  const { key, receivedAt, isUnread, check: _check, isPreview: _isPreview, outbox, refusal, ...post } = served;
   const { author, content, hash, postId } = post;
   const context = readContext(content);
   const header = {
@@ -135,7 +145,7 @@ export function buildRowHeader(served: ServedPost, facts: RowInputs): RowHeader 
     replyTo: context?.replyTo,
     receivedAt,
     content,
-    ...rowStatusFields(post, member, facts.endReason),
+    ...rowStatusFields(post, member, facts.endReason, { outbox, refusal }),
     isUnread,
     isRetired: state === "retired",
     hash,

@@ -9,7 +9,7 @@ import type { HistoryWindow, WindowMove } from "./history_window.js";
 import type { ListSection } from "./list.js";
 import type { StoredMemberInfo } from "./membership.js";
 import type { ServedPost } from "./post_rows.js";
-import type { ConversationsSnapshot, ConversationSummary, RowHeader } from "./types.js";
+import type { ConversationSnapshot, ConversationsSnapshot, ConversationSummary, RowHeader } from "./types.js";
 
 /** Asks for a conversation's posts. `move` applies to `window`, so repeating a query is harmless. */
 export interface ConversationQuery {
@@ -85,6 +85,7 @@ export interface ServedConversation extends ConversationStatus {
    */
   readonly unloaded: { readonly id: string; readonly hasUnread: boolean } | undefined;
   readonly newerDevices: readonly NewerDevice[];
+  readonly unsavedFiles: ConversationSnapshot["unsavedFiles"];
 }
 
 /** An entry in the conversation list, without the excerpt that the tab formats. */

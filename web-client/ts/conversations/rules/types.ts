@@ -2,6 +2,7 @@
 import type { FilePart } from "../../rules/content/read.js";
 import type { PostExcerpt } from "../../rules/display/excerpt.js";
 import type { PostDisplay } from "../../rules/display/types.js";
+import type { ErrorCode } from "../../rules/error_codes.js";
 import type { LoadState } from "./load_state.js";
 import type { PostEvent } from "../../rules/events.js";
 import type {
@@ -25,10 +26,29 @@ export type RowStatus =
   /** The post has been signed and stored by a quorum. Only certified posts are included in an export. */
   | "certified"
   /**
-   * This device cannot get the post certified, because either this device or one that must sign is retired. The row's
-   * `error` gives the reason.
+   * The post will not be certified as things stand, and the row's `error` gives the reason. If the row has an `outbox`
+   * status, the post was refused before it left. Otherwise this device, or one that must sign, is retired.
    */
   | "failed";
+
+/**
+ * What is happening to a post that has not left this device's outbox. A conversation's posts leave in order.
+ *
+ * - `queued`: it waits for the network, for a lookup or for an earlier post.
+ * - `held`: it was written while the login was in doubt, and waits until the deployment has confirmed that.
+ * - `uploading`: its files are being uploaded. `fraction` is between 0 and 1.
+ * - `refused`: it stays, and so do the later ones, until you call {@link ConversationActions.retryUnsent} or
+ *   {@link ConversationActions.removeUnsent}.
+ * - `interrupted`: like `refused`, but it cannot be retried, because release 0.9.0 saved only its text and `fileNames`.
+ */
+export type OutboxStatus = (
+  | { readonly state: "queued" | "held" | "refused" }
+  | { readonly state: "uploading"; readonly fraction: number }
+  | { readonly state: "interrupted"; readonly fileNames: readonly string[] }
+) & {
+  /** @internal The last certified post that had reached the author when they started writing. */
+  readonly reachedUpTo: { readonly position: number; readonly hash: string | null };
+};
 
 /** One post, ready to display. Includes every field that the report on an export shows for the post. */
 export interface Row extends PostDisplay {
@@ -62,8 +82,15 @@ export interface Row extends PostDisplay {
   /** The content as it was signed. Until the post is certified, a dishonest author can still change it. */
   readonly content: Content;
   readonly status: RowStatus;
-  /** The reason for the failure if `status` is `failed`. */
+  /**
+   * The reason for the failure if `status` is `failed`. On any other uncertified post of this device, the reason why
+   * the last attempt to send it was refused. The endpoint keeps trying.
+   */
   readonly error: string | undefined;
+  /** The code of `error`, unless that is a retired device. */
+  readonly errorCode: ErrorCode | undefined;
+  /** Set while the post is in this device's outbox, from which it can still be removed. */
+  readonly outbox: OutboxStatus | undefined;
   /**
    * Whether this post is uncertified and its author's device has yet to publish its vote, as far as this device knows.
    * If so, tell the author to stay online or come back. `false` does not guarantee certification, because other members
@@ -76,6 +103,7 @@ export interface Row extends PostDisplay {
    * Display the gap, because a post written below it is marked with a note that its author had not seen those posts.
    */
   readonly followsGap: boolean;
+  /** The post's hash. While `outbox` is set, there is none yet, and this is the `postId`. */
   readonly hash: string;
   /** The post's id, which `Endpoint.proof` takes. */
   readonly postId: string;
@@ -153,6 +181,12 @@ export interface ConversationSnapshot extends LoadState {
    * The certified posts in certified order, followed by the posts that are not yet certified, whether sent or unsent.
    */
   readonly rows: readonly Row[];
+  /**
+   * The rows' files that this device does not have, by `digest`. A page fetches a known member's files as they arrive
+   * (`saving`). An `unsaved` one can be downloaded only until the deployment deletes it. A file that is `gone` has been
+   * deleted there, but other members may still have it.
+   */
+  readonly unsavedFiles: Readonly<Record<string, "saving" | "unsaved" | "gone">>;
   /** Whether there are older rows for {@link ConversationActions.loadOlder} to load. */
   readonly hasOlder: boolean;
   /**
@@ -286,6 +320,8 @@ export interface ConversationSummary extends ConversationAddresses {
    * not necessarily the same post as `last`.
    */
   readonly postNeedingAuthor: RowHeader | undefined;
+  /** The oldest post in this device's {@link Row.outbox | outbox}. Any later ones wait for it. */
+  readonly unsentPost: RowHeader | undefined;
   /** The number of unread posts, as in {@link ConversationSnapshot.unread}. */
   readonly unread: number;
   /** Whether a stranger started the conversation and this agent has neither accepted it nor replied. */

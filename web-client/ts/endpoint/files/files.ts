@@ -2,14 +2,14 @@
  * Attaches and downloads files (decision 0064). A file is too large to fit in a post, so it is encrypted and uploaded
  * separately, and the post carries its digest and key. Start at `FileTransfers.attach`.
  *
- * The calling tab does the encryption and the transfer, so file contents never pass between tabs. Only `CreateUpload`,
- * which requests permission to upload, goes through the tab that runs the agent, because only that tab can prove the
- * agent's identity to the deployment.
+ * The calling tab does the encryption and, except for the outbox's files, the transfer. File contents never pass
+ * between tabs. Only `CreateUpload`, which requests permission to upload, goes through the tab that runs the agent,
+ * because only that tab can prove the agent's identity to the deployment.
  */
 import { FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
-import { readBlobBytes, fileMetadata, isLabelledAsPicture, UNKNOWN_TYPE } from "../../rules/content/file_metadata.js";
+import { readBlobBytes, fileMetadata, UNKNOWN_TYPE } from "../../rules/content/file_metadata.js";
 import { waitForCloseError } from "../close_error.js";
 import { browser } from "../../hosts/browser/browser.js";
 import type { StorageHost } from "../../hosts/host.js";
@@ -18,9 +18,10 @@ import type { Connection } from "../../backend/transport/connection.js";
 import type { ContentPart } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/type_guards.js";
-import { decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
-import { FileHttpClient, type TransferContext } from "./http.js";
-import { FileCache } from "./cache.js";
+import { decrypt, encrypt, newKey, sha256 } from "../../rules/content/cipher.js";
+import { FileStore } from "../../files/file_store.js";
+import { FileHttpClient, type TransferContext } from "../../files/http.js";
+import { type SealedFile, toSealedFile } from "../../files/rules/file_records.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
@@ -81,6 +82,25 @@ const toContentPart = ({ name, type, size, sha256, digest, key }: FilePart): Con
   value: { conclave: "file", name, type, size, sha256, digest, key },
 });
 
+/** Encrypts a file, and returns the result together with the content part that refers to it. */
+async function seal(blob: Blob, givenName?: string): Promise<{ part: ContentPart; file: SealedFile; sealed: Bytes }> {
+  const { name, type } = fileMetadata(blob, givenName);
+  const key = newKey();
+  // One step at a time, and the plaintext goes first, because each step copies its input.
+  const encryptPlain = async (plain: Bytes) => [await sha256(plain), plain.length, await encrypt(key, plain)] as const;
+  const [plainHash, size, sealed] = await encryptPlain(await readBlobBytes(blob));
+  const digest = await sha256(sealed);
+  const part = toContentPart({ name, type, size, sha256: plainHash, digest, key });
+  if (readFiles([part]).length === 0)
+    throw invalidOptionsError("`name` must be well-formed Unicode, 1 to 255 characters long");
+  return { part, file: { digest, length: sealed.length }, sealed };
+}
+
+function sizeOf(blob: Blob): number {
+  if (!isBlob(blob)) throw invalidOptionsError("the file is not a `Blob`: use `new Blob([bytes])`");
+  return blob.size;
+}
+
 /**
  * Runs one tab's uploads and downloads for one agent.
  *
@@ -89,66 +109,81 @@ const toContentPart = ({ name, type, size, sha256, digest, key }: FilePart): Con
 export class FileTransfers {
   readonly #client: EndpointClient;
   readonly #http: FileHttpClient;
-  readonly #cache: FileCache;
+  readonly #files: FileStore;
   readonly #semaphore: Semaphore;
-  readonly #bytesMax: number;
   /** Aborts when the endpoint has ended. */
   readonly #lifetime = new AbortController();
 
   constructor(host: StorageHost, store: string, client: EndpointClient, connection: Connection) {
     this.#client = client;
     this.#http = new FileHttpClient(connection.url, connection.http, host === browser);
-    this.#cache = new FileCache(host, store, client.log);
-    this.#semaphore = new Semaphore(host.fileBytesMax === undefined ? CONCURRENT_TRANSFERS_MAX : 1);
-    this.#bytesMax = host.fileBytesMax ?? FILE_BYTES_MAX;
+    this.#files = new FileStore(host, store, this.#lifetime.signal);
+    // A Durable Object has the memory for only one file of the largest size.
+    this.#semaphore = new Semaphore(host.lazy ? 1 : CONCURRENT_TRANSFERS_MAX);
     void waitForCloseError(client).then((error) => this.#lifetime.abort(error));
   }
 
   /** Encrypts and uploads a file, and returns the content part that refers to it. Implements `Endpoint.attach`. */
   async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
-    if (!isBlob(blob)) throw invalidOptionsError("the file is not a `Blob`: use `new Blob([bytes])`");
-    const { name, type } = fileMetadata(blob, options.name);
-    return this.#transfer(blob.size, options, async (transfer) => {
-      const key = newKey();
-      const plain = await readBlobBytes(blob);
-      const sealed = await encrypt(key, plain);
-      const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
-      const part = toContentPart({ name, type, size: plain.length, sha256: plainHash, digest, key });
-      if (readFiles([part]).length === 0)
-        throw invalidOptionsError("`name` must be well-formed Unicode, 1 to 255 characters long");
-      const authorize = () => this.#client.call("createUpload", [digest, sealed.length], transfer.signal);
-      await this.#http.put(digest, sealed, authorize, transfer);
-      await this.#cache.write(digest, sealed, transfer.signal);
+    return this.#transfer(sizeOf(blob), options, async (transfer) => {
+      const { part, file, sealed } = await seal(blob, options.name);
+      const authorize = () => this.#client.call("createUpload", [file.digest, file.length], transfer.signal);
+      await this.#http.put(file.digest, sealed, authorize, transfer);
+      await this.#keepIfRoom(file, sealed);
       return part;
     });
   }
 
-  /** Fetches a file from the cache or the deployment, verifies it and decrypts it. Implements `Endpoint.download`. */
-  async download(given: FilePart, options: DownloadOptions): Promise<Blob> {
+  /** Encrypts a file and stores it for the outbox to upload. Returns the content part that refers to it. */
+  async storeForOutbox(blob: Blob): Promise<ContentPart> {
+    return this.#transfer(sizeOf(blob), {}, async () => {
+      const { part, file, sealed } = await seal(blob);
+      await this.#files.write({ ...file, state: "sent", at: Date.now() }, sealed);
+      return part;
+    });
+  }
+
+  /** Reads a file from the store or the deployment, verifies it and decrypts it. Implements `Endpoint.download`. */
+  async download(given: FilePart, options: DownloadOptions, copy: "keep" | "discard" = "keep"): Promise<Blob> {
     const [file] = readFiles([toContentPart(Object(given) as FilePart)]);
     if (file === undefined) throw invalidOptionsError("expected a file returned by `readFiles`");
     return this.#transfer(file.size, options, async (transfer) => {
-      const { digest, size, key, type } = file;
-      const ifDigestMatches = async (bytes: Bytes | undefined) =>
-        bytes?.length === size + TAG_BYTES && (await sha256(bytes)) === digest ? bytes : undefined;
-      const cached = await ifDigestMatches(await this.#cache.read(digest, size + TAG_BYTES));
-      const sealed = cached ?? (await ifDigestMatches(await this.#http.get(digest, size + TAG_BYTES, transfer)));
-      if (sealed === undefined)
-        throw new ConclaveError("invalid-file", "the deployment served a file that does not match the post");
-      const plain = await decrypt(key, sealed);
+      const plain = await this.#readPlain(file, transfer, copy);
       // A ciphertext can be valid under two different keys, so only the plaintext hash proves that all members get the
       // same file.
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
         throw new ConclaveError("invalid-file", "the author uploaded a file that does not match the post");
-      if (cached === undefined)
-        await this.#cache.write(digest, sealed, transfer.signal, isLabelledAsPicture(file) ? "pictures" : undefined);
-      return new Blob([plain], { type: safeBlobType(type) });
+      return new Blob([plain], { type: safeBlobType(file.type) });
     });
   }
 
-  /** Deletes the cached copies of the files with these digests. */
-  evict(digests: ReadonlySet<string>): Promise<void> {
-    return this.#cache.delete(digests);
+  /** Deletes the files with these digests, whatever cites them. */
+  erase(digests: ReadonlySet<string>): Promise<void> {
+    return this.#files.delete(digests);
+  }
+
+  /** Returns a file's decrypted bytes, or `undefined` if its key does not fit. */
+  async #readPlain(part: FilePart, transfer: TransferContext, copy: "keep" | "discard"): Promise<Bytes | undefined> {
+    const file = toSealedFile(part);
+    const ifDigestMatches = async (bytes: Bytes | undefined) =>
+      bytes?.length === file.length && (await sha256(bytes)) === file.digest ? bytes : undefined;
+    const reading = this.#files.read(file).catch(this.#client.log.failureHandler("reading a stored file"));
+    const stored = await ifDigestMatches(await reading);
+    const sealed = stored ?? (await ifDigestMatches(await this.#http.get(file.digest, file.length, transfer)));
+    if (sealed === undefined)
+      throw new ConclaveError("invalid-file", "the deployment served a file that does not match the post");
+    if (stored === undefined && copy === "keep") await this.#keepIfRoom(file, sealed);
+    return decrypt(part.key, sealed);
+  }
+
+  /** Stores a file that has been transferred. Never rejects, because the transfer has succeeded. */
+  async #keepIfRoom(file: SealedFile, sealed: Bytes): Promise<void> {
+    const keep = async (): Promise<void> => {
+      if (this.#client.isReadOnly || !(await this.#files.hasRoomFor(file.length))) return;
+      await this.#files.write({ ...file, state: "requested" }, sealed);
+      await this.#client.call("noteFiles", [[file.digest]]);
+    };
+    await keep().catch(this.#client.log.failureHandler("storing a file"));
   }
 
   /** Runs a transfer until it finishes, the caller aborts it, or the endpoint closes. */
@@ -157,10 +192,8 @@ export class FileTransfers {
     options: DownloadOptions,
     run: (transfer: TransferContext) => Promise<T>,
   ): Promise<T> {
-    if (total > this.#bytesMax) {
-      const where = this.#bytesMax < FILE_BYTES_MAX ? " in a Durable Object, where memory is limited" : "";
-      throw new ConclaveError("too-large", `the file is ${total} bytes, but the limit is ${this.#bytesMax}${where}`);
-    }
+    if (total > FILE_BYTES_MAX)
+      throw new ConclaveError("too-large", `the file is ${total} bytes, but the limit is ${FILE_BYTES_MAX}`);
     const { onProgress } = options;
     if (onProgress !== undefined && typeof onProgress !== "function")
       throw invalidOptionsError("`onProgress` is not a function");

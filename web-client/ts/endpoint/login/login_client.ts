@@ -2,6 +2,7 @@
  * Applies the state of the login to an endpoint's calls and events. While the user is signed out, the endpoint reports
  * itself as offline for that reason, and a browser rejects what the next person might do in the user's name.
  */
+import { isServiceWorker } from "../../hosts/browser/environment.js";
 import type { EventWatcher } from "../../owner/raw_events.js";
 import { signedOutError } from "../../rules/errors.js";
 import { readContext, withoutContext } from "../../rules/content/read.js";
@@ -13,7 +14,7 @@ import type { LoginWatcher } from "./login_watcher.js";
 import { typedTextOf } from "./rules/typed_text.js";
 
 /** The operations that sign or decide something for the user. */
-const USER_ACTIONS: readonly Operation[] = ["send", "sendOnce", "choose", "forget", "signHead"];
+const USER_ACTIONS: readonly Operation[] = ["send", "sendOnce", "choose", "forget", "signHead", "removeFiles"];
 
 function typedTextOfJson(contentJson: string): string | undefined {
   const content = JSON.parse(contentJson) as Content;
@@ -42,6 +43,10 @@ export class LoginClient extends ClientDecorator {
       return login.state === "signed-out" ? signedOutError() : failure;
     });
     login.onChange(() => this.#onLoginChange());
+    // A service worker cannot read the note that tells one session from another.
+    if (isServiceWorker()) return;
+    login.onVerdict = () => this.#judgeHeldPosts();
+    this.#judgeHeldPosts();
   }
 
   override readonly call: EndpointClient["call"] = (operation, args, signal) => {
@@ -68,6 +73,12 @@ export class LoginClient extends ClientDecorator {
       stop();
     };
   };
+
+  #judgeHeldPosts(): void {
+    const { verdict } = this.#login;
+    // Expected: the call fails if the engine has stopped. The posts stay held until the next check.
+    if (verdict !== undefined) this.inner.call("judgeHeld", [verdict]).catch(() => undefined);
+  }
 
   #onLoginChange(): void {
     const { isSignedOut } = this.#login;

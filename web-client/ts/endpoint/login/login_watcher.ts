@@ -5,6 +5,7 @@
 import type { Connection } from "../../backend/transport/connection.js";
 import { OFFLINE_AFTER_MS } from "../../deployment/deployment.js";
 import { fetchLogin, isNoLogin } from "../../deployment/login.js";
+import { afterLoginCheck, type EntryState, type Session } from "../../outbox/rules/entries.js";
 import { signedOutError } from "../../rules/errors.js";
 import type { UserAddress } from "../../rules/types.js";
 import { startTimer } from "../../time/timer.js";
@@ -19,14 +20,18 @@ import {
   type LoginInput,
   type LoginState,
   type LoginStatus,
+  mustHoldPost,
   reduceLogin,
   routineDelayMs,
+  sessionOf,
 } from "./rules/login_state.js";
 
 export class LoginWatcher {
   readonly notes: LoginNoteStore;
   /** The app's function that ends its session. */
   readonly logOut: (() => unknown) | undefined;
+  /** Called with the `verdict` after each check that has confirmed the login, and when it has ended. */
+  onVerdict: () => void = () => undefined;
   readonly #connection: Connection;
   readonly #user: UserAddress;
   readonly #listeners: (() => void)[] = [];
@@ -59,6 +64,26 @@ export class LoginWatcher {
   /** Whether the user's content must be hidden. */
   get isSignedOut(): boolean {
     return isSignedOut(this.#state);
+  }
+
+  /** The session that the deployment has confirmed, `ended`, or `undefined` while that is in doubt. */
+  get verdict(): Session | "ended" | undefined {
+    return this.isSignedOut ? "ended" : this.state === "confirmed" ? sessionOf(this.#state) : undefined;
+  }
+
+  /**
+   * Admits a post that the user has just submitted. Returns a function that gives its state in the outbox, because the
+   * answer of a check can arrive while its files are being stored. See `admitAction` for `typedText`.
+   *
+   * @throws `unauthenticated` if the user is signed out.
+   */
+  admitPost(typedText: string | undefined): () => EntryState {
+    // A `storage` event may still be on its way.
+    this.dispatch({ kind: "note" });
+    if (this.isSignedOut) throw signedOutError();
+    if (!mustHoldPost(this.#state, typedText)) return () => ({ kind: "queued" });
+    const session = sessionOf(this.#state);
+    return () => (this.verdict === undefined ? { kind: "held", session } : afterLoginCheck(session, this.verdict));
   }
 
   /** Calls `listener` synchronously when the user is signed out or in again, and when the sign-out becomes final. */
@@ -101,6 +126,7 @@ export class LoginWatcher {
     if (isHeard && state.note && state.note !== facts.note) this.notes.write(state.note.state, state.note.at);
     if (state.check?.number !== before.check?.number) this.#startRequest();
     if (state.check !== before.check || state.status !== before.status) this.#scheduleTimer();
+    if (state.status !== before.status || (input.kind === "answer" && input.answer === "same-user")) this.onVerdict();
     if (state.status !== before.status && (isSignedOut(state) || isSignedOut(before)))
       for (const listener of this.#listeners) listener();
     this.#runAdmitted();

@@ -9,7 +9,7 @@ import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import { parseLogin } from "../../deployment/login.js";
 import type { OpeningOptions } from "./open_options.js";
-import { cacheDatabase } from "../../hosts/store_databases.js";
+import { filesDatabase } from "../../hosts/store_databases.js";
 import type { Database, StorageHost } from "../../hosts/host.js";
 import { MemoryDatabase } from "../../hosts/memory_database.js";
 import { NO_PEERS } from "../../hosts/noop_peers.js";
@@ -43,12 +43,14 @@ const READS: readonly Operation[] = [
   "safetyNumber",
   "statistics",
   "checkAuthor",
+  "checkMembership",
   "conversationStatus",
   "deliveryPosition",
   "deviceOf",
   "devices",
   "findRetired",
   "lastUsedDevice",
+  "listUnsent",
   "storedDevices",
   "updateView",
   "userOf",
@@ -91,7 +93,7 @@ export async function readOnlyOptions<Opened>(
 }
 
 /**
- * Returns a host that serves `snapshot` as the store. It reads the key and the cached files of `store` from `host`, but
+ * Returns a host that serves `snapshot` as the store. It reads the key and the files of `store` from `host`, but
  * never writes to `host`.
  */
 function snapshotHost(host: StorageHost, store: string, snapshot: MemoryDatabase): StorageHost {
@@ -105,8 +107,8 @@ function snapshotHost(host: StorageHost, store: string, snapshot: MemoryDatabase
     remove: async (name) => void databases.delete(name),
 
     async existing(name) {
-      if (name !== cacheDatabase(PASSED_STORE)) return databases.get(name);
-      const files = await host.existing(cacheDatabase(store));
+      if (name !== filesDatabase(PASSED_STORE)) return databases.get(name);
+      const files = await host.existing(filesDatabase(store));
       return files && withoutWrites(files);
     },
 
@@ -119,10 +121,7 @@ function snapshotHost(host: StorageHost, store: string, snapshot: MemoryDatabase
   };
 }
 
-/**
- * Wraps a database so that writes are silently discarded. This is needed because reading a cached file also records
- * that the file was used.
- */
+/** Wraps a database so that writes are discarded, such as the migration of an earlier release's list of files. */
 const withoutWrites = (database: Database): Database => ({
   version: database.version,
   tables: database.tables,

@@ -26,6 +26,11 @@ export async function transferAgentOut(
   if (user !== undefined)
     throw invalidOptionsError("a user's device cannot be moved: log in on the new device instead");
   checkPassphrase(passphrase);
+  if ((await client.call("listUnsent", [])).some(({ hasFiles }) => hasFiles))
+    throw new ConclaveError(
+      "delivery-pending",
+      "a post's files are not uploaded yet: wait for that, or remove the post",
+    );
   await client.call("retire", [url]).catch((thrown: unknown) => {
     // The endpoint may shut down with `moved` before the response arrives.
     if (!(thrown instanceof ConclaveError && thrown.code === "moved")) throw thrown;

@@ -93,6 +93,9 @@ export async function findSent(client: EndpointClient, to: unknown, key: unknown
   return client.call("findSent", [validateAddress(to), validateIdempotencyKey(key)]);
 }
 
+/** @internal A tab generates the id, so that a call that is retried on a new owning tab refers to the same post. */
+export const newPostId = (): string => `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`;
+
 type PostArguments = [to: string, json: string, postId: string, untilStored: boolean];
 
 /** Logs the start and the end of a send. `rules/log/events.ts` logs the stages between them. */
@@ -116,9 +119,7 @@ function buildPostArguments(
   if (until !== "stored" && until !== "certified") throw invalidOptionsError('`until` must be "stored" or "certified"');
   signal?.throwIfAborted();
   const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
-  // Generate the id here, so that a call that is retried on a new owning tab still refers to the same post.
-  const postId = `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`;
-  return [validateAddress(to), encodeContent(parts), postId, until === "stored"];
+  return [validateAddress(to), encodeContent(parts), newPostId(), until === "stored"];
 }
 
 function validateAddress(to: unknown): string {

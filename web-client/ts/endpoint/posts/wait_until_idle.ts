@@ -5,16 +5,8 @@
  */
 import { browser } from "../../hosts/browser/browser.js";
 import { invalidOptionsError } from "../../rules/errors.js";
-import type { EndpointState } from "../../rules/events.js";
-import type { AgentAddress } from "../../rules/types.js";
-import {
-  cannotSendError,
-  newestUnsentPostIds,
-  REPORTED_BY_SETTLED,
-  conversationsWithUnsent,
-} from "../../rules/unsent_posts.js";
+import { cannotSendError, newestUnsentPostIds, REPORTED_BY_SETTLED } from "../../rules/unsent_posts.js";
 import type { EndpointInternals } from "../internals.js";
-import type { Values } from "../../store/key_value_store.js";
 
 const QUIET_MS_DEFAULT = 1_000;
 /** How long `close` waits for outgoing messages to be sent. */
@@ -39,6 +31,7 @@ export async function waitUntilIdle(
   // Loop, because a new send may start during the quiet period.
   do {
     await pendingSends.waitUntilEmpty(signal);
+    await client.call("flushOutbox", [true], signal);
     await client.call("settled", [quietMs], signal);
   } while (!pendingSends.isEmpty);
 }
@@ -53,7 +46,9 @@ export function drain({ host, client, events, pendingSends, log }: EndpointInter
     await pendingSends.waitUntilEmpty(signal);
     // Another process that runs the engine continues sending after this one has closed, whereas a browser's engine may
     // run in a worker that ends with this tab.
-    if (publishes && (isBrowser || events.state().role === "owner")) await client.call("drain", [true], signal);
+    if (!publishes || (!isBrowser && events.state().role !== "owner")) return;
+    await client.call("flushOutbox", [false], signal);
+    await client.call("drain", [true], signal);
   };
   if (!publishes && pendingSends.isEmpty) return undefined;
   return flush(AbortSignal.timeout(DRAIN_MS)).catch(log.failureHandler("sending before closing"));
@@ -64,14 +59,19 @@ export function drain({ host, client, events, pendingSends, log }: EndpointInter
  *
  * @internal
  */
-export async function throwIfNewlyUnsent(state: EndpointState, own: AgentAddress, values: Values): Promise<void> {
-  const unsent = newestUnsentPostIds(state, own);
+export async function throwIfNewlyUnsent({ client, events, address, exemptValues }: EndpointInternals): Promise<void> {
+  const outbox = await client.call("listUnsent", []);
+  const state = events.state();
+  const unsent = newestUnsentPostIds(state, address, outbox);
   if (unsent.size === 0 || state.connection.reason === "retired") return;
-  const addresses = conversationsWithUnsent(state, own, await values.get<string[]>(REPORTED_BY_SETTLED));
+  const reported = (await exemptValues.get<string[]>(REPORTED_BY_SETTLED)) ?? [];
+  const addresses = [...unsent].flatMap(([to, postId]) => (reported.includes(postId) ? [] : to));
   if (addresses.length === 0) return;
-  await values.put(REPORTED_BY_SETTLED, [...unsent.values()]);
+  await exemptValues.put(REPORTED_BY_SETTLED, [...unsent.values()]);
   throw cannotSendError(
     addresses,
-    "will never be sent unless other members come online and this device then reconnects",
+    outbox.some((entry) => addresses.includes(entry.address))
+      ? "cannot leave the outbox: its row gives the reason"
+      : "will never be sent unless other members come online and this device then reconnects",
   );
 }

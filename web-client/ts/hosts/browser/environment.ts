@@ -32,3 +32,5 @@ export function requireStorage(): void {
     throw new ConclaveError("store-unavailable", `Web Locks are not available: ${why}`);
   }
 }
+
+export const isServiceWorker = (): boolean => "ServiceWorkerGlobalScope" in globalThis;

@@ -282,12 +282,16 @@ function read(
   return { request: keys, rows: () => pair(values.result) };
 }
 
+/** IndexedDB stores the whole buffer behind a view, so a view of part of one must be copied. */
+const withOwnBuffer = (value: unknown): unknown =>
+  value instanceof Uint8Array && value.byteLength < value.buffer.byteLength ? value.slice() : value;
+
 function write(transaction: IDBTransaction, changes: readonly RowChange[]): void {
   for (const [table, key, value] of changes) {
     const store = transaction.objectStore(table);
     if (key === undefined) store.clear();
     else if (value === undefined) store.delete(key as IDBValidKey);
-    else store.put(value, key as IDBValidKey);
+    else store.put(withOwnBuffer(value), key as IDBValidKey);
   }
 }
 

@@ -2,7 +2,6 @@
  * The `StorageHost` for a Durable Object. A `StorageHost` abstracts how a platform stores data and takes locks. This
  * one needs no locks, because the platform runs a single instance of each object, which opens one endpoint at a time.
  */
-import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
 import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/storage_capacity.js";
 import type { StorageHost } from "../host.js";
 import { NO_PEERS } from "../noop_peers.js";
@@ -24,7 +23,6 @@ export function createDurableObjectHost(
     lazy: { onError },
     valuesQuota: { bytesMax: NEARLY_FULL_BYTES, storeBytes: () => storage.sql.databaseSize },
     describe: () => "this Durable Object",
-    fileBytesMax: OBJECT_FILE_BYTES_MAX,
     peers: () => NO_PEERS,
     withLock: (_store, action) => action(),
     // The seed of the agent's key is not encrypted, because the encryption key would have to be stored right next to

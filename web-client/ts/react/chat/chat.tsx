@@ -11,6 +11,8 @@ import { useConversation } from "../use_conversations.js";
 import { AutoDownloadsProvider } from "./post/auto_downloads.js";
 import { CardsProvider, type DataCard, type DescribeData } from "./post/app_cards.js";
 import { type PostText, RenderTextContext } from "./post/formatted_text.js";
+import { OutboxProvider } from "./post/outbox_controls.js";
+import { SavedFilesProvider } from "./post/saved_files.js";
 import { Composer } from "./composer/composer.js";
 import { Header } from "./header.js";
 import { Notices } from "./notice_banners.js";
@@ -191,17 +193,21 @@ function Conversation(props: ConversationProps): ReactNode {
       <AutoDownloadsProvider view={view}>
         <CardsProvider {...sender} view={view} renderData={props.renderData} describeData={props.describeData}>
           <RenderTextContext.Provider value={props.renderText}>
-            <Timeline
-              own={own}
-              view={view}
-              isFinal={isPermanentlyClosed(facts)}
-              noticed={pendingNoticeInfo(notices, view)}
-              reading={reading}
-              threads={threads}
-              renderDetails={props.renderDetails}
-              renderAfter={props.renderAfter}
-              presenter={presenter}
-            />
+            <SavedFilesProvider address={address} view={view}>
+              <OutboxProvider {...sender} view={view} keepFocus={keepFocus}>
+                <Timeline
+                  own={own}
+                  view={view}
+                  isFinal={isPermanentlyClosed(facts)}
+                  noticed={pendingNoticeInfo(notices, view)}
+                  reading={reading}
+                  threads={threads}
+                  renderDetails={props.renderDetails}
+                  renderAfter={props.renderAfter}
+                  presenter={presenter}
+                />
+              </OutboxProvider>
+            </SavedFilesProvider>
           </RenderTextContext.Provider>
         </CardsProvider>
       </AutoDownloadsProvider>

@@ -106,11 +106,14 @@ const SummaryItem = /* @__PURE__ */ memo(function LineItem({
 }: SummaryItemProps): ReactNode {
   const { address, sharedAddress, members, last, unread } = summary;
   const { labels } = presenter;
-  // An upload can fail while the user is viewing another conversation.
-  const [{ hasFailed }] = useDraft(address);
-  const needsYou = useIsOverdue(summary.postNeedingAuthor);
+  // Storing a post's files can fail while the user is viewing another conversation.
+  const [{ failure }] = useDraft(address);
+  const { unsentPost, postNeedingAuthor } = summary;
+  const isUnsent = useIsOverdue(unsentPost) || unsentPost?.status === "failed";
+  const hasUnsent = isUnsent || failure !== undefined || postNeedingAuthor?.errorCode !== undefined;
+  const needsYou = useIsOverdue(postNeedingAuthor);
   const hasBadge = useIsUnchangedFor(unread > 0 ? address : undefined, isSelected ? BADGE_DELAY_MS : 0);
-  const status = summaryStatus(summary, { hasFailed, isEarlier, needsYou });
+  const status = summaryStatus(summary, { hasUnsent, isEarlier, needsYou });
   // Omit a time that is only the author's claim, because a list item has no space to label it as such.
   const time = last && postTimes(last).time;
   const title = titleOf(summary);

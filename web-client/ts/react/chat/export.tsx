@@ -1,8 +1,9 @@
 /**
- * Exports a conversation, and renders the panel that offers the file and warns about missing confirmations or a missing
- * timestamp.
+ * Exports a conversation, and renders the panel that offers the file with its attachments, and warns about missing
+ * confirmations, attachments or a missing timestamp.
  */
 import { type ReactNode, useEffect, useState } from "react";
+import { archiveExport, listAttachments } from "../../app/archive_export.js";
 import type { Party } from "../../rules/types.js";
 import { safeFileName } from "../../rules/content/file_name.js";
 import { fingerprintOf } from "../../rules/evidence/fingerprint.js";
@@ -11,6 +12,7 @@ import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../views/types.js";
 import { useEndpoint } from "../provider.js";
 import type { ChatPresenter } from "./presenter.js";
+import { RemoveFiles } from "./remove_files.js";
 import { hasHistory } from "./rules/post.js";
 import { Alert, Button, useAsyncAction } from "./async_action.js";
 
@@ -21,10 +23,18 @@ interface ExportedFile {
   readonly unconfirmed: readonly Party[];
   readonly hasTimestamp: boolean;
   readonly fingerprint: string;
+  readonly hasAttachments: boolean;
+}
+
+/** The ZIP file with an export and its attachments. */
+interface ExportedArchive {
+  readonly href: string;
+  readonly missingNames: readonly string[];
 }
 
 interface ExportState {
   readonly file: ExportedFile | undefined;
+  readonly archive: ExportedArchive | undefined;
   readonly isBusy: boolean;
   readonly failure: string | undefined;
   readonly canStart: boolean;
@@ -38,23 +48,35 @@ export function useExport(view: ConversationSnapshot & ConversationActions, pres
   const { isBusy, failure, run, cancel } = useAsyncAction(presenter);
   const [file, setFile] = useState<ExportedFile | undefined>(undefined);
   useEffect(() => file && (() => URL.revokeObjectURL(file.href)), [file]);
+  const [archive, setArchive] = useState<ExportedArchive | undefined>(undefined);
+  useEffect(() => archive && (() => URL.revokeObjectURL(archive.href)), [archive]);
 
   async function createExport(signal: AbortSignal): Promise<void> {
     if (endpoint === undefined) return;
-    setFile(undefined);
+    discard();
     const fingerprint = await fingerprintOf(await endpoint.registryKey());
     const made = await view.export({ signal });
     const silent = view.members.filter(({ agent }) => agent !== endpoint.address && !made.confirmedBy.includes(agent));
     const unconfirmed = distinctParties(silent);
-    setFile({ href: URL.createObjectURL(made), unconfirmed, hasTimestamp: made.timestamp !== undefined, fingerprint });
+    const hasAttachments = (await listAttachments(made)).length > 0;
+    signal.throwIfAborted();
+    const hasTimestamp = made.timestamp !== undefined;
+    setFile({ href: URL.createObjectURL(made), unconfirmed, hasTimestamp, fingerprint, hasAttachments });
+    if (!hasAttachments) return;
+    const packed = await archiveExport(endpoint, made, { signal });
+    setArchive({ href: URL.createObjectURL(packed), missingNames: packed.missingFiles.map(({ name }) => name) });
   }
 
+  function discard(): void {
+    setFile(undefined);
+    setArchive(undefined);
+  }
   function close(): void {
     cancel();
-    setFile(undefined);
+    discard();
   }
   const canStart = !isBusy && hasHistory(view) && endpoint !== undefined;
-  return { file, isBusy, failure, canStart, start: () => run(createExport), close };
+  return { file, archive, isBusy, failure, canStart, start: () => run(createExport), close };
 }
 
 interface ExportPanelProps {
@@ -62,14 +84,18 @@ interface ExportPanelProps {
   /** The other members, whose names make up the file name. */
   readonly others: readonly Party[];
   readonly verifyUrl: string | undefined;
+  readonly removeFiles: () => Promise<void>;
+  /** Moves the keyboard focus away from a button that is about to disappear. */
+  readonly keepFocus: () => void;
   readonly onClose: () => void;
   readonly presenter: ChatPresenter;
 }
 
-export function ExportPanel({ state, others, verifyUrl, onClose, presenter }: ExportPanelProps): ReactNode {
-  const { file, isBusy, failure } = state;
+export function ExportPanel(props: ExportPanelProps): ReactNode {
+  const { state, others, verifyUrl, removeFiles, keepFocus, onClose, presenter } = props;
+  const { file, archive, isBusy, failure } = state;
   const { labels } = presenter;
-  if (isBusy)
+  if (isBusy && file === undefined)
     return (
       <>
         <p>{labels.exporting}</p>
@@ -80,12 +106,20 @@ export function ExportPanel({ state, others, verifyUrl, onClose, presenter }: Ex
     );
   if (file === undefined) return <Alert text={failure} />;
 
-  const { href, unconfirmed, hasTimestamp, fingerprint } = file;
+  const { href, unconfirmed, hasTimestamp, fingerprint, hasAttachments } = file;
+  const complete = hasAttachments ? archive?.href : href;
+  const missing = archive?.missingNames ?? [];
   // Members choose their own names, so truncate them, or a long name could push the extension off the file name.
   const download = `${safeFileName(presenter.formatNames(others).slice(0, NAME_LENGTH_MAX))}.jsonl`;
   return (
     <>
-      <p>{labels.exported}</p>
+      <p>{isBusy ? labels.collectingFiles : archive ? labels.exportedWithFiles : labels.exported}</p>
+      <Alert text={failure} />
+      {missing.length > 0 && (
+        <p className="conclave-caution">
+          {labels.filesMissing(presenter.formatShortList(missing, (name) => safeFileName(name)))}
+        </p>
+      )}
       {unconfirmed.length > 0 && (
         <p className="conclave-caution">{labels.exportUnconfirmed(presenter.formatNames(unconfirmed))}</p>
       )}
@@ -96,16 +130,28 @@ export function ExportPanel({ state, others, verifyUrl, onClose, presenter }: Ex
       {/* "Save" and "check" are links rather than buttons, because browsers block a window that a script opens long
           after the click. */}
       <div className="conclave-buttons">
-        <a className="conclave-action conclave-primary" href={href} download={download}>
-          {labels.save}
-        </a>
-        {verifyUrl !== undefined && (
-          <a className="conclave-action" href={`${verifyUrl}#${href}`} target="_blank">
+        {complete !== undefined && (
+          <a
+            className="conclave-action conclave-primary"
+            href={complete}
+            download={archive ? `${download}.zip` : download}
+          >
+            {labels.save}
+          </a>
+        )}
+        {hasAttachments && (
+          <a className="conclave-action" href={href} download={download}>
+            {labels.saveWithoutFiles}
+          </a>
+        )}
+        {verifyUrl !== undefined && complete !== undefined && (
+          <a className="conclave-action" href={`${verifyUrl}#${complete}`} target="_blank">
             {labels.verifyExport}
           </a>
         )}
         <Button label={labels.close} onPress={onClose} />
       </div>
+      {hasAttachments && <RemoveFiles removeFiles={removeFiles} keepFocus={keepFocus} presenter={presenter} />}
     </>
   );
 }

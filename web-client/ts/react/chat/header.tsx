@@ -54,6 +54,8 @@ export function Header(props: HeaderProps): ReactNode {
           state={exporting}
           others={others}
           verifyUrl={verifyUrl}
+          removeFiles={view.removeFiles}
+          keepFocus={keepFocus}
           onClose={() => (keepFocus(), exporting.close())}
           presenter={presenter}
         />

@@ -56,10 +56,7 @@ export interface ChatLabels {
   readonly statusEnded: string;
   /** The status in the conversation list when a post needs this device to be online again. */
   readonly statusMustBeOnline: string;
-  /**
-   * The status in the conversation list when a post could not be stored. The preview still shows the last post that was
-   * stored.
-   */
+  /** The status in the conversation list when a post waits in the outbox, was refused, or could not be stored. */
   readonly statusUnsent: string;
   /**
    * The status in the conversation list that distinguishes conversations with the same people. It marks a conversation
@@ -94,6 +91,16 @@ export interface ChatLabels {
   readonly sending: string;
   /** The status of the user's own post when it is stored on this device but has still not reached the server. */
   readonly waitingToSend: string;
+  /** The status of the user's own post until the server has confirmed who is signed in. */
+  readonly waitingForLogin: string;
+  /** The status of the user's own post while its files are being uploaded. */
+  readonly uploading: string;
+  /** Returns the reason shown below a post that could not be sent. Translate the error by its `code`. */
+  readonly refusal: (error: ConclaveError) => string;
+  /** The note after `refusal` if the post will be tried again without the user's help. */
+  readonly stillTrying: string;
+  /** The reason shown below a post that cannot leave until an earlier one has been sent or removed. */
+  readonly behindUnsent: string;
   /**
    * The status of an uncertified post, which the members can read but its author can still replace. Also shown when a
    * banner already explains the wait.
@@ -185,14 +192,20 @@ export interface ChatLabels {
   readonly fileCountLimit: (count: number) => string;
   /** The error shown when the text exceeds the limit of about 29,000 bytes. */
   readonly tooLong: string;
-  /** The text shown before the reason why a post could not be stored. */
+  /** The status of a refused post, and the text before the reason why a post could not be stored. */
   readonly notSent: string;
   /** The warning shown when it is unknown whether a post was stored. */
   readonly maybeSent: string;
-  /** The label of the button that removes an attached file, or discards an unsent reply from an app card. */
+  /** The label of the button that removes an attached file, an unsent post or the saved files. */
   readonly remove: string;
   /** The label of the button that saves a file attached to a post. */
   readonly download: string;
+  /** The note on a file that this device has not saved. */
+  readonly fileUnsaved: string;
+  /** Returns the warning on a file that neither the server nor this device has. `names` are the other members. */
+  readonly fileGone: (names: string) => string;
+  /** The message shown instead of a picture that is gone. */
+  readonly pictureGone: string;
   /** The label of the checkbox that sends the attached photos and videos unchanged. */
   readonly keepLocation: string;
   /** The hint below that checkbox while it is checked. */
@@ -203,9 +216,7 @@ export interface ChatLabels {
   readonly locationNotRemoved: (files: string) => string;
   /** The label of the button that sends those files despite the warning. */
   readonly sendAnyway: string;
-  /** The status of a post whose files cannot be uploaded until the device is back online. */
-  readonly waitingToUpload: string;
-  /** Returns the reason shown for a post whose chat was closed before the named files were uploaded. */
+  /** Returns the reason shown for a post of which release 0.9.0 saved only the text and the files' names. */
   readonly uploadInterrupted: (files: string) => string;
   /**
    * Returns the line below a picture's file name. It tells the reader that the picture and its name are not the post's
@@ -222,7 +233,7 @@ export interface ChatLabels {
   readonly pictureTooLarge: string;
   /** The message shown instead of a corrupt picture, or a file that only claims to be a picture. */
   readonly invalidPicture: string;
-  /** The label of the button that cancels an upload, a download or an export. */
+  /** The label of the button that cancels a post, a download or an export. */
   readonly cancel: string;
   /** The label of the button that retries a failed action. */
   readonly retry: string;
@@ -233,8 +244,14 @@ export interface ChatLabels {
   readonly export: string;
   /** The message shown while an export is in progress, which takes at most ten seconds. */
   readonly exporting: string;
-  /** The message shown when the exported file is ready. */
+  /** The message shown when the exported file is ready, without attachments. */
   readonly exported: string;
+  /** The message shown while the attachments are being added to an export. */
+  readonly collectingFiles: string;
+  /** The message shown when the exported file is ready, together with its attachments. */
+  readonly exportedWithFiles: string;
+  /** Returns the warning that the named attachments are not in the exported file. */
+  readonly filesMissing: (files: string) => string;
   /** Returns the warning that the named members were not online to confirm that the export is complete. */
   readonly exportUnconfirmed: (names: string) => string;
   /** The warning that the server has not timestamped the export. */
@@ -243,6 +260,14 @@ export interface ChatLabels {
   readonly fingerprint: string;
   /** The text of the link that saves the exported file. */
   readonly save: string;
+  /** The text of the link that saves only the posts. */
+  readonly saveWithoutFiles: string;
+  /** The label of the button that deletes a conversation's attachments from this device. */
+  readonly removeFiles: string;
+  /** The question that precedes that deletion. */
+  readonly confirmRemoveFiles: string;
+  /** The message shown after that deletion. */
+  readonly filesRemoved: string;
   /** The text of the link that opens the exported file in the verification page at `verifyUrl`. */
   readonly verifyExport: string;
   /** The label of the button that closes the export panel or an enlarged picture. */
@@ -372,6 +397,18 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   unauthenticated: "Your login is no longer valid. Reload the page and sign in again.",
 };
 
+/** User-facing reasons why a post was not sent. Any other reason is quoted. */
+const REFUSALS: Partial<Record<ErrorCode, string>> = {
+  "permission-denied": "The server does not allow you to send this.",
+  "resource-exhausted": "You have reached one of the server’s limits.",
+  unauthenticated: "Your login was not valid when this was sent.",
+  "unknown-agent": "A member of this conversation could not be found.",
+  unimplemented: "This server does not accept files.",
+  "network-unavailable": "The server could not be reached.",
+  "quota-exceeded": "This browser’s storage is full.",
+  "too-large": "A file is too large for this server.",
+};
+
 const DISGUISES: Record<SpoofingKind, string> = {
   "hidden-text": "This post contains hidden characters, shown between ⟨ and ⟩.",
   "file-name": "A file was sent with a potentially misleading name. Check its extension before you open it.",
@@ -467,6 +504,11 @@ export const CHAT_LABELS: ChatLabels = {
 
   sending: "Sending",
   waitingToSend: "Waiting to be sent",
+  waitingForLogin: "Waiting for the server to confirm your login",
+  uploading: "Uploading",
+  refusal: ({ code, message }) => REFUSALS[code] ?? `This could not be sent: ${message}.`,
+  stillTrying: "This device will keep trying.",
+  behindUnsent: "This waits for an earlier post that was not sent.",
   sent: "Sent, not certified",
   waitingFor: (names) => `Waiting for ${names}`,
   waitingThenMustBeOnline: (names) => `Waiting for ${names}. After that, you will need to be online to finish sending.`,
@@ -506,12 +548,14 @@ export const CHAT_LABELS: ChatLabels = {
   maybeSent: "This may have been sent. Look for it above before you send it again.",
   remove: "Remove",
   download: "Download",
+  fileUnsaved: "Not saved on this device. It will expire on the server.",
+  fileGone: (names) => `This file has expired on the server, and this device has no copy. ${names} may still have it.`,
+  pictureGone: "This picture has expired.",
   keepLocation: "Include the location stored in photos and videos",
   locationKept: "Everyone in this conversation may see where they were taken.",
   locationRemoved: "Photos are sent without it. You can download that copy from your post.",
   locationNotRemoved: (files) => `${files} may contain a location that cannot be removed.`,
   sendAnyway: "Send anyway",
-  waitingToUpload: "This will be sent when you are back online. Keep this page open.",
   uploadInterrupted: (files) => `The upload was interrupted. Attach ${files} again.`,
   pictureSize: (size) => `Picture · ${size}`,
   enlarge: "Enlarge",
@@ -525,12 +569,20 @@ export const CHAT_LABELS: ChatLabels = {
 
   export: "Export",
   exporting: "Asking the others to confirm that no posts are missing…",
-  exported:
-    "Anyone can check this file. It contains the certified posts but not their attachments, and it is not encrypted.",
+  exported: "Anyone can check this file. It contains the certified posts, and it is not encrypted.",
+  collectingFiles: "Collecting the attachments…",
+  exportedWithFiles:
+    "Anyone can check this file. It contains the certified posts and their attachments, and it is not encrypted.",
+  filesMissing: (files) => `These attachments could not be included: ${files}.`,
   exportUnconfirmed: (names) => `${names} did not confirm that the file includes the latest posts.`,
   noTimestamp: "The server did not timestamp the file.",
   fingerprint: "To check the file, you need this server’s fingerprint:",
   save: "Save the file",
+  saveWithoutFiles: "Save without attachments",
+  removeFiles: "Remove files from this device",
+  confirmRemoveFiles:
+    "Remove this conversation’s attachments from this device? Any that have expired on the server cannot be downloaded again.",
+  filesRemoved: "The attachments have been removed from this device.",
   verifyExport: "Check it",
   close: "Close",
 

@@ -230,6 +230,7 @@ const POSTS = `
 /* Highlight the focused post, such as the target of a quotation. */
 .conclave-post:has(.conclave-receipt:focus) > .conclave-bubble { outline: 1px solid var(--_accent); outline-offset: 2px; }
 .conclave-post > p { max-width: min(100%, 32rem); padding-top: 0.125rem; }
+.conclave-outbox { justify-content: end; padding-top: 0.25rem; }
 .conclave-post > .conclave-alert { font-weight: 600; }
 .conclave-post[data-mine] > [data-mark] { text-align: end; }
 .conclave-bubble > .conclave-attachment { margin-inline: -0.375rem; }
@@ -348,7 +349,6 @@ const COMPOSER = `
 .conclave-unsent { display: grid; gap: 0.375rem; padding: 0.5rem 0.625rem; overflow: hidden; border: 1px dashed var(--_edge); border-radius: calc(1.5 * var(--_radius)); }
 .conclave-unsent > p { max-height: 2.9em; line-height: 1.45; overflow: hidden; white-space: pre-wrap; }
 .conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }
-.conclave-unsent:not([data-state="sending"]) { border-color: var(--_danger); }
 /* Most posts reach the timeline within milliseconds, so look like a timeline row at first, without buttons. */
 .conclave-unsent[data-state="sending"] { animation: conclave-like-row 0s 0.4s backwards; }
 .conclave-unsent[data-state="sending"] > .conclave-buttons { animation: conclave-late 0s 0.4s backwards; }

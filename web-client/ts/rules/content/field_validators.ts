@@ -8,12 +8,6 @@
 export const FILE_BYTES_MAX = 26_214_400;
 
 /**
- * The maximum size of a file that a Durable Object can transfer, in bytes (8 MiB). Web Crypto cannot stream, so a
- * transfer holds about four copies of the file in memory, and all objects in an isolate share 128 MB.
- */
-export const OBJECT_FILE_BYTES_MAX = 8_388_608;
-
-/**
  * A schema for one kind of object, with a validator for each field. The validator of an absent field receives
  * `undefined`.
  */

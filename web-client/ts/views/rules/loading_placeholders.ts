@@ -17,6 +17,7 @@ export const LOADING: ConversationSnapshot = {
   isLoading: true,
   error: undefined,
   rows: [],
+  unsavedFiles: {},
   hasOlder: false,
   hasNewer: false,
   unread: 0,

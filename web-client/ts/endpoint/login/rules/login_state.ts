@@ -145,8 +145,19 @@ export function admitAction(state: LoginState, typedText: string | undefined): "
   if (isSignedOut(state)) return "refuse";
   const { check } = state;
   if (check === undefined || check.cause === "routine" || check.isOverdue) return "allow";
-  const draft = check.draft?.trim();
-  return draft && draft === typedText?.trim() ? "allow" : "wait";
+  return isCheckedDraft(check, typedText) ? "allow" : "wait";
+}
+
+/** Returns whether a post must stay in the outbox until a check has confirmed the login. Nothing leaves offline anyway. */
+export const mustHoldPost = ({ status, check }: LoginState, typedText: string | undefined): boolean =>
+  status === "doubted" && !isCheckedDraft(check, typedText);
+
+/** Returns the period in which the user has stayed signed in, as `OutboxEntry` records it. */
+export const sessionOf = ({ note }: LoginState): number | null => (note?.state === "signed-in" ? note.at : null);
+
+function isCheckedDraft(check: LoginCheck | undefined, typedText: string | undefined): boolean {
+  const draft = check?.draft?.trim();
+  return !!draft && draft === typedText?.trim();
 }
 
 /** Returns how long to wait before the next routine check. */

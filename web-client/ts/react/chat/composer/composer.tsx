@@ -21,7 +21,7 @@ import { RejectedFiles } from "./rejected_files.js";
 import { addFiles, isTextPaste, type AttachmentCandidate, type RejectedFilesByReason } from "../rules/attachments.js";
 import { isSendKey } from "../rules/enter_key.js";
 import { Alert } from "../async_action.js";
-import { UnsentPostItem } from "./unsent_post.js";
+import { SendFailure, SubmissionItem } from "./submission.js";
 import { useAutoHeight } from "./use_auto_height.js";
 import { type DraftSendProps, useSavedDraft } from "./use_draft.js";
 import { type AttachFiles, extractAttachmentCandidates } from "./use_file_drop.js";
@@ -77,6 +77,10 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
     setRejections(undefined);
     if (store.submit(send, getShown() ?? [])) onSubmit();
   }
+  function sendAnyway(): void {
+    store.edit({ location: "remove-if-possible" }, getShown());
+    if (store.submit(send, getShown() ?? [])) onSubmit();
+  }
   function setFiles(files: readonly File[], rejected?: RejectedFilesByReason): void {
     setRejections(rejected);
     store.edit({ files }, getShown());
@@ -99,23 +103,17 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
   return (
     <div className="conclave-composer">
       <div className="conclave-tray">
-        {draft.unsent.map((post) => (
-          <UnsentPostItem
-            key={post.id}
-            post={post}
-            onCancel={withFieldFocus(() => store.cancel(post.id))}
-            onRetry={
-              writing === "open"
-                ? (location) => withFieldFocus(() => store.retry(post.id, send, location))()
-                : undefined
-            }
-            onEdit={withFieldFocus(() => store.restoreUnsentToDraft(post.id))}
+        {draft.submissions.map((submission) => (
+          <SubmissionItem
+            key={submission.id}
+            submission={submission}
+            onCancel={withFieldFocus(() => store.cancel(submission.id))}
             presenter={presenter}
           />
         ))}
         <Attachments files={draft.files} onChange={setFiles} presenter={presenter} />
       </div>
-      {/* These hints are outside the scrolling list of unsent posts and attachments, where they could scroll out of
+      {/* These hints are outside the scrolling list of submissions and attachments, where they could scroll out of
           view. */}
       {draft.files.length > 1 && <p className="conclave-hint">{labels.attached(draft.files.length)}</p>}
       {draft.files.length > 0 && (
@@ -123,6 +121,13 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           files={draft.files}
           isKept={draft.keepsLocation}
           onChange={(isKept) => store.edit({ location: isKept ? "keep" : undefined }, getShown())}
+          presenter={presenter}
+        />
+      )}
+      {draft.failure && (
+        <SendFailure
+          error={draft.failure.error}
+          onSendAnyway={writing === "open" ? withFieldFocus(sendAnyway) : undefined}
           presenter={presenter}
         />
       )}

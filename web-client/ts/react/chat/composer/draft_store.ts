@@ -1,27 +1,17 @@
 /**
  * An observable store that holds one conversation's `Draft` and sends its posts. It lives as long as the provider,
- * because drafts and uploads must survive when the user switches to another conversation. `rules/draft.ts` defines the
+ * because a draft must survive when the user switches to another conversation. `rules/draft.ts` defines the
  * state changes, and a `DraftSync` persists the text across reloads.
  */
 import type { Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../views/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
 import { internalsOf } from "../../../endpoint/internals.js";
-import { hasCode } from "../../../rules/errors.js";
 import type { Address } from "../../../rules/types.js";
-import { whenSettled } from "../../../rules/util/when_settled.js";
-import { type CardReply, Draft, toSavedPost, type UnsentPost } from "../rules/draft.js";
-import type { SavedPost } from "../rules/saved_draft.js";
+import { type CardReply, Draft, editableTextOf, type Submission } from "../rules/draft.js";
 import { DraftSync } from "./draft_sync.js";
-import { UnsentPostBackup } from "./unsent_post_backup.js";
 
 type SendPostFn = ConversationActions["send"];
-
-/** A post to send, and the draft that lists it as being sent. */
-interface Submission {
-  readonly draft: Draft;
-  readonly post: UnsentPost;
-}
 
 /**
  * The events after which the user may switch tabs, sign out or lose the page, so the text is saved at once. They are
@@ -32,10 +22,9 @@ const LEAVING_EVENTS = ["blur", "visibilitychange", "beforeunload"];
 export class DraftStore {
   #draft = new Draft();
   readonly #listeners = new Set<() => void>();
-  /** The abort controller of each send in flight, by the id of its unsent post. */
+  /** The abort controller of each send in flight, by the id of its submission. */
   readonly #sending = new Map<number, AbortController>();
   readonly #sync: DraftSync;
-  readonly #backup: UnsentPostBackup;
   #endpoint: Endpoint | undefined;
   readonly #isInUse: () => boolean;
   readonly #onLeaving = (event: Event): void => {
@@ -50,35 +39,22 @@ export class DraftStore {
    */
   constructor(address: Address, isInUse: () => boolean) {
     this.#isInUse = isInUse;
-    this.#backup = new UnsentPostBackup(address);
     this.#sync = new DraftSync(address, {
       get: () => this.#draft.savedDraft,
       restore: (saved) => this.#set(this.#draft.restore(saved)),
+      prepend: (saved) => this.#set(this.#draft.prepend(saved)),
       onSaved: () => this.#updateListeners(),
     });
   }
 
-  /**
-   * Whether a reload could lose attached files, a failed post or unsaved text. A send in flight is covered by the
-   * endpoint's own `beforeunload` prompt, and a card offers its failed reply again.
-   */
+  /** Whether a reload could lose attached files or unsaved text. The endpoint prompts for a send in flight by itself. */
   get #hasUnsavedWork(): boolean {
-    const hasFailed = this.#draft.unsent.some(({ state, reply }) => state.kind === "failed" && reply === undefined);
-    return this.#draft.files.length > 0 || hasFailed || !this.#sync.isSaved;
+    return this.#draft.files.length > 0 || !this.#sync.isSaved;
   }
 
-  /**
-   * Restores the saved text and keeps it in sync with the endpoint's store (see `DraftSync.syncWith`). Also lists the
-   * posts that a closed page has left unsent.
-   */
+  /** Restores the saved text and keeps it in sync with the endpoint's store. See `DraftSync.syncWith`. */
   syncWith(endpoint: Endpoint): () => void {
     this.#endpoint = endpoint;
-    const restore = (saved: SavedPost): number => {
-      const { draft, post } = this.#draft.addInterrupted(saved);
-      this.#set(draft);
-      return post.id;
-    };
-    this.#inBackground(this.#backup.recover(endpoint, restore, (id) => this.#set(this.#draft.discard(id))));
     return this.#sync.syncWith(endpoint);
   }
 
@@ -96,87 +72,58 @@ export class DraftStore {
   /** Sends the contents of the message field. Returns whether there was anything to send. */
   submit(send: SendPostFn, seen: readonly Row[]): boolean {
     const next = this.#draft.submit(seen);
-    if (next !== undefined) this.#startSending(next, send);
+    if (next !== undefined) void this.#send(next, send);
     return next !== undefined;
   }
 
   reply(reply: CardReply, text: string, send: SendPostFn, seen: readonly Row[]): void {
     const next = this.#draft.reply(reply, text, seen);
-    if (next !== undefined) this.#startSending(next, send);
+    if (next !== undefined) void this.#send(next, send);
   }
 
-  retry(id: number, send: SendPostFn, location?: UnsentPost["location"]): void {
-    const next = this.#draft.retry(id, location);
-    if (next !== undefined) this.#startSending(next, send);
-  }
-
-  /**
-   * Cancels a send in flight. The post moves back into the message field, unless it is stored before the cancellation
-   * takes effect.
-   */
+  /** Cancels a submission. It moves back into the message field, unless it is stored first. */
   cancel(id: number): void {
     this.#sending.get(id)?.abort();
   }
 
-  restoreUnsentToDraft(id: number): void {
-    this.#set(this.#draft.restoreUnsentToDraft(id));
-    this.#inBackground(this.#backup.delete(id));
-  }
-
-  #inBackground(backingUp: Promise<unknown>): void {
-    backingUp.catch(
-      (error: unknown) =>
-        this.#endpoint && internalsOf(this.#endpoint).log.failureHandler("backing up an unsent post")(error),
+  /** Moves a post from the outbox back into the message field, together with its files. */
+  async takeBack(row: Row): Promise<void> {
+    const endpoint = this.#endpoint;
+    if (endpoint === undefined) return;
+    const files: File[] = [];
+    for (const file of row.files) files.push(new File([await endpoint.download(file)], file.name, { type: file.type }));
+    const post = { text: editableTextOf(row) ?? "", files, shown: undefined, reachedUpTo: row.outbox?.reachedUpTo };
+    await this.#sync.saveWith(
+      () => this.#draft.putBack(post).savedDraft,
+      async (draft) => {
+        await internalsOf(endpoint).client.call("removeUnsent", [row.postId, draft]);
+        this.#set(this.#draft.putBack(post));
+      },
     );
   }
 
-  /**
-   * Sends a post, and makes `Endpoint.close` wait until a failure has been backed up. An app may unmount its provider
-   * at that very moment, because the send has revealed that the login has ended.
-   */
-  #startSending(submission: Submission, send: SendPostFn): void {
-    const sending = this.#send(submission, send);
-    this.#inBackground(sending);
-    // The send has reported its own outcome, so a failed backup must not count as a failed send.
-    if (this.#endpoint)
-      this.#inBackground(internalsOf(this.#endpoint).pendingSends.runWithPreparation(() => whenSettled(sending)));
-  }
-
-  async #send({ draft, post }: Submission, send: SendPostFn): Promise<void> {
+  /** Stores a submission, or puts it back into the field. Never rejects. */
+  async #send({ draft, post }: { draft: Draft; post: Submission }, send: SendPostFn): Promise<void> {
     const { id, text, files, location, shown, reachedUpTo, reply } = post;
-    const isRetry = this.#draft.hasUnsent(id);
     const sending = new AbortController();
+    const { signal } = sending;
     this.#sending.set(id, sending);
     this.#set(draft);
-    const onProgress = ({ bytes, total }: { bytes: number; total: number }): void => {
-      // Ignore late reports: after a post has failed, another of its uploads may still be in flight.
-      if (this.#sending.get(id) !== sending) return;
-      this.#set(this.#draft.setPostState(id, { kind: "sending", uploaded: bytes / Math.max(total, 1) }));
+    const stored = (): Draft => this.#draft.update(id, { isStored: true });
+    const options: Parameters<SendPostFn>[1] = {
+      ...{ files, location, shown, reachedUpTo, replyTo: reply?.to, signal },
+      onProgress: ({ bytes, total }) => this.#set(this.#draft.update(id, { fraction: bytes / Math.max(total, 1) })),
+      commitWithDraft: (commit) =>
+        this.#sync.saveWith(
+          () => stored().savedDraft,
+          (entry) => commit(entry).then((result) => (this.#set(stored()), result)),
+        ),
     };
-    // A post also waits for the uploads of earlier posts. A card offers its reply again, so that needs no backup.
-    const awaitsUpload = draft.unsent.some((other) => other.state.kind === "sending" && other.files.length > 0);
-    const isBackedUp = awaitsUpload && reply === undefined;
-    if (isBackedUp) this.#inBackground(this.#backup.save(id, toSavedPost(post)));
-    const flushing = this.#sync.flush();
-    // Expected: the same error fails the send, which awaits it in `beforeStoring`.
-    flushing.catch(() => undefined);
-    const beforeStoring = isBackedUp || isRetry ? () => flushing.then(() => this.#backup.delete(id)) : () => flushing;
-    const options = { files, location, shown, reachedUpTo, beforeStoring, replyTo: reply?.to, onProgress };
-    const failure = await send(reply?.body ?? text, { ...options, signal: sending.signal }).then(
-      () => undefined,
-      (error: unknown) => ({ kind: "failed", error }) as const,
+    await send(reply?.body ?? text, options).then(
+      () => this.#set(this.#draft.finish(id)),
+      (error: unknown) => this.#set(this.#draft.withdraw(id, error === signal.reason ? undefined : { error })),
     );
-    const isCancelled = sending.signal.aborted;
     this.#sending.delete(id);
-    sending.abort();
-    this.#set(failure === undefined ? this.#draft.markStored(id) : this.#draft.setPostState(id, failure));
-    if (failure === undefined) return;
-    if (isCancelled) return this.restoreUnsentToDraft(id);
-    // A card offers its reply again, and a post that may have been sent must not come back as unsent.
-    if (reply !== undefined || hasCode(failure.error, "delivery-pending")) return;
-    // If this rejects, the saved draft may still have the text, which a backup would duplicate.
-    await flushing;
-    if (this.#draft.hasUnsent(id)) await this.#backup.save(id, toSavedPost(post));
   }
 
   #set(draft: Draft): void {

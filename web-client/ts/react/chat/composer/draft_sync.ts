@@ -6,20 +6,23 @@
  * own save is still scheduled. The last write therefore wins, and sending the text in one tab clears it in all of them.
  */
 import { watchEvents } from "../../../views/live_value.js";
-import { conversationValueKey } from "../../../conversations/rules/conversation_key.js";
+import { conversationValueKey } from "../../../rules/conversation_key.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
 import { internalsOf } from "../../../endpoint/internals.js";
+import type { ValueEntry } from "../../../owner/key_value_row_store.js";
 import { DRAFT_PREFIX } from "../../../rules/conversation_keys.js";
 import type { Address } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
 import { SaveThrottle } from "../rules/save_throttle.js";
-import { isSameDraft, joinDrafts, parseSavedDraft, type SavedDraft } from "../rules/saved_draft.js";
+import { isSameDraft, parseSavedDraft, type SavedDraft } from "../rules/saved_draft.js";
 
 /** The interface through which `DraftSync` reads and updates the message field. */
 export interface SyncedField {
   get(): SavedDraft | undefined;
   /** Replaces the field's text with the stored draft. */
   restore(saved: SavedDraft | undefined): void;
+  /** Puts the draft of an earlier visit in front of the field's text. */
+  prepend(saved: SavedDraft): void;
   /** Called when the store is known to contain the field's text. */
   onSaved(): void;
 }
@@ -99,17 +102,19 @@ export class DraftSync {
   }
 
   /**
-   * Resolves once the submitted text has been removed from the saved draft. The post must not be stored before then, or
-   * a crash between the two writes would restore text that was already sent.
-   *
-   * @throws {@link ConclaveError} if the stored text cannot be deleted.
+   * Lets `commit` save the draft together with a change to the outbox, so that a crash can neither lose a text nor
+   * restore one that was sent. `draftAfter` returns what the field will hold once `commit` has resolved.
    */
-  flush(): Promise<void> {
+  saveWith<T>(draftAfter: () => SavedDraft | undefined, commit: (draft?: ValueEntry) => Promise<T>): Promise<T> {
     return this.#queue.run(this.#key, async () => {
-      if (this.#stored.kind === "unread" || this.isSaved) return;
-      // Expected: saving the text that the user has typed since submitting can fail. That must not hold up the post, so
-      // delete the saved draft instead.
-      await this.#write(this.#field.get()).catch(() => this.#write(undefined));
+      const stored = this.#stored;
+      const draft = draftAfter();
+      if (stored.kind === "unread" || (stored.kind === "known" && isSameDraft(stored.draft, draft))) return commit();
+      this.#stored = { kind: "unconfirmed", draft: stored.draft, written: draft };
+      const result = await commit({ key: this.#key, json: draft ? JSON.stringify(draft) : null });
+      this.#stored = { kind: "known", draft };
+      this.#field.onSaved();
+      return result;
     });
   }
 
@@ -146,7 +151,7 @@ export class DraftSync {
     }
     this.#stored = { kind: "known", draft: found };
     // If the user started typing before the saved text was restored, keep both.
-    if (before.kind === "unread" && found !== undefined) this.#field.restore(joinDrafts(found, typed));
+    if (before.kind === "unread" && found !== undefined) this.#field.prepend(found);
     else if (isSameDraft(found, typed)) this.#field.onSaved();
     // No other tab has saved a draft, so the field still holds the latest text. Save that text now, because the earlier
     // attempt either failed or was waiting for this read.

@@ -59,7 +59,7 @@ export function useSavedDraft(address: Address): [Draft, DraftStore] {
 }
 
 /**
- * Returns whether the draft holds a pending or just-stored reply to `row` that was sent from an app card (a data part
+ * Returns whether the draft holds a pending reply to `row` that was sent from an app card (a data part
  * that the app renders with reply buttons). Unlike `useDraft`, it does not re-render its component on every keystroke.
  */
 export function useHasReplied(store: DraftStore, row: Row): boolean {

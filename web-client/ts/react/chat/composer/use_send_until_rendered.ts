@@ -19,9 +19,9 @@ type SendPostFn = ConversationActions["send"];
  * wait has timed out.
  */
 export function useSendUntilRendered(send: SendPostFn, rows: readonly Row[]): SendPostFn {
-  /** The controller that ends each pending wait, by post hash. `undefined` once the component has unmounted. */
+  /** The controller that ends each pending wait, by post id. `undefined` once the component has unmounted. */
   const waits = useRef<Map<string, AbortController> | undefined>(undefined);
-  const hasRow = useStableCallback((hash: string) => rows.some((row) => row.hash === hash));
+  const hasRow = useStableCallback((postId: string) => rows.some((row) => row.mine && row.postId === postId));
   useLayoutEffect(() => {
     const all = (waits.current = new Map<string, AbortController>());
     return () => {
@@ -30,15 +30,15 @@ export function useSendUntilRendered(send: SendPostFn, rows: readonly Row[]): Se
     };
   }, []);
   useLayoutEffect(() => {
-    for (const [hash, wait] of waits.current ?? []) if (hasRow(hash)) wait.abort();
+    for (const [postId, wait] of waits.current ?? []) if (hasRow(postId)) wait.abort();
   });
   return useStableCallback(async (content, options) => {
     const post = await send(content, options);
-    if (waits.current === undefined || hasRow(post.hash)) return post;
+    if (waits.current === undefined || hasRow(post.postId)) return post;
     const wait = new AbortController();
-    waits.current.set(post.hash, wait);
+    waits.current.set(post.postId, wait);
     await sleep(WAIT_MS_MAX, wait.signal);
-    waits.current?.delete(post.hash);
+    waits.current?.delete(post.postId);
     return post;
   });
 }

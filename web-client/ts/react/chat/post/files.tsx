@@ -4,10 +4,12 @@ import { readBlobBytes } from "../../../rules/content/file_metadata.js";
 import { safeFileName } from "../../../rules/content/file_name.js";
 import { checkPicture } from "../../../rules/content/picture.js";
 import type { FilePart } from "../../../rules/content/read.js";
+import { hasCode } from "../../../rules/errors.js";
 import { useEndpoint } from "../../provider.js";
 import { Picture } from "./picture.js";
 import { looksLikePicture } from "../rules/picture_loading.js";
 import { saveFile } from "./save_file.js";
+import { useSavedFiles } from "./saved_files.js";
 import type { ChatPresenter } from "../presenter.js";
 import { Alert, Button, useAsyncAction } from "../async_action.js";
 
@@ -65,11 +67,17 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, presenter
   const { isBusy, failure, run, cancel } = useAsyncAction(presenter);
   const [done, setDone] = useState<number | undefined>(undefined);
   const [isPictureAsked, setIsPictureAsked] = useState(false);
+  const [wasNotFound, setWasNotFound] = useState(false);
+  const { unsaved, others } = useSavedFiles();
+  const state = unsaved[file.digest];
   const requestPicture = (): void => setIsPictureAsked(true);
   async function download(signal: AbortSignal): Promise<void> {
     setDone(undefined);
     const onProgress = ({ bytes }: { bytes: number }) => setDone(bytes / Math.max(file.size, 1));
-    const blob = await endpoint?.download(file, { signal, onProgress });
+    const blob = await endpoint?.download(file, { signal, onProgress }).catch((error: unknown) => {
+      if (!hasCode(error, "not-found")) throw error;
+    });
+    setWasNotFound(blob === undefined);
     if (blob === undefined) return;
     saveFile(blob, file.name);
     // The verification report for an exported history shows a picture whatever its file name, so the chat does the same
@@ -77,6 +85,7 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, presenter
     if (checkPicture(await readBlobBytes(blob)) === "picture") requestPicture();
   }
   const name = safeFileName(file.name);
+  const gone = (): string => presenter.labels.fileGone(presenter.formatShortNames(others));
   const isPicture = isPictureAsked || looksLikePicture(file);
   return (
     <>
@@ -86,7 +95,13 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, presenter
       <FileCard
         file={file}
         isCaption={isPicture}
-        note={isBusy && <progress aria-label={name} value={done} />}
+        note={
+          isBusy ? (
+            <progress aria-label={name} value={done} />
+          ) : (
+            state === "unsaved" && !wasNotFound && <small>{presenter.labels.fileUnsaved}</small>
+          )
+        }
         presenter={presenter}
       >
         {isBusy ? (
@@ -106,7 +121,8 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, presenter
           />
         )}
       </FileCard>
-      <Alert text={failure} />
+      {state === "gone" && !wasNotFound && <p className="conclave-caution">{gone()}</p>}
+      <Alert text={wasNotFound ? gone() : failure} />
     </>
   );
 });

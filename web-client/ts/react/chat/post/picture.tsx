@@ -1,17 +1,19 @@
 /**
  * Renders a picture attached to a post. Its frame has the same size in every state, so the layout does not shift when
  * it loads. Only pictures near the viewport are drawn, and one that scrolls back into view is reloaded from the
- * endpoint's file cache.
+ * endpoint's files.
  */
 import { type ReactNode, useEffect, useState } from "react";
 import { safeFileName } from "../../../rules/content/file_name.js";
 import type { FilePart } from "../../../rules/content/read.js";
 import { Semaphore } from "../../../rules/util/semaphore.js";
+import { internalsOf } from "../../../endpoint/internals.js";
 import { useEndpoint } from "../../provider.js";
 import { useIsAutoDownload } from "./auto_downloads.js";
 import { PictureCanvas, type PictureFailure, failureText, type PictureSource } from "./picture_canvas.js";
 import type { ChatPresenter } from "../presenter.js";
 import { Button } from "../async_action.js";
+import { useSavedFiles } from "./saved_files.js";
 import { PictureViewer } from "./picture_viewer.js";
 
 /**
@@ -54,8 +56,15 @@ export function Picture({ file, isRequested, onRequest, presenter }: PictureProp
   const isNear = useIsNearViewport(frame);
   const isWanted = useIsAutoDownload(file) || isRequested;
   const name = safeFileName(file.name);
+  const { saveFirst } = useSavedFiles();
   const source: PictureSource | undefined =
-    endpoint && isWanted ? async (signal, draw) => draw(await endpoint.download(file, { signal })) : undefined;
+    endpoint && isWanted
+      ? async (signal, draw) => {
+          await saveFirst(file, signal);
+          // Scrolling must not store more of an author's files than their budget allows.
+          return draw(await internalsOf(endpoint).files.download(file, { signal }, isRequested ? "keep" : "discard"));
+        }
+      : undefined;
   // The viewer unmounts when the source goes away, and must not reopen by itself when a source is available again.
   if (isEnlarged && source === undefined) setIsEnlarged(false);
 

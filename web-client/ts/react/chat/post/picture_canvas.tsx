@@ -6,6 +6,7 @@
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { drawEnlargedPicture, drawPicture } from "../../../evidence/draw_picture.js";
 import type { PictureCheck } from "../../../rules/content/picture.js";
+import { hasCode } from "../../../rules/errors.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 import { fitsIn, needsRedraw, type PixelSize } from "../rules/picture_loading.js";
 import type { ChatLabels } from "../labels.js";
@@ -20,7 +21,8 @@ export type PictureFailure = Exclude<PictureCheck, "picture"> | { readonly error
 
 export function failureText(failure: PictureFailure, labels: ChatLabels): string {
   if (failure === "too-large") return labels.pictureTooLarge;
-  return typeof failure === "string" ? labels.invalidPicture : labels.error(failure.error);
+  if (typeof failure === "string") return labels.invalidPicture;
+  return hasCode(failure.error, "not-found") ? labels.pictureGone : labels.error(failure.error);
 }
 
 /**

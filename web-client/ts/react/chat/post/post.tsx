@@ -8,6 +8,7 @@ import { AppErrorBoundary } from "../callback_guards.js";
 import { useTextWithDescriptions } from "./app_cards.js";
 import { PostBody } from "./post_body.js";
 import { Avatar, PartyNames } from "../party_names.js";
+import { OutboxControls } from "./outbox_controls.js";
 import { PostStatusText } from "./post_status.js";
 import { screenReaderLabel } from "./post_label.js";
 import type { ChatPresenter } from "../presenter.js";
@@ -171,6 +172,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem({ post, environme
           </div>
         )}
       </details>
+      {(row.outbox || row.errorCode) && <OutboxControls row={row} presenter={presenter} />}
     </div>
   );
 }, areSameProps);

@@ -60,7 +60,7 @@ function Quote({ row: { quotation }, quoted, members, onGoTo, presenter }: PostB
  * wrote is inside the bubble and the marks are outside, so no text can imitate a mark.
  */
 export function PostBody(props: PostBodyProps): ReactNode {
-  const { row, thread, presenter } = props;
+  const { row, thread, members, presenter } = props;
   const author = row.mine ? undefined : presenter.formatName(row.from);
   const formatsText = useContext(RenderTextContext) !== undefined;
   // Deduplicate the post's warnings by their text, because different `spoofing` marks can have the
@@ -71,9 +71,9 @@ export function PostBody(props: PostBodyProps): ReactNode {
       <div className="conclave-bubble">
         <Quote {...props} />
         {/* Keyed by hash, because a dishonest author can replace a post's files and app cards until it is
-            certified. */}
+            certified. This device's own post gets its hash only when it leaves the outbox. */}
         <Parts
-          key={row.hash}
+          key={members.some(({ agent, isOwn }) => isOwn && agent === row.author) ? row.postId : row.hash}
           thread={row.parts.some(({ kind }) => kind === "data") ? thread : undefined}
           parts={row.parts}
           row={formatsText ? row : undefined}

@@ -40,7 +40,7 @@ export const acceptsCardReplies = (
 ): boolean => writing === "open" && changedRows.length === 0;
 
 export const awaitsOwnReply = ({ row, replies }: Thread): boolean =>
-  row.status !== "failed" && !replies.some(({ mine }) => mine);
+  row.status !== "failed" && row.outbox === undefined && !replies.some(({ mine }) => mine);
 
 export const isSameThread = (one: Thread, other: Thread): boolean =>
   one.row === other.row &&

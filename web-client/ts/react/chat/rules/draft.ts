@@ -1,14 +1,13 @@
 /**
  * The state of a conversation's draft. A chat must neither lose text nor send it twice, so text is always in exactly
- * one place: the message field, an *unsent* post or a stored post. Only the user moves an unsent post back into the
- * field, so a late failure never changes what is being typed. The field's text is also saved, and `restore` brings it
- * back after a reload or from another tab. Does no I/O.
+ * one place: the message field, a *submission* that is being stored, or the outbox. Until it is in the outbox, it is
+ * part of the saved draft, which `restore` brings back after a reload or from another tab. Does no I/O.
  */
 import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
 import type { Content } from "../../../rules/types.js";
 import { type PostRef, lastCertifiedBeforeGap } from "../../../views/rules/post_context.js";
 import type { Row } from "../../../conversations/rules/types.js";
-import type { SavedDraft, SavedPost } from "./saved_draft.js";
+import { joinDrafts, type SavedDraft } from "./saved_draft.js";
 
 /**
  * The bytes reserved in a post for JSON framing and for its context (the part that records which posts the author had
@@ -19,66 +18,65 @@ const CONTEXT_BYTES = 3_500;
 /** The space that a file part takes in a post, excluding its name and media type. */
 const FILE_PART_BYTES = 320;
 
-/**
- * How many replies sent from app cards a draft remembers after they are stored. If the user leaves the chat, a send can
- * finish before its reply appears in the timeline, so the draft tracks the last few itself.
- */
-const REPLIED_MAX = 16;
-
 /** A reply sent by a button on an app card. */
 export interface CardReply {
   readonly to: Row;
   readonly body: string | Content;
 }
 
-/** A post that has been submitted from the message field or an app card, but is not in the timeline yet. */
-export interface UnsentPost {
-  readonly id: number;
+/** What the user has written for one post. */
+export interface Writing {
   readonly text: string;
   readonly files: readonly File[];
   /** What the author has chosen to do with any location in the files. By default, it is removed. */
   readonly location?: "remove-if-possible" | "keep" | undefined;
-  /** The reply from an app card. If present, its body is sent, and `text` only describes it. */
-  readonly reply?: CardReply;
-  /** The rows that the author had seen when they started writing. */
-  readonly shown: readonly Row[];
+  /** The rows that the author had seen when they started writing, or `undefined` if none had loaded. */
+  readonly shown: readonly Row[] | undefined;
   /** For a restored draft, the last post that counts as seen by the author. Later rows in `shown` are ignored. */
   readonly reachedUpTo?: PostRef | undefined;
-  readonly state:
-    | { readonly kind: "sending" /** The upload's progress, from 0 to 1. */; readonly uploaded?: number }
-    | { readonly kind: "failed"; readonly error: unknown }
-    /** The page closed before the post was stored, so the user must attach any files again. */
-    | { readonly kind: "interrupted"; readonly fileNames: readonly string[] };
 }
 
-/**
- * The contents of the message field. `shown` is `undefined` until the user starts writing in a conversation that has
- * loaded.
- */
-type MessageFieldContents = Pick<UnsentPost, "text" | "files" | "location" | "reachedUpTo"> & {
-  readonly shown: readonly Row[] | undefined;
-};
+/** A post that has been submitted from the message field or an app card, but is not in the timeline yet. */
+export interface Submission extends Writing {
+  readonly id: number;
+  /** The reply from an app card. If present, its body is sent, and `text` only describes it. */
+  readonly reply?: CardReply;
+  /** How much of the files has been stored, from 0 to 1. */
+  readonly fraction?: number;
+  /** Whether the post is in the outbox, and only waits for its row to be rendered. */
+  readonly isStored?: boolean;
+}
 
-const EMPTY: MessageFieldContents = { text: "", files: [], shown: undefined };
+interface DraftState {
+  readonly field: Writing;
+  readonly submissions: readonly Submission[];
+  readonly nextId: number;
+  readonly failure: { readonly error: unknown } | undefined;
+}
 
-const isBlank = ({ text, files }: MessageFieldContents): boolean => text.trim() === "" && files.length === 0;
+const EMPTY: Writing = { text: "", files: [], shown: undefined };
+
+const isBlank = ({ text, files }: Writing): boolean => text.trim() === "" && files.length === 0;
 
 /** Returns the last certified post that had reached the author when they started writing. */
-const lastReceivedPostRef = ({ shown = [], reachedUpTo }: MessageFieldContents): PostRef =>
+const lastReceivedPostRef = ({ shown = [], reachedUpTo }: Writing): PostRef =>
   reachedUpTo ?? lastCertifiedBeforeGap(shown);
 
-/** Returns the part of an unsent post to persist while its files are uploaded, or after it has failed. */
-export const toSavedPost = (post: UnsentPost): SavedPost => ({
-  text: post.text,
-  reachedUpTo: lastReceivedPostRef(post),
-  fileNames: post.files.map(({ name }) => name),
-});
+const toSaved = (writing: Writing): SavedDraft | undefined =>
+  writing.text.trim() === "" ? undefined : { text: writing.text, reachedUpTo: lastReceivedPostRef(writing) };
 
 /** Returns whether the user had received fewer posts when starting the text in `field` than when starting `post`. */
-function wasStartedEarlier(field: MessageFieldContents, post: UnsentPost): boolean {
+function wasStartedEarlier(field: Writing, post: Writing): boolean {
   if (isBlank(field) || (field.shown ?? field.reachedUpTo) === undefined) return false;
   const distance = lastReceivedPostRef(post).position - lastReceivedPostRef(field).position;
-  return distance === 0 ? (field.shown?.length ?? 0) < post.shown.length : distance > 0;
+  return distance === 0 ? (field.shown?.length ?? 0) < (post.shown?.length ?? 0) : distance > 0;
+}
+
+/** Returns the text of a post that the message field can hold, or `undefined` for any other, such as a card's reply. */
+export function editableTextOf({ parts, quotation, content }: Row): string | undefined {
+  if (quotation !== undefined || parts.some(({ kind }) => kind === "data")) return undefined;
+  // The field needs the text as it was typed, and displays it by itself.
+  return content.flatMap((part) => (part.type === "text" ? part.text : [])).join("\n");
 }
 
 /**
@@ -86,49 +84,44 @@ function wasStartedEarlier(field: MessageFieldContents, post: UnsentPost): boole
  * change returns a new draft.
  */
 export class Draft {
-  readonly unsent: readonly UnsentPost[];
-  readonly #field: MessageFieldContents;
-  readonly #nextId: number;
-  /**
-   * The hashes of the posts that the user most recently replied to from an app card, recorded once each reply is
-   * stored.
-   */
-  readonly #replied: readonly string[];
+  readonly #state: DraftState;
 
-  constructor(field = EMPTY, unsent: readonly UnsentPost[] = [], nextId = 0, replied: readonly string[] = []) {
-    this.#field = field;
-    this.unsent = unsent;
-    this.#nextId = nextId;
-    this.#replied = replied;
+  constructor(state: DraftState = { field: EMPTY, submissions: [], nextId: 0, failure: undefined }) {
+    this.#state = state;
   }
 
   get text(): string {
-    return this.#field.text;
+    return this.#state.field.text;
   }
 
   get files(): readonly File[] {
-    return this.#field.files;
+    return this.#state.field.files;
+  }
+
+  get submissions(): readonly Submission[] {
+    return this.#state.submissions;
+  }
+
+  /** Why the last submission could not be stored. It is cleared by the next change. */
+  get failure(): DraftState["failure"] {
+    return this.#state.failure;
   }
 
   /** Whether the user has chosen to send the attached files with their location. */
   get keepsLocation(): boolean {
-    return this.#field.location === "keep";
+    return this.#state.field.location === "keep";
   }
 
-  /** Whether the message field is blank and there are no unsent posts. */
+  /** Whether there is nothing for the composer to show. */
   get isEmpty(): boolean {
-    return isBlank(this.#field) && this.unsent.length === 0;
+    return isBlank(this.#state.field) && this.submissions.length === 0 && this.failure === undefined;
   }
 
-  get hasFailed(): boolean {
-    return this.unsent.some(({ state }) => state.kind !== "sending");
-  }
-
-  /**
-   * The part of the field to persist across a reload, or `undefined` if the field has no text. Files are not persisted.
-   */
+  /** The text to persist across a reload, or `undefined` if there is none. Files are not persisted. */
   get savedDraft(): SavedDraft | undefined {
-    return this.text.trim() === "" ? undefined : { text: this.text, reachedUpTo: lastReceivedPostRef(this.#field) };
+    const unstored = this.submissions.filter(({ reply, isStored }) => !reply && !isStored);
+    const [first, ...later] = [...unstored, this.#state.field].flatMap((writing) => toSaved(writing) ?? []);
+    return first && later.reduce(joinDrafts, first);
   }
 
   get isTooLong(): boolean {
@@ -138,7 +131,7 @@ export class Draft {
   }
 
   get canSubmit(): boolean {
-    return !isBlank(this.#field) && !this.isTooLong;
+    return !isBlank(this.#state.field) && !this.isTooLong;
   }
 
   /**
@@ -146,116 +139,86 @@ export class Draft {
    * because a "yes" does not answer a post that arrives an instant before Enter is pressed. The choice to keep
    * the location is reset when a file is added, because the user made it for the others.
    */
-  edit(
-    change: Partial<Pick<MessageFieldContents, "text" | "files" | "location">>,
-    seen: readonly Row[] | undefined,
-  ): Draft {
-    const field = isBlank(this.#field) ? { ...EMPTY, text: this.text } : this.#field;
+  edit(change: Partial<Pick<Writing, "text" | "files" | "location">>, seen: readonly Row[] | undefined): Draft {
+    const field = isBlank(this.#state.field) ? { ...EMPTY, text: this.text } : this.#state.field;
     const location = change.files?.some((file) => !this.files.includes(file)) ? undefined : field.location;
-    const edited = { ...field, location, ...change, shown: field.shown ?? seen };
-    return new Draft(edited, this.unsent, this.#nextId, this.#replied);
+    return this.#with({ field: { ...field, location, ...change, shown: field.shown ?? seen }, failure: undefined });
   }
 
-  /**
-   * Replaces the field's text with a draft saved during an earlier visit or by another tab. Attached files are kept.
-   */
+  /** Replaces the field's text with a draft that another tab has saved. Attached files are kept. */
   restore(saved: SavedDraft | undefined): Draft {
-    const field = this.files.length > 0 ? this.#field : EMPTY;
-    return new Draft({ ...field, text: "", ...saved }, this.unsent, this.#nextId, this.#replied);
+    const field = this.files.length > 0 ? this.#state.field : EMPTY;
+    return this.#with({ field: { ...field, text: "", ...saved }, failure: undefined });
+  }
+
+  /** Puts a draft from an earlier visit in front of whatever the user has typed since the page opened. */
+  prepend(saved: SavedDraft): Draft {
+    return this.restore(joinDrafts(saved, toSaved(this.#state.field)));
   }
 
   /** Clears the field and returns the post to send, or `undefined` if nothing can be sent, as on a repeated call. */
-  submit(seen: readonly Row[]): { draft: Draft; post: UnsentPost } | undefined {
+  submit(seen: readonly Row[]): { draft: Draft; post: Submission } | undefined {
     if (!this.canSubmit) return undefined;
-    const text = this.text.trim() === "" ? "" : this.text;
-    const { shown = seen } = this.#field;
-    const post: UnsentPost = { ...this.#field, text, shown, id: this.#nextId, state: { kind: "sending" } };
-    return { draft: new Draft(EMPTY, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
+    const { field } = this.#state;
+    return this.#add({ ...field, text: this.text.trim() === "" ? "" : this.text, shown: field.shown ?? seen }, EMPTY);
   }
 
-  /** Returns whether an app card's reply to this row is still unsent or was stored recently. */
+  /** Returns whether an app card's reply to this row is on its way to the timeline. */
   hasRepliedTo({ hash }: Row): boolean {
-    return this.#replied.includes(hash) || this.unsent.some(({ reply }) => reply?.to.hash === hash);
+    return this.submissions.some(({ reply }) => reply?.to.hash === hash);
   }
 
   /**
-   * Queues an app card's reply without touching the field, and returns the post to send. Returns `undefined` if the
+   * Submits an app card's reply without touching the field, and returns the post to send. Returns `undefined` if the
    * user has already replied to that post.
    */
-  reply(reply: CardReply, text: string, shown: readonly Row[]): { draft: Draft; post: UnsentPost } | undefined {
-    if (this.hasRepliedTo(reply.to)) return undefined;
-    const post: UnsentPost = { reply, text, files: [], shown, id: this.#nextId, state: { kind: "sending" } };
-    return { draft: new Draft(this.#field, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
+  reply(reply: CardReply, text: string, shown: readonly Row[]): { draft: Draft; post: Submission } | undefined {
+    return this.hasRepliedTo(reply.to) ? undefined : this.#add({ reply, text, files: [], shown }, this.#state.field);
+  }
+
+  update(id: number, change: Pick<Submission, "fraction" | "isStored">): Draft {
+    return this.#with({
+      submissions: this.submissions.map((post) => (post.id === id ? { ...post, ...change } : post)),
+    });
+  }
+
+  /** Removes a submission. From then on, its row represents it. */
+  finish(id: number): Draft {
+    return this.#with({ submissions: this.submissions.filter((post) => post.id !== id) });
   }
 
   /**
-   * Marks a failed post as sending again and returns it. Returns `undefined` if the post is not in the failed state.
-   * `location` replaces the post's choice, for this attempt and later ones.
+   * Moves a submission that has failed or was cancelled back into the field. An app card's reply is discarded instead,
+   * so that the card accepts a new one.
    */
-  retry(id: number, location?: UnsentPost["location"]): { draft: Draft; post: UnsentPost } | undefined {
-    const failed = this.#find(id);
-    if (failed?.state.kind !== "failed") return undefined;
-    const post: UnsentPost = { ...failed, location: location ?? failed.location, state: { kind: "sending" } };
-    const unsent = this.unsent.map((other) => (other === failed ? post : other));
-    return { draft: new Draft(this.#field, unsent, this.#nextId, this.#replied), post };
+  withdraw(id: number, failure: DraftState["failure"]): Draft {
+    const post = this.submissions.find((one) => one.id === id);
+    const rest = this.finish(id);
+    return (post === undefined || post.reply ? rest : rest.putBack(post)).#with({ failure });
   }
 
-  /** Adds a post that a closed page has left unsent, and returns it. */
-  addInterrupted({ text, reachedUpTo, fileNames }: SavedPost): { draft: Draft; post: UnsentPost } {
-    const state = { kind: "interrupted", fileNames } as const;
-    const post: UnsentPost = { text, files: [], shown: [], reachedUpTo, id: this.#nextId, state };
-    return { draft: new Draft(this.#field, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
-  }
-
-  hasUnsent(id: number): boolean {
-    return this.#find(id) !== undefined;
-  }
-
-  /** Removes an unsent post without touching the field. */
-  discard(id: number): Draft {
-    return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
-  }
-
-  setPostState(id: number, state: UnsentPost["state"]): Draft {
-    const unsent = this.unsent.map((post) => (post.id === id ? { ...post, state } : post));
-    return new Draft(this.#field, unsent, this.#nextId, this.#replied);
-  }
-
-  /** Removes a post from the unsent list once it has been stored. From then on, its row represents it. */
-  markStored(id: number): Draft {
-    const replied = this.#replied.concat(this.#find(id)?.reply?.to.hash ?? []).slice(-REPLIED_MAX);
-    return new Draft(this.#field, this.#without(id), this.#nextId, replied);
-  }
-
-  /**
-   * Moves a failed or interrupted post back into the field, in front of the current text. An app card's reply is
-   * discarded instead, so that the card accepts a new one.
-   */
-  restoreUnsentToDraft(id: number): Draft {
-    const post = this.#find(id);
-    if (post === undefined || post.state.kind === "sending") return this;
-    if (post.reply) return this.discard(id);
+  /** Puts a post that was not sent into the field, in front of the current text. */
+  putBack(post: Writing): Draft {
+    const { field } = this.#state;
     const text = [post.text, this.text].filter((part) => part !== "").join("\n");
     // Keep the older of the two records of what the user had seen, so that the merged text does not claim to answer a
     // post that arrived after either half was started.
-    const { shown, reachedUpTo } = wasStartedEarlier(this.#field, post) ? this.#field : post;
-    const field: MessageFieldContents = {
-      text,
-      files: [...post.files, ...this.files],
-      // A choice to keep the location must not spread to files for which it was not made.
-      location: post.location === "keep" && (this.files.length === 0 || this.keepsLocation) ? "keep" : undefined,
-      // An interrupted post has no rows. As for a restored draft, they are recorded at the next edit.
-      shown: shown === post.shown && post.state.kind === "interrupted" ? undefined : shown,
-      reachedUpTo,
-    };
-    return new Draft(field, this.#without(id), this.#nextId, this.#replied);
+    const { shown, reachedUpTo } = wasStartedEarlier(field, post) ? field : post;
+    // A choice to keep the location must not spread to files for which it was not made.
+    const isKept = [post, field].every(({ files, location }) => files.length === 0 || location === "keep");
+    const files = [...post.files, ...this.files];
+    const location = isKept && files.length > 0 ? "keep" : undefined;
+    return this.#with({ field: { text, files, location, shown, reachedUpTo }, failure: undefined });
   }
 
-  #find(id: number): UnsentPost | undefined {
-    return this.unsent.find((post) => post.id === id);
+  #add(written: Omit<Submission, "id">, field: Writing): { draft: Draft; post: Submission } {
+    const { nextId } = this.#state;
+    const post = { ...written, id: nextId };
+    const submissions = [...this.submissions, post];
+    return { draft: new Draft({ field, submissions, nextId: nextId + 1, failure: undefined }), post };
   }
 
-  #without(id: number): UnsentPost[] {
-    return this.unsent.filter((post) => post.id !== id);
+  #with(change: Partial<DraftState>): Draft {
+    return new Draft({ ...this.#state, ...change });
   }
 }

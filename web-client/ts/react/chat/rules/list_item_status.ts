@@ -9,16 +9,16 @@ type SummaryStatus =
   "statusUnsent" | "statusEnded" | "statusPreviousDevice" | "statusMustBeOnline" | "statusInvitation";
 
 interface SummaryFlags {
-  readonly hasFailed: boolean;
+  readonly hasUnsent: boolean;
   readonly isEarlier: boolean;
   readonly needsYou: boolean;
 }
 
 export function summaryStatus(
   { isEnded, isInvitation }: ConversationSummary,
-  { hasFailed, isEarlier, needsYou }: SummaryFlags,
+  { hasUnsent, isEarlier, needsYou }: SummaryFlags,
 ): SummaryStatus | undefined {
-  if (hasFailed) return "statusUnsent";
+  if (hasUnsent) return "statusUnsent";
   if (isEnded) return "statusEnded";
   if (isEarlier && !isInvitation) return "statusPreviousDevice";
   if (needsYou) return "statusMustBeOnline";

@@ -24,7 +24,8 @@ export const overdueInMs = (now: number, since = now): number => Math.max(Math.m
  * `ChatLabels`.
  */
 export type PostDisplayStatus =
-  | { readonly kind: "sending" | "waitingToSend" | "sent" | "mustBeOnline" | "certified" | "certificationFailed" }
+  | { readonly kind: "sending" | "waitingToSend" | "waitingForLogin" | "uploading" | "notSent" }
+  | { readonly kind: "sent" | "mustBeOnline" | "certified" | "certificationFailed" }
   | {
       readonly kind: "waitingFor" | "waitingThenMustBeOnline" | "queuedBehindPost";
       readonly members: readonly Party[];
@@ -97,9 +98,11 @@ function areNamedInNotice(parties: readonly Party[], { members, noticed }: PostS
 }
 
 export function postDisplayStatus(row: Row, facts: PostStatusContext, isOverdue: boolean): PostDisplayStatus {
-  const { status, progress } = row;
+  const { status, progress, outbox } = row;
   if (progress === undefined) return { kind: "certified" };
-  if (status === "failed") return { kind: "certificationFailed" };
+  if (status === "failed") return { kind: row.errorCode ? "notSent" : "certificationFailed" };
+  if (outbox?.state === "uploading") return { kind: "uploading" };
+  if (outbox?.state === "held" && isOverdue) return { kind: "waitingForLogin" };
   if (status === "waiting") return { kind: isOverdue ? "waitingToSend" : "sending" };
   if (facts.isFinal) return { kind: "sent" };
   const isOwn = row.author === facts.own;

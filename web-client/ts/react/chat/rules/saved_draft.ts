@@ -11,32 +11,12 @@ export interface SavedDraft {
   readonly reachedUpTo: PostRef;
 }
 
-/** What is stored of a post that has failed or is waiting for its files to be uploaded. Its text may be empty. */
-export interface SavedPost extends SavedDraft {
-  readonly fileNames: readonly string[];
-}
-
-function parseText(value: unknown): SavedDraft | undefined {
-  const { text, reachedUpTo } = Object(value) as Record<string, unknown>;
-  const { position, hash } = Object(reachedUpTo) as Record<string, unknown>;
-  if (typeof text !== "string" || typeof position !== "number") return undefined;
-  return hash === null || typeof hash === "string" ? { text, reachedUpTo: { position, hash } } : undefined;
-}
-
 /** Parses a stored value. Returns `undefined` if there is none, or if it is not a saved draft. */
 export function parseSavedDraft(value: unknown): SavedDraft | undefined {
-  const draft = parseText(value);
-  return draft?.text.trim() ? draft : undefined;
-}
-
-/** Parses a stored list of posts, each with the name of the lock that its tab holds. Skips malformed entries. */
-export function parseSavedPosts(value: unknown): (SavedPost & { readonly lock: string })[] {
-  return (Array.isArray(value) ? value : []).flatMap((entry: unknown) => {
-    const draft = parseText(entry);
-    const { fileNames, lock } = Object(entry) as Record<string, unknown>;
-    if (!draft || !Array.isArray(fileNames) || typeof lock !== "string") return [];
-    return [{ ...draft, fileNames: fileNames.map(String), lock }];
-  });
+  const { text, reachedUpTo } = Object(value) as Record<string, unknown>;
+  const { position, hash } = Object(reachedUpTo) as Record<string, unknown>;
+  if (typeof text !== "string" || text.trim() === "" || typeof position !== "number") return undefined;
+  return hash === null || typeof hash === "string" ? { text, reachedUpTo: { position, hash } } : undefined;
 }
 
 export const isSameDraft = (one: SavedDraft | undefined, other: SavedDraft | undefined): boolean =>

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SORT_POSITION_PREFIX } from "../../rules/conversation_keys.ts";
+import { SORT_POSITION_PREFIX } from "./conversation_keys.ts";
 import { conversationValueKey } from "./conversation_key.ts";
 
 test("long group addresses that differ in their last letter get distinct keys within the size limit", () => {

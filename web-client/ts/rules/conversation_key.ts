@@ -3,9 +3,9 @@
  * group exceeds the maximum key length.
  */
 import { sha256 } from "@noble/hashes/sha2.js";
-import type { KeyPrefix } from "../../rules/conversation_keys.js";
-import type { Address } from "../../rules/types.js";
-import { toHex } from "../../rules/util/hex.js";
+import type { KeyPrefix } from "./conversation_keys.js";
+import type { Address } from "./types.js";
+import { toHex } from "./util/hex.js";
 
 /**
  * The longest address that is used in a key without being hashed. Keys are limited to 1,024 characters, including the

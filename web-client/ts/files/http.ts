@@ -6,14 +6,14 @@
  * Requests carry no token and do not identify the agent (ATCH-027), but do use the HTTP options needed to get through a
  * proxy.
  */
-import { ConclaveError } from "../../rules/errors.js";
-import type { HttpSettings } from "../../backend/transport/http_options.js";
-import { untimedFetch } from "../../backend/transport/fetch_without_timeouts.js";
-import { backoffDelayMs } from "../../backend/transport/retry.js";
-import { abortable, linkedController } from "../../rules/util/abort.js";
-import { describeError } from "../../rules/util/foreign_error.js";
-import { sleep, startTimer } from "../../time/timer.js";
-import type { Bytes } from "../../rules/util/bytes.js";
+import { ConclaveError } from "../rules/errors.js";
+import type { HttpSettings } from "../backend/transport/http_options.js";
+import { untimedFetch } from "../backend/transport/fetch_without_timeouts.js";
+import { backoffDelayMs } from "../backend/transport/retry.js";
+import { abortable, linkedController } from "../rules/util/abort.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import { sleep, startTimer } from "../time/timer.js";
+import type { Bytes } from "../rules/util/bytes.js";
 
 const ATTEMPTS_MAX = 3;
 /** How long a transfer may go without progress before it times out (ATCH-070). */

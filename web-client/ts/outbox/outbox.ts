@@ -1,0 +1,341 @@
+/**
+ * The posts that views have sent and the engine does not have yet (decision 0088). The engine cannot take a post
+ * without its members' cards, and cannot withdraw one, so each waits here until it is ready. A conversation's posts
+ * leave in order, and one that fails is never skipped. Start at `add`.
+ */
+import type { ValueEntry } from "../owner/key_value_row_store.js";
+import { conversationValueKey } from "../rules/conversation_key.js";
+import { OUTBOX_PREFIX } from "../rules/conversation_keys.js";
+import { ConclaveError } from "../rules/errors.js";
+import type { Address } from "../rules/types.js";
+import type { Refusal, UnsentEntry } from "../rules/unsent_posts.js";
+import { abortable, linkedController } from "../rules/util/abort.js";
+import { Deferred } from "../rules/util/deferred.js";
+import { KeyedQueue } from "../rules/util/keyed_queue.js";
+import type { OwnedStore } from "../store/owned_store.js";
+import type { Courier } from "./courier.js";
+import {
+  afterLoginCheck,
+  type Attempt,
+  ENTRIES_MAX,
+  type EntryState,
+  obstacleOf,
+  type OutboxEntry,
+  outlookOf,
+  type Session,
+  toRefusal,
+} from "./rules/entries.js";
+
+/** The longest that `add` waits for the engine's answer, for a caller that wants it. */
+const ANSWER_WAIT_MS = 5_000;
+
+/** The post's hash if the engine has stored it, or the reason if the first attempt to send it has failed. */
+export interface OutboxAnswer {
+  readonly hash?: string;
+  readonly refusal?: Refusal & { readonly retryable?: boolean };
+}
+
+export interface AddOptions {
+  /** A draft to write in the same commit. */
+  readonly draft?: ValueEntry | undefined;
+  /** Whether to wait for an answer, as long as one is likely to come soon. The post has no row meanwhile. */
+  readonly awaitsAnswer?: boolean;
+}
+
+/** An entry, and what is happening to it. */
+export interface UnsentPost {
+  readonly entry: OutboxEntry;
+  readonly attempt: Attempt | undefined;
+}
+
+/** A delivery in progress. */
+interface Run {
+  attempt: Attempt;
+  readonly controller: AbortController;
+  done?: Promise<void>;
+}
+
+interface Item {
+  entry: OutboxEntry;
+  run: Run | undefined;
+  /** The answer that `add` is waiting for. */
+  answer: Deferred<OutboxAnswer> | undefined;
+}
+
+export interface OutboxParts {
+  readonly store: OwnedStore;
+  readonly courier: Pick<Courier, "deliver">;
+  /** Whether this owner's tab checks the login, as a service worker does not. If not, nothing releases a held post. */
+  readonly releasesHeld: boolean;
+  /** Rejects if the store already knows that the device cannot post to a conversation. Never uses the network. */
+  readonly checkStored: (address: Address) => Promise<void>;
+  /** Called with the digests of a new post's files, before the post has a row. */
+  readonly onStored: (digests: readonly string[]) => Promise<void>;
+}
+
+const queueKey = (address: Address): string => conversationValueKey(OUTBOX_PREFIX, address);
+
+export class Outbox {
+  /** The functions to call with the address of a conversation whose unsent posts have changed. */
+  readonly listeners = new Set<(address: Address) => void>();
+  readonly #parts: OutboxParts;
+  readonly #queues = new Map<string, Item[]>();
+  /** Runs the changes that tabs request one at a time, so that posts keep the order of their calls. */
+  readonly #changes = new KeyedQueue<"all">();
+  /** The lookup for which each conversation's next post waits. */
+  readonly #lookups = new Map<Address, Promise<unknown>>();
+  /** The post that is being retried or removed, and must not start meanwhile. */
+  #stopped: Item | undefined;
+  #loading: Promise<void> | undefined;
+
+  constructor(parts: OutboxParts) {
+    this.#parts = parts;
+  }
+
+  /** Reads the stored entries and starts sending them, unless that has been done. */
+  load(): Promise<void> {
+    return (this.#loading ??= this.#read().catch((error: unknown) => {
+      this.#loading = undefined;
+      throw error;
+    }));
+  }
+
+  /** Returns the posts of a conversation that have rows, oldest first. Call `load` first. */
+  postsIn(address: Address): UnsentPost[] {
+    return this.#queueOf(address).flatMap(({ entry, run, answer }) => (answer ? [] : { entry, attempt: run?.attempt }));
+  }
+
+  /** Returns the conversations whose unsent posts have rows. Call `load` first. */
+  addresses(): Address[] {
+    return this.#items().flatMap(({ entry: { address }, answer }) => (address.includes(":") && !answer ? address : []));
+  }
+
+  /** Stores a post, unless it is stored already, and starts sending it. */
+  async add(post: Omit<OutboxEntry, "order">, { draft, awaitsAnswer }: AddOptions): Promise<OutboxAnswer> {
+    const { store, checkStored, onStored } = this.#parts;
+    const added = await this.#change(async () => {
+      if (this.#find(post.postId)) return undefined;
+      await Promise.all([
+        store.call("checkSendsAllowed", []),
+        checkStored(post.address),
+        onStored(post.uploads.map(({ digest }) => digest)),
+      ]);
+      const ahead = this.#queueOf(post.address);
+      if (ahead.length >= ENTRIES_MAX)
+        throw new ConclaveError("certification-unavailable", `${ENTRIES_MAX} posts are waiting to be sent`, {
+          retryable: true,
+        });
+      const entry = { ...post, order: (ahead.at(-1)?.entry.order ?? 0) + 1 };
+      await this.#write(post.postId, entry, draft);
+      const waits = awaitsAnswer && this.#queueOf(post.address).every((item) => item.answer);
+      const answer = waits ? new Deferred<OutboxAnswer>() : undefined;
+      const item = { entry, run: undefined, answer };
+      this.#insert(item);
+      this.#advance(post.address);
+      return answer && { item, answer };
+    });
+    if (added === undefined) return {};
+    const cancelTimer = store.clock.startTimer(() => this.#answer(added.item, {}), ANSWER_WAIT_MS);
+    return this.#untilEnded(added.answer.promise).then((answer) => (cancelTimer(), answer ?? {}));
+  }
+
+  /** Sends a refused or waiting post again now. `state` is `held` if the login is in doubt. */
+  retry(postId: string, state: EntryState): Promise<void> {
+    return this.#whileStopped(postId, async (item) => {
+      if (item.entry.state.kind === "interrupted")
+        throw new ConclaveError("not-found", "only the text of this post was saved: remove it, and send it again");
+      await this.#write(postId, { ...item.entry, state });
+      item.entry = { ...item.entry, state };
+    });
+  }
+
+  /** Deletes a post, writes `draft` in the same commit, and returns the deleted entry. */
+  remove(postId: string, draft?: ValueEntry): Promise<OutboxEntry> {
+    return this.#whileStopped(postId, async (item) => {
+      await this.#write(postId, undefined, draft);
+      this.#drop(item);
+      return item.entry;
+    });
+  }
+
+  /** Releases the held posts of `session`, which a check of the login has confirmed, and refuses all others. */
+  judgeHeld(session: Session | "ended"): Promise<void> {
+    return this.#change(async () => {
+      for (const item of this.#items()) {
+        const { state, address } = item.entry;
+        if (state.kind !== "held") continue;
+        await this.#setState(item, afterLoginCheck(state.session, session));
+        this.#advance(address);
+      }
+    });
+  }
+
+  /** Keeps a conversation's posts from leaving until `lookup`, which must not reject, has resolved. */
+  waitFor(address: Address, lookup: Promise<unknown>): void {
+    this.#lookups.set(address, lookup);
+    void lookup.then(() => this.#lookups.get(address) === lookup && this.#lookups.delete(address));
+  }
+
+  /** Returns all entries, after the changes that have been requested so far. */
+  list(): Promise<(OutboxEntry & Pick<UnsentEntry, "outlook">)[]> {
+    return this.#change(async () =>
+      [...this.#queues.values()].flatMap((queue) => {
+        const [{ entry: first, run }] = queue as [Item];
+        const outlook = outlookOf(first.state, run?.attempt, this.#parts.releasesHeld);
+        return queue.map(({ entry }) => ({ ...entry, outlook }));
+      }),
+    );
+  }
+
+  /** Resolves once no post is on its way or, with `includesWaiting`, waiting for the network or a check either. */
+  async flush(includesWaiting: boolean, signal: AbortSignal | undefined): Promise<void> {
+    const isBusy = ({ outlook }: Pick<UnsentEntry, "outlook">): boolean =>
+      outlook === "leaving" || (includesWaiting && outlook === "waiting");
+    while (!this.#parts.store.ended.aborted) {
+      const changed = new Deferred<unknown>();
+      this.listeners.add(changed.resolve);
+      try {
+        if (!(await this.list()).some(isBusy)) return;
+        await abortable(this.#untilEnded(changed.promise), signal);
+      } finally {
+        this.listeners.delete(changed.resolve);
+      }
+    }
+  }
+
+  #untilEnded<T>(promise: Promise<T>): Promise<T | undefined> {
+    // Expected: the engine has ended, which the tabs learn by themselves.
+    return abortable(promise, this.#parts.store.ended).catch(() => undefined);
+  }
+
+  async #read(): Promise<void> {
+    const { store } = this.#parts;
+    await store.opened;
+    const entries = (await store.values.list<OutboxEntry>(OUTBOX_PREFIX)).map(([, entry]) => entry);
+    // A crash can leave the entry of a post that the engine has stored. The user must not be offered to edit it.
+    const stored = new Set(store.state.posts.flatMap(({ author, postId }) => (author === store.address ? postId : [])));
+    for (const { postId } of entries) if (stored.has(postId)) await this.#write(postId, undefined);
+    const unsent = entries.filter(({ postId }) => !stored.has(postId)).sort((one, other) => one.order - other.order);
+    for (const entry of unsent) this.#insert({ entry, run: undefined, answer: undefined });
+    for (const address of new Set(unsent.map((entry) => entry.address))) this.#advance(address);
+  }
+
+  #change<T>(change: () => Promise<T>): Promise<T> {
+    return this.#changes.run("all", () => this.load().then(change));
+  }
+
+  /** Stops a post's delivery and runs `change`, unless the engine has stored the post by then. */
+  #whileStopped<T>(postId: string, change: (item: Item) => Promise<T>): Promise<T> {
+    return this.#change(async () => {
+      const item = (this.#stopped = this.#find(postId));
+      try {
+        item?.run?.controller.abort();
+        await item?.run?.done;
+        if (item && this.#find(postId)) return await change(item);
+        throw new ConclaveError("not-found", "the post has left the outbox");
+      } finally {
+        this.#stopped = undefined;
+        if (item) this.#advance(item.entry.address);
+      }
+    });
+  }
+
+  /** Starts sending a conversation's first post if it is ready, and reports the change. */
+  #advance(address: Address): void {
+    const { store } = this.#parts;
+    const [item] = this.#queueOf(address);
+    const state = item?.entry.state;
+    const mayStart = item !== this.#stopped && !store.isReadOnly && !store.ended.aborted;
+    if (item && state?.kind === "queued" && item.run === undefined && mayStart) {
+      const run: Run = (item.run = { attempt: { kind: "checking" }, controller: linkedController(store.ended) });
+      run.done = this.#send(item, run);
+    }
+    if (item && state?.kind === "refused") this.#answer(item, { refusal: state });
+    if (item && state?.kind === "held" && store.state.connection.state === "offline") this.#answer(item, {});
+    if (item?.answer === undefined) this.#notify(address);
+  }
+
+  /** Delivers a post, or records why it was refused. Never rejects. */
+  async #send(item: Item, run: Run): Promise<void> {
+    const { address, postId } = item.entry;
+    const { signal } = run.controller;
+    const report = (attempt: Attempt): void => {
+      if (attempt.kind === "checking" && run.attempt.kind === "checking") return;
+      run.attempt = attempt;
+      const obstacle = obstacleOf(attempt);
+      this.#answer(item, obstacle ? { refusal: { ...obstacle, retryable: true } } : {});
+      this.#notify(address);
+    };
+    try {
+      await abortable(this.#lookups.get(address) ?? Promise.resolve(), signal);
+      const { hash } = await this.#parts.courier.deliver(item.entry, signal, report);
+      this.#write(postId, undefined).catch(this.#logFailure);
+      item.answer?.resolve({ hash });
+      item.answer = undefined;
+      this.#drop(item);
+    } catch (error) {
+      const refusal = toRefusal(error);
+      // The engine is ending, so the next store owner tries again.
+      if (refusal.code === "closed") await this.#untilEnded(new Promise(() => undefined));
+      else if (!signal.aborted) await this.#setState(item, { kind: "refused", ...refusal });
+    }
+    run.controller.abort();
+    item.run = undefined;
+    this.#advance(address);
+  }
+
+  /** Ends the wait of `add` for this post and, since they are behind it, for all later ones. */
+  #answer(item: Item, answer: OutboxAnswer): void {
+    if (item.answer === undefined) return;
+    const queue = this.#queueOf(item.entry.address);
+    for (const one of [item, ...queue.filter(({ entry }) => entry.order > item.entry.order)]) {
+      one.answer?.resolve(one === item ? answer : {});
+      one.answer = undefined;
+    }
+    this.#notify(item.entry.address);
+  }
+
+  /** Changes a post's state. If that cannot be stored, the next store owner arrives at the same state again. */
+  async #setState(item: Item, state: EntryState): Promise<void> {
+    const entry = { ...item.entry, state };
+    await this.#write(entry.postId, entry).catch(this.#logFailure);
+    item.entry = entry;
+  }
+
+  readonly #logFailure = (error: unknown): void => this.#parts.store.log.failureHandler("updating the outbox")(error);
+
+  /** Writes or deletes an entry. The quota of an app's values does not apply, since the outbox has its own limit. */
+  async #write(postId: string, entry: OutboxEntry | undefined, draft?: ValueEntry): Promise<void> {
+    const indexEntries = draft ? [draft] : [];
+    const reportedKeys = indexEntries.map(({ key }) => key);
+    const options = { condition: { kind: "always" }, indexEntries, reportedKeys, isExempt: true } as const;
+    await this.#parts.store.call("writeValue", [OUTBOX_PREFIX + postId, entry ? JSON.stringify(entry) : null, options]);
+  }
+
+  #notify(address: Address): void {
+    for (const listener of this.listeners) listener(address);
+  }
+
+  #queueOf(address: Address): readonly Item[] {
+    return this.#queues.get(queueKey(address)) ?? [];
+  }
+
+  #items(): Item[] {
+    return [...this.#queues.values()].flat();
+  }
+
+  #find(postId: string): Item | undefined {
+    return this.#items().find(({ entry }) => entry.postId === postId);
+  }
+
+  #insert(item: Item): void {
+    this.#queues.set(queueKey(item.entry.address), [...this.#queueOf(item.entry.address), item]);
+  }
+
+  #drop(item: Item): void {
+    const { address } = item.entry;
+    const rest = this.#queueOf(address).filter((other) => other !== item);
+    if (rest.length > 0) this.#queues.set(queueKey(address), rest);
+    else this.#queues.delete(queueKey(address));
+  }
+}
