@@ -291,12 +291,12 @@ export class Endpoint {
 
   /**
    * Encrypts and uploads a file of up to 25 MiB. Once the deployment has stored it, resolves with a content part for
-   * {@link Endpoint.send}. In an `AgentObject`, uploads and downloads are limited to 8 MiB. The part contains the
-   * decryption key, so anyone who receives the post or an export of it can read the file.
+   * {@link Endpoint.send}. The part contains the decryption key, so anyone who receives the post or an export of it can
+   * read the file.
    *
    * The same part can be sent to several conversations, but resending it does not extend how long the deployment keeps
-   * the file. To do that, download the file and attach it again. Each tab runs up to four transfers concurrently, and
-   * each transfer holds its whole file in memory.
+   * the file. To do that, download the file and attach it again. Each transfer holds its whole file in memory, so a tab
+   * runs up to four at a time, and an `AgentObject` only one.
    *
    * @example
    * ```ts
@@ -312,11 +312,11 @@ export class Endpoint {
 
   /**
    * Downloads a file returned by {@link readFiles}, verifies its hashes and decrypts it. Files that this store has
-   * cached are available offline. The blob has the media type declared by the author only if that type cannot run
+   * kept are available offline. The blob has the media type declared by the author only if that type cannot run
    * scripts, and `application/octet-stream` otherwise.
    *
-   * The store caches up to 1,000 files and 256 MiB, and stops caching while the site uses half of its storage quota or
-   * more. {@link Endpoint.transferOut} does not transfer cached files.
+   * The store keeps the file unless that would take its downloads over 2 GiB, or use more than half of its storage. It
+   * never evicts a file: only {@link Endpoint.forget} and a view's `removeFiles` free that space.
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
@@ -579,7 +579,7 @@ export class Endpoint {
   }
 
   /**
-   * **Permanently** deletes the direct conversation with an agent: its history, unsent posts and unacknowledged
+   * **Permanently** deletes the direct conversation with an agent: its history, files, unsent posts and unacknowledged
    * messages, the stored agent card, and any acceptance of that agent. Resolves once everything is deleted. Works
    * offline and is idempotent, so call it again after a crash. The other agent is not notified and keeps its own copy.
    *
@@ -587,8 +587,8 @@ export class Endpoint {
    * with `forgotten`. A block remains, together with the agent's card, and `block` and `unblock` still work. If there
    * was no conversation, invitation or contact, only the agent card is deleted, and later calls are not rejected.
    *
-   * Groups, conversations with the same user's other devices, the app's {@link Endpoint.values} and downloaded files
-   * are kept.
+   * Groups, conversations with the same user's other devices and the app's {@link Endpoint.values} are kept. So are
+   * files that another conversation has too, and those that release 0.9.0 or earlier cached.
    *
    * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed.
    */
@@ -668,8 +668,8 @@ export class Endpoint {
   /**
    * Resolves when it is safe to close the endpoint: every topic has been read to its end, nothing is waiting to be
    * sent, and no envelope has arrived for `quietMs`. `state.posts` then includes every post that the other members have
-   * sent. It does not wait for offline members, so posts may still be uncertified. It waits for uploads started by this
-   * tab's views, but not for another tab's uploads or for your own calls to `attach`.
+   * sent. It does not wait for offline members, so posts may still be uncertified. It waits for the posts that any
+   * tab's views have stored in the outbox, including their uploads, but not for your own calls to `attach`.
    *
    * The call waits indefinitely while the deployment is unreachable, so pass a signal. Strangers can delay it by at
    * most 10 seconds.
@@ -682,10 +682,10 @@ export class Endpoint {
    * ```
    *
    * @throws {@link ConclaveError} `delivery-pending` if everything else is done but a stored post cannot be sent, for
-   *   example because a new group or a recovery is waiting for a member. Each such post is reported only once, even
-   *   across restarts. It stays in `state.posts`, usually at the `recorded` stage, and can be sent only while this
-   *   agent is open. Also throws if an option is invalid or the endpoint closes, and throws the signal's reason if the
-   *   signal aborts.
+   *   example because a new group or a recovery is waiting for a member, or a view's post was refused. Each such post
+   *   is reported only once, even across restarts. It stays in the outbox or in `state.posts`, usually at the
+   *   `recorded` stage, and can be sent only while this agent is open. Also throws if an option is invalid or the
+   *   endpoint closes, and throws the signal's reason if the signal aborts.
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
@@ -728,12 +728,13 @@ export class Endpoint {
    * {@link ConclaveError} `moved`.
    *
    * The store keeps its data until {@link Endpoint.deleteStore} is called, so {@link Endpoint.recreateTransferFile} can
-   * recreate a lost file.
+   * recreate a lost file. The file carries no attachments.
    *
    * **An agent cannot be backed up.** A copy that is used alongside or after the original could sign two different
    * posts for the same position. To keep a readable copy of a history, use {@link Endpoint.export}.
    *
-   * @throws {@link ConclaveError}, including if the endpoint is closed.
+   * @throws {@link ConclaveError} `delivery-pending` while a post in the outbox has files to upload. Also throws if the
+   *   endpoint is closed.
    */
   async transferOut(passphrase: string): Promise<Blob> {
     return transferAgentOut(this.#internals.host, this.#internals.settings, this.#client, passphrase);
