@@ -11,7 +11,7 @@ import { readContent } from "../../web-client/ts/rules/content/read.ts";
 import { DRAFT_PREFIX } from "../../web-client/ts/rules/conversation_keys.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
+import { createIdentity, seedCipher, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
@@ -25,6 +25,7 @@ const MOMENT_MS = 100;
 async function annsBrowser() {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
+  seedCipher();
   const done = async (work) => (await Promise.all([work, world.pass(SOON_MS)]))[0];
   const moment = async (work) => (await Promise.all([work, world.pass(MOMENT_MS)]))[0];
   const engine = new Engine(world, createIdentity("ann"));
@@ -41,7 +42,7 @@ async function annsBrowser() {
     const unmount = store.syncWith(process.endpoint);
     const type = (text) => store.edit({ text }, view.get().rows);
     const submit = () => store.submit(view.send, view.get().rows);
-    return { process, view, store, unmount, type, submit, text: () => store.get().text };
+    return { engine, process, view, store, unmount, type, submit, text: () => store.get().text };
   }
 
   async function reload(tab) {
@@ -85,17 +86,13 @@ test("a draft survives a reload, and does not claim to answer a post that arrive
   assert.deepEqual(third.view.get().rows.at(-1).marks, []);
 });
 
-test("a post's upload progress increases monotonically, even if its files have the same size", async (t) => {
+test("a post's progress increases as its files are stored, even if they have the same size", async () => {
   const { done, tab } = await annsBrowser();
-  const uploads = [];
-  t.mock.method(tab.process.endpoint, "attach", (_, { onProgress }) => new Promise(() => uploads.push(onProgress)));
+  const fractions = new Set();
+  tab.store.subscribe(() => fractions.add(tab.store.get().submissions[0]?.fraction));
   tab.store.edit({ files: ["a", "b"].map((name) => new File([new Uint8Array(100)], name)) }, []);
   await done(tab.submit());
-  const barAfter = (file, bytes) => {
-    uploads[file]({ bytes, total: 100 });
-    return tab.store.get().unsent[0].state.uploaded;
-  };
-  assert.deepEqual([barAfter(0, 80), barAfter(1, 20), barAfter(0, 100), barAfter(1, 100)], [0.4, 0.5, 0.6, 1]);
+  assert.deepEqual([...fractions], [undefined, 0.5, 1]);
 });
 
 test("a sent text is never restored as a draft, regardless of when the page crashes", async () => {
@@ -262,7 +259,7 @@ test("a card's reply that has failed causes no prompt, because the card offers i
   const { done, tab, asksBeforeLeaving } = await annsBrowser();
   const refuse = () => Promise.reject(new Error("refused"));
   await done(tab.store.reply({ to: tab.view.get().rows[0], body: "Yes" }, "Yes", refuse, []));
-  assert.deepEqual([tab.store.get().hasFailed, asksBeforeLeaving()], [true, false]);
+  assert.deepEqual([tab.store.get().failure.error.message, asksBeforeLeaving()], ["refused", false]);
 });
 
 test("a post is sent and its draft cleared even if the next draft is too large to save", async () => {
@@ -274,15 +271,16 @@ test("a post is sent and its draft cleared even if the next draft is too large t
   assert.deepEqual([textsIn(reloaded).at(-1), reloaded.text()], ["Yes", ""]);
 });
 
-test("sending fails if the saved draft cannot be deleted, and a retry succeeds once it can", async (t) => {
-  const { done, tab } = await annsBrowser();
-  await done(tab.type("Yes"));
-  const rejection = t.mock.method(tab.process.endpoint.values, "delete", () => Promise.reject(new Error("no disk")));
+test("a post that cannot be stored stays in the field and in the saved draft, and can be sent later", async () => {
+  const { done, tab: first, reload } = await annsBrowser();
+  await done(first.type("Yes"));
+  const { disk } = first.engine;
+  disk.isFull = true;
+  await done(first.submit());
+  assert.deepEqual([first.text(), textsIn(first)], ["Yes", ["5 million"]]);
+  disk.isFull = false;
+  const tab = await reload(first);
   await done(tab.submit());
-  const [post] = tab.store.get().unsent;
-  assert.deepEqual([post.state.kind, textsIn(tab)], ["failed", ["5 million"]]);
-  rejection.mock.restore();
-  await done(tab.store.retry(post.id, tab.view.send));
   assert.deepEqual(textsIn(tab), ["5 million", "Yes"]);
 });
 

@@ -4,7 +4,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { conversation } from "../../web-client/ts/app/conversations.ts";
 import { RegistryService } from "../../web-client/ts/backend/transport/protobuf.ts";
 import { CallFailure, localStatus } from "../../web-client/ts/backend/transport/status.ts";
 import { encode } from "../../web-client/ts/backend/transport/wire.ts";
@@ -23,12 +22,8 @@ import { EndpointSession } from "../../web-client/ts/react/endpoint_session.ts";
 import { withContext } from "../../web-client/ts/rules/content/post_context.ts";
 import { NOTIFICATION_TAG } from "../../web-client/ts/rules/push_subscription.ts";
 import { until } from "../support/until.mjs";
-import { Engine } from "../support/year/engine.mjs";
-import { createIdentity } from "../support/year/identity.mjs";
-import { Process } from "../support/year/process.mjs";
 import { MINUTE } from "../support/year/scheduler.mjs";
-import { World } from "../support/year/world.mjs";
-import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
+import { pdf, twoMembers } from "../support/year/two_members.mjs";
 
 const ANN = await parseLogin("user:ann");
 const URL_A = "https://example.test/a";
@@ -75,7 +70,8 @@ function openTab(t, world, url = URL_A) {
   const watcher = new LoginWatcher({ ...world.connection, url }, admitted, undefined);
   t.after(() => watcher.stop());
   const sent = [];
-  const call = async (operation, [, json]) => void sent.push(json ? JSON.parse(json)[0].text : operation);
+  const call = async (operation, [, json]) =>
+    void (operation === "judgeHeld" || sent.push(json ? JSON.parse(json)[0].text : operation));
   const client = new LoginClient(
     { call, log: world.connection.log, closed: new Promise(() => undefined) },
     watcher,
@@ -142,37 +138,68 @@ test("a draft does not overtake a post that waits, and an aborted post is never 
   assert.deepEqual(sent, ["first", "third"]);
 });
 
-test("a post that would wait behind an upload is checked at Send, so the user's return does not send it", async (t) => {
+/** Returns Ann's view in the simulation, with a page whose login the test controls. */
+async function annsView(t) {
   const page = browser();
-  const { watcher } = openTab(t, page);
-  const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
-  const [endpoint, shop] = ["ann", "shop"].map((name) => new Process(new Engine(world, createIdentity(name))).endpoint);
-  const upload = Promise.withResolvers();
-  internalsOf(endpoint).login = watcher;
-  endpoint.attach = () => upload.promise;
-  const view = conversation(endpoint, shop.address);
-  const outcomes = {};
-  const send = (text, options) =>
-    view.send(text, options).then(
-      () => (outcomes[text] = "stored"),
-      ({ code }) => (outcomes[text] = code),
-    );
-  void send("Ann's file", { files: [new File(["%PDF"], "a.pdf")], location: "keep" });
-  page.caller = "ben";
-  page.becomeVisible();
-  void send("during the check");
-  await until("the login to end", () => watcher.isSignedOut);
-  void send("after it");
-  page.caller = "ann";
-  page.becomeVisible();
-  await until("the login to resume", () => !watcher.isSignedOut);
-  upload.resolve({ type: "data", value: "a.pdf" });
-  await world.pass(MINUTE);
-  assert.deepEqual(outcomes, {
-    "Ann's file": "stored",
-    "during the check": "unauthenticated",
-    "after it": "unauthenticated",
-  });
+  const members = await twoMembers();
+  const { internals, process } = members.ann;
+  const login = (internals.login = openTab(t, page).watcher);
+  const call = async (operation, args) => operation === "judgeHeld" && process.call(operation, args);
+  new LoginClient({ call, log: process.log, closed: process.closed }, login, true);
+  async function returnAs(caller) {
+    page.caller = caller;
+    page.becomeVisible();
+    await members.pass();
+  }
+  await returnAs("ann");
+  return { ...members, page, returnAs };
+}
+
+test("a post that is written while the login is in doubt is held until a check confirms it", async (t) => {
+  const { ann, ben, pass, returnAs } = await annsView(t);
+  await returnAs(undefined);
+  await ann.send("I accept");
+  await pass(600 * MINUTE);
+  assert.deepEqual([ann.states(), ben.states()], [["I accept: held"], []]);
+  await returnAs("ann");
+  assert.deepEqual(ben.states(), ["I accept: certified"]);
+});
+
+test("another user's login refuses a held post, which only its user's retry sends", async (t) => {
+  const { ann, ben, done, returnAs } = await annsView(t);
+  await returnAs(undefined);
+  await ann.send("I accept");
+  assert.deepEqual(ann.states(), ["I accept: held"]);
+  await returnAs("ben");
+  await assert.rejects(ann.send("and more"), { code: "unauthenticated" });
+  await returnAs("ann");
+  await done(ann.view.load());
+  assert.deepEqual(
+    [ann.states(), ann.rows()[0].errorCode, ben.states()],
+    [["I accept: refused"], "unauthenticated", []],
+  );
+  await done(ann.view.retryUnsent(ann.rows()[0]));
+  assert.deepEqual(ben.states(), ["I accept: certified"]);
+});
+
+test("a post whose file is still being stored when the login ends is not sent at the user's return", async (t) => {
+  const { ann, ben, done, returnAs } = await annsView(t);
+  const storing = Promise.withResolvers();
+  t.mock.method(ann.internals.files, "storeForOutbox", () => storing.promise);
+  await returnAs(undefined);
+  const sending = ann.view.send("during the doubt", { files: [pdf("a.pdf")] });
+  await returnAs("ben");
+  await returnAs("ann");
+  storing.resolve({ type: "data", value: "a.pdf" });
+  await assert.rejects(done(sending), { code: "unauthenticated" });
+  assert.deepEqual(ben.states(), []);
+});
+
+test("a view's draft is not held for the check that its own key press has started, but any other post is", async (t) => {
+  const { ann, page } = await annsView(t);
+  pressAfterPause(t, page, "I offer 500");
+  const stateOf = (text) => ann.internals.login.admitPost(text)().kind;
+  assert.deepEqual([stateOf("I offer 500"), stateOf("No"), stateOf(undefined)], ["queued", "held", "held"]);
 });
 
 test("signing out of one deployment leaves another on the same origin alone", async (t) => {

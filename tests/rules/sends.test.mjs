@@ -55,9 +55,9 @@ test("a cancelled send is either rejected or stored, and never both", async (t) 
     assert.ok(cancel.signal.aborted);
     return [await outcome, storedPosts() - before];
   }
-  // Reading the clock is the last step before the engine is called.
+  // Reading the clock is the last step before the outbox is called.
   assert.deepEqual(await cancelAt(process.endpoint, "checkedNow"), ["AbortError", 0]);
-  assert.deepEqual(await cancelAt(process, "call", (operation) => operation === "send"), ["stored", 1]);
+  assert.deepEqual(await cancelAt(process, "call", (operation) => operation === "addUnsent"), ["stored", 1]);
 });
 
 test("a view neither uploads nor stores a reply until the pending invitation is accepted", async (t) => {

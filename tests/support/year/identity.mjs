@@ -2,7 +2,7 @@
 // Creates agent cards that pass the real validation but carry dummy signatures, which are free to compute. The
 // simulated year does not include forged cards.
 
-import { hash } from "node:crypto";
+import { createCipheriv, createDecipheriv, hash } from "node:crypto";
 
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
@@ -55,4 +55,17 @@ export function seedCrypto(draw) {
     return bytes;
   };
   crypto.randomUUID = () => `${draw(2 ** 32)}-${draw(2 ** 32)}`;
+}
+
+/** Makes Web Crypto encrypt and decrypt files on this thread too, for the same reason. */
+export function seedCipher() {
+  crypto.subtle.importKey = async (_, key) => key;
+  crypto.subtle.encrypt = async ({ iv }, key, plain) => {
+    const cipher = createCipheriv("aes-256-gcm", key, iv);
+    return Uint8Array.from(Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()])).buffer;
+  };
+  crypto.subtle.decrypt = async ({ iv }, key, sealed) => {
+    const cipher = createDecipheriv("aes-256-gcm", key, iv).setAuthTag(sealed.subarray(-16));
+    return Uint8Array.from(Buffer.concat([cipher.update(sealed.subarray(0, -16)), cipher.final()])).buffer;
+  };
 }

@@ -219,9 +219,9 @@ export const MISTAKES = {
   },
   "unfinished-post-limit-is-shared-by-all-conversations": {
     file: "web-client/ts/views/send_post.ts",
-    right: "signal?.throwIfAborted();",
+    right: "const at = await endpoint.checkedNow();",
     wrong:
-      'if (endpoint.state.posts.length >= internalsOf(endpoint).limits.unfinishedPosts) throw new ConclaveError("certification-unavailable", "too many posts", { retryable: true });',
+      'if (endpoint.state.posts.length >= internalsOf(endpoint).limits.unfinishedPosts) throw new ConclaveError("certification-unavailable", "too many posts", { retryable: true }); const at = await endpoint.checkedNow();',
     foundBy: "activity in one conversation never blocks another",
     seed: 1,
   },

@@ -5,6 +5,7 @@
 // view that has missed an update.
 
 import { buildReportMessages } from "../../../web-client/ts/evidence/report_messages.ts";
+import { OUTBOX_PREFIX } from "../../../web-client/ts/rules/conversation_keys.ts";
 import { toHistoryEntry, readDescriptor } from "../../../web-client/ts/rules/evidence/history_lines.ts";
 import { isOverdue, SOON_MS } from "./checkers.mjs";
 import { postName } from "./page.mjs";
@@ -22,7 +23,9 @@ export const TALK_CHECKERS = {
         for (const problem of findDifferences(side, rows, range)) yield `${describe(page, side)} ${problem}`;
         if (!isSettled) continue;
         if (isLoading || error) yield `${describe(page, side)} shows ${error ?? "nothing yet"}`;
-        const uncertified = rows.filter(({ status }) => status !== "certified").map(({ hash }) => hash);
+        const uncertified = rows
+          .filter(({ status, outbox }) => status !== "certified" && !outbox)
+          .map(({ hash }) => hash);
         if (!hasNewer && uncertified.join() !== [...side.open.keys()].map(({ hash }) => hash).join())
           yield `${describe(page, side)} shows ${uncertified.length} uncertified posts, and has ${side.open.size}`;
       }
@@ -50,9 +53,9 @@ export const TALK_CHECKERS = {
       for (const visit of openVisits(world)) {
         const { page, side, snapshot, isSettled } = visit;
         if (!isSettled || snapshot.hasNewer) continue;
-        for (const { name, hash } of world.posts.filter((post) => post.side === side)) {
-          if (side.history.some((post) => post.hash === hash)) continue;
-          const row = snapshot.rows.find((one) => one.hash === hash);
+        for (const { name, postId } of world.posts.filter((post) => post.side === side)) {
+          if (side.history.some((post) => post.postId === postId)) continue;
+          const row = snapshot.rows.find((one) => one.postId === postId);
           if (row === undefined) yield `${describe(page, side)} lacks "${name}"`;
           else if (!isExplained(world, visit, row))
             yield `${describe(page, side)} shows "${name}" as ${row.status}, and not why it is not certified`;
@@ -63,14 +66,15 @@ export const TALK_CHECKERS = {
   "retiring strands no post": (world) =>
     function* () {
       for (const { engine, calledAt, at } of world.retirements.splice(0))
-        for (const { name, side, hash, at: sentAt } of world.posts.filter((post) => post.at < calledAt)) {
+        for (const { name, side, postId, at: sentAt } of world.posts.filter((post) => post.at < calledAt)) {
           const hasEnded = side.others.some((member) => world.registry.retiredAt(member) <= at);
           // Exempt the post if an earlier retirement warned the user that it would be lost.
           const wasReported = sentAt <= engine.warnedAt;
           if (side.engine !== engine || hasEnded || wasReported) continue;
-          if (side.unsent.some((post) => post.hash === hash)) yield `"${name}" has not left`;
+          if (side.unsent.some((post) => post.postId === postId) || engine.database.peek(OUTBOX_PREFIX + postId))
+            yield `"${name}" has not left`;
           // In the simulation, a post needs the vote of every member.
-          const published = side.topic.published.find((post) => post.hash === hash);
+          const published = side.topic.published.find((post) => post.postId === postId);
           if (published && !published.storedBy.includes(engine.address)) yield `"${name}" lacks its author's vote`;
         }
     },
@@ -114,7 +118,11 @@ export function isJustifiedRejection(world, { error, engine, side, parties, isFi
     case "forgotten":
       return engine.forgotten.has(side.address);
     case "delivery-pending":
-      return wasCutOff || engine.sides.values().some((side) => side.unfinished.size > 0 || side.verdict === "blocked");
+      return (
+        wasCutOff ||
+        engine.database.keys().some((key) => key.startsWith(OUTBOX_PREFIX)) ||
+        engine.sides.values().some((side) => side.unfinished.size > 0 || side.verdict === "blocked")
+      );
     case "quota-exceeded":
       return engine === world.shop.engine && world.recoveredAt(["full"]) >= calledAt;
     case "unknown-agent":
@@ -226,7 +234,7 @@ function* findSummaryProblems(world, side, line) {
   } else if (line === undefined) {
     if (last !== undefined || isInvitation) yield "is missing";
   } else {
-    if (line.last?.hash !== last?.hash) yield `ends with "${line.last?.text.slice(0, 80)}"`;
+    if (line.last?.hash !== last?.hash && !line.last?.outbox) yield `ends with "${line.last?.text.slice(0, 80)}"`;
     if (!mayBeUnread(world, side, line.unread)) yield `counts ${line.unread} unread posts`;
     if (line.isInvitation !== isInvitation) yield `has isInvitation: ${line.isInvitation}`;
   }
@@ -236,6 +244,7 @@ function* findSummaryProblems(world, side, line) {
 function isExplained(world, { side, snapshot, waitingSince }, row) {
   const { members, isFull, isBlocked } = snapshot;
   const { engine } = side;
+  if (row.outbox && row.error) return true;
   if (row.status === "failed") return Boolean(row.error) && hasRetiredMember(world, side);
   if (isFull || isBlocked) return true;
   // While the device is offline or has just reconnected, the page's connection status already explains the wait.

@@ -1,6 +1,6 @@
 /**
  * Deletes what an erased conversation leaves outside the agent's store: its envelopes at the backend, its push
- * subscription and the cached copies of its files.
+ * subscription and the stored copies of its files.
  *
  * Only the agent can name a conversation's topic, but only the operator can delete it, and the agent could publish to
  * it again until it has forgotten the conversation. The agent therefore first queues the topic in the object's storage.
@@ -43,7 +43,7 @@ export class ErasureLeftovers {
   }
 
   /**
-   * Deletes the cached copies of the files that the conversation with `device` cites, and returns the number of posts
+   * Deletes the stored copies of the files that the conversation with `device` cites, and returns the number of posts
    * that it read. Call it before the conversation is forgotten.
    */
   async evictCitedFiles(device: AgentAddress): Promise<number> {
@@ -55,7 +55,7 @@ export class ErasureLeftovers {
         posts += 1;
       }
     } catch (thrown) {
-      // A damaged conversation must still be erased. That deletes the keys of any files that stay in the cache.
+      // A damaged conversation must still be erased. That deletes the keys of any files that stay behind.
       if (!hasCode(thrown, "corrupt")) throw thrown;
     }
     await this.#internals.files.erase(digests);
@@ -77,7 +77,7 @@ export class ErasureLeftovers {
     for (const topic of topics) this.#kv.put(PREFIX + toHex(fromBase64url(topic)), true);
   }
 
-  /** Deletes the cached copies of `files`, and unsubscribes from and dequeues those `topics` that are queued. */
+  /** Deletes the stored copies of `files`, and unsubscribes from and dequeues those `topics` that are queued. */
   async purge({ topics, files }: PurgeRequest): Promise<void> {
     await this.#internals.files.erase(new Set(files));
     const queued = topics.filter((topic) => this.#kv.get(PREFIX + topic) !== undefined);

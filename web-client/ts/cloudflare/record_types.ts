@@ -27,7 +27,10 @@ export interface ConversationRecord {
   readonly hasWarnings: boolean;
   /** Every post in the file, oldest first. */
   readonly posts: readonly RecordedPost[];
-  /** The attachments that no completed call has included, up to 8 MiB at a time. Each matches its signed hash. */
+  /**
+   * The attachments that no completed call has included, up to 8 MiB or one larger file at a time. Each matches its
+   * signed hash.
+   */
   readonly files: readonly RecordedFile[];
   /** The attachments of `posts` that no record has included yet, and any of earlier posts that have just failed. */
   readonly missingFiles: readonly MissingFile[];

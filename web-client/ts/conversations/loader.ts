@@ -230,10 +230,11 @@ export class ConversationLoader {
     if (first === undefined) return new Map();
     const isTaken = pending.some(({ author, postId }) => author === own && postId === first.entry.postId);
     return new Map(
-      all.slice(Number(isTaken)).map(({ entry, attempt }) => {
+      all.slice(Number(isTaken)).map((post) => {
+        const { entry } = post;
         const event = this.#unsentEvents.get(entry) ?? toPostEvent({ ...entry, address }, own, members, isFirst);
         this.#unsentEvents.set(entry, event);
-        return [event, describeUnsent(entry, attempt, first.entry)];
+        return [event, describeUnsent(post, first)];
       }),
     );
   }

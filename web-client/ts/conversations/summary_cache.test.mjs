@@ -52,7 +52,12 @@ function summariesOf({ posts = [], conversations = [], positions = [] }) {
       return [{ agent, device: "ok" }];
     },
   };
-  const loader = new ConversationLoader(store, members, () => undefined);
+  const loader = new ConversationLoader(
+    store,
+    members,
+    { outbox: { load: () => undefined, addresses: () => [], postsIn: () => [] } },
+    () => undefined,
+  );
   const cache = new SummaryCache({ store, members, loader, directory: { belongsToErasedUser: () => false } });
   const list = async (limit, onFirstBatch = () => undefined) =>
     (await cache.read({ kind: "known", limit }, onFirstBatch)).conversations;

@@ -15,7 +15,12 @@ const RESULTS = {
 };
 
 const USERS = { suspensions: { isStoredAsSuspended: async () => false } };
+const PARTS = {
+  outbox: { listeners: new Set(), load: () => undefined, postsIn: () => [] },
+  keeper: { listeners: new Set(), findUnsaved: () => ({}) },
+};
 const IDLE_ENGINE = {
+  refusals: { listeners: new Set() },
   closed: new Promise(() => undefined),
   call: async () => [],
   state: () => ({ connection: {}, posts: [], previews: [] }),
@@ -26,7 +31,7 @@ const IDLE_ENGINE = {
 /** Returns the engine's page of `limit` of Ann's own posts from `position`, in a history of ten. */
 function historyPage(position, limit) {
   const payload = Buffer.from('{"agentId":"id","agentName":"ann"}').toString("base64url");
-  const action = { postIntentHash: "hash", postIntent: { authorAgentId: "id" } };
+  const action = { postIntentHash: "hash", postIntent: { authorAgentId: "id", content: [] } };
   const record = {
     kind: "certified_record",
     actionCertifiedRecord: { recordCore: { action }, actionCertificate: { signatures: [] } },
@@ -56,7 +61,7 @@ async function watched(isLazy = false) {
   };
   const store = new OwnedStore({ address: "agent:ann", isLazy, log: new Log({}) }, Promise.resolve(engine));
   await store.opened;
-  const server = new ViewServer(store, USERS);
+  const server = new ViewServer(store, USERS, PARTS);
   const stop = server.watch(QUERY, ({ failure }) => assert.ifError(failure));
   await server.whenCurrent();
   const readsAfter = async (event) => {
@@ -101,7 +106,7 @@ test("once the engine has started, only the posts that can still change are veri
   const early = { posts: [[BEN, 10]], read: ([operation, args]) => call("early", operation, args) };
   const opening = Promise.withResolvers();
   const store = new OwnedStore({ address: "agent:ann", log: new Log({}) }, opening.promise, undefined, early);
-  const server = new ViewServer(store, USERS);
+  const server = new ViewServer(store, USERS, PARTS);
   server.watch({ ...QUERY, acceptsUnverified: true }, ({ failure }) => assert.ifError(failure));
   await server.whenCurrent();
   opening.resolve({ ...IDLE_ENGINE, call: (operation, args) => call("engine", operation, args) });
@@ -127,7 +132,7 @@ test("a group's authors are checked concurrently, each from the newest post unti
     hash,
     position,
   }));
-  const { members } = new ViewServer(store, { ...USERS, checker: { checkDevice } });
+  const { members } = new ViewServer(store, { ...USERS, checker: { checkDevice } }, PARTS);
   const checking = members.checkAuthors("group:ann,ben,cem", posts);
   await setImmediate();
   assert.deepEqual(asked, ["ben 3", "cem 2"]);

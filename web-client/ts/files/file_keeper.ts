@@ -2,9 +2,10 @@
  * The store owner's side of an agent's files (decision 0064): it tells views which files the device has, deletes those
  * that nothing cites any more and, in a page, fetches new ones.
  */
-import type { FilePart } from "../rules/content/read.js";
+import { type FilePart, readFiles } from "../rules/content/read.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { DAY_MS } from "../rules/util/time.js";
+import { HISTORY_PAGE_MAX, readEntries } from "../store/history.js";
 import type { OwnedStore } from "../store/owned_store.js";
 import { type FileSource, findUncited, releaseFiles } from "./citations.js";
 import type { DownloaderParts } from "./file_downloader.js";
@@ -71,9 +72,10 @@ export class FileKeeper {
   async release(address: Address, citations: "delete" | "mark"): Promise<void> {
     const { database } = await this.#store.opened;
     await releaseFiles(database, address, citations, (digests) => this.deleteUnused(digests));
-    if (this.#fetcher === undefined) return;
-    // A fetched file has no citation if its post was replaced, or was certified by an earlier release.
     await this.#ledger.load();
+    const mayBeUncited = this.#ledger.all().some(({ state }) => state === "inherited" || state === "requested");
+    if (citations === "mark" && mayBeUncited) await this.#deleteFilesInHistory(address);
+    // A fetched file has no citation if its post was replaced, or was certified by an earlier release.
     const fetched = this.#ledger.all().filter((record) => "address" in record && record.address === address);
     await this.deleteUnused(fetched.map(({ digest }) => digest));
   }
@@ -86,8 +88,19 @@ export class FileKeeper {
     await this.deleteUnused(old.map(({ digest }) => digest));
   }
 
-  /** Deletes those of these files that no post cites. */
-  async deleteUnused(digests: readonly string[]): Promise<void> {
+  /** Deletes the files of posts that have no citation, because an earlier release certified them. */
+  async #deleteFilesInHistory(address: Address): Promise<void> {
+    const [{ posts = 0 } = {}] = (await this.#store.call("conversations", [])).filter((one) => one.address === address);
+    for (let start = 0; start < posts; ) {
+      const entries = await readEntries(this.#store, address, start, HISTORY_PAGE_MAX);
+      const digests = entries.flatMap(({ content }) => readFiles(content).map(({ digest }) => digest));
+      await this.deleteUnused(digests, "delete");
+      start += entries.length || posts;
+    }
+  }
+
+  /** Deletes those of these files that no post cites. Which posts cite an `inherited` file is not recorded. */
+  async deleteUnused(digests: readonly string[], inherited: "spare" | "delete" = "spare"): Promise<void> {
     if (digests.length === 0) return;
     const store = this.#store;
     // Look in the order in which a post moves, so that it cannot be missed on its way.
@@ -95,7 +108,7 @@ export class FileKeeper {
     const inUse = new Set(contents.flatMap(filesInJson).map(({ digest }) => digest));
     const uncited = await findUncited((await store.opened).database, digests);
     const unused = uncited.filter((digest) => !inUse.has(digest));
-    await this.#ledger.delete(unused, ({ state }) => state === "inherited");
+    await this.#ledger.delete(unused, ({ state }) => state === "inherited" && inherited === "spare");
     this.#onChange();
   }
 }

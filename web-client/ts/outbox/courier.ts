@@ -2,10 +2,11 @@
 import type { FileStore } from "../files/file_store.js";
 import type { FileHttpClient } from "../files/http.js";
 import type { SealedFile } from "../files/rules/file_records.js";
+import type { RawEvent } from "../owner/raw_events.js";
 import { agentNamesIn } from "../rules/addresses.js";
-import { ConclaveError } from "../rules/errors.js";
-import type { ConnectionEvent } from "../rules/events.js";
+import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Address, SentPost } from "../rules/types.js";
+import type { Refusal } from "../rules/unsent_posts.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { Semaphore } from "../rules/util/semaphore.js";
@@ -34,6 +35,7 @@ interface Delivery {
   readonly uploaded: Set<SealedFile>;
   /** Whether the current attempt has been allowed to upload, which spends the sender's budget. */
   hasSpentBudget: boolean;
+  failure?: Refusal;
 }
 
 export class Courier {
@@ -64,9 +66,14 @@ export class Courier {
         uploadFailures += Number(delivery.hasSpentBudget && before.state === "online");
         const delayMs = retryDelayMs(error, failures, uploadFailures);
         if (delayMs === undefined) throw error;
-        report({ kind: "waiting", failure: toRefusal(error) });
-        const isBack = (now: ConnectionEvent): boolean => now.since !== before.since && now.state === "online";
-        await this.#waitFor(isBack, signal, before.state === "offline" ? undefined : delayMs);
+        report({ kind: "waiting", failure: (delivery.failure = toRefusal(error)) });
+        // Each certified post makes room in the engine, which takes only so many unfinished ones.
+        const isFull = hasCode(error, "certification-unavailable");
+        const mayHelp = (event: RawEvent): boolean =>
+          event.kind === "post"
+            ? isFull && event.address === entry.address && event.stage === "certified"
+            : event.kind === "connection" && event.since !== before.since && event.state === "online";
+        await this.#waitFor(mayHelp, signal, before.state === "offline" ? undefined : delayMs);
         if (store.state.connection.since !== before.since) failures = uploadFailures = 0;
       }
     }
@@ -76,7 +83,7 @@ export class Courier {
     const { store, checkCanPost } = this.#parts;
     const { entry, signal, report } = delivery;
     const { address } = entry;
-    report({ kind: "checking" });
+    report({ kind: "checking", failure: delivery.failure });
     const { hasStarted, exists } = await abortable(checkCanPost(address), signal);
     if (!hasStarted || entry.uploads.length > 0) {
       await this.#waitWhileOffline(delivery);
@@ -84,7 +91,7 @@ export class Courier {
       if (!exists) await this.#lookUpCards(address, signal);
       await this.#uploadAll(delivery);
       while (!hasStarted && store.state.connection.state !== "online") {
-        await this.#waitFor(({ state }) => state !== "connecting", signal);
+        await this.#waitFor((event) => event.kind === "connection" && event.state !== "connecting", signal);
         await this.#waitWhileOffline(delivery);
       }
       await abortable(checkCanPost(address), signal);
@@ -142,22 +149,19 @@ export class Courier {
   async #waitWhileOffline({ signal, report }: Delivery): Promise<void> {
     if (this.#parts.store.state.connection.state !== "offline") return;
     report({ kind: "waiting" });
-    await this.#waitFor(({ state }) => state !== "offline", signal);
+    await this.#waitFor((event) => event.kind === "connection" && event.state !== "offline", signal);
     report({ kind: "checking" });
   }
 
-  /** Waits until the connection satisfies `isDone`, or `timeoutMs` has passed. Throws if the device is retired. */
-  async #waitFor(
-    isDone: (connection: ConnectionEvent) => boolean,
-    signal: AbortSignal,
-    timeoutMs?: number,
-  ): Promise<void> {
+  /** Waits until an event satisfies `isDone`, or `timeoutMs` has passed. Throws if the device is retired. */
+  async #waitFor(isDone: (event: RawEvent) => boolean, signal: AbortSignal, timeoutMs?: number): Promise<void> {
     const { store } = this.#parts;
     const done = new Deferred();
     const cancelTimer = timeoutMs === undefined ? undefined : store.clock.startTimer(done.resolve, timeoutMs);
     const stop = store.listen((event) => {
-      if (event.kind !== "connection") return;
-      if (event.reason === "retired") done.reject(new ConclaveError("device-retired", "this device is retired"));
+      if (event.kind === "unloaded") return;
+      if (event.kind === "connection" && event.reason === "retired")
+        done.reject(new ConclaveError("device-retired", "this device is retired"));
       else if (isDone(event)) done.resolve();
     });
     await abortable(done.promise, signal).finally(() => {

@@ -24,6 +24,7 @@ import {
   outlookOf,
   type Session,
   toRefusal,
+  type UnsentPost,
 } from "./rules/entries.js";
 
 /** The longest that `add` waits for the engine's answer, for a caller that wants it. */
@@ -42,12 +43,6 @@ export interface AddOptions {
   readonly awaitsAnswer?: boolean;
 }
 
-/** An entry, and what is happening to it. */
-export interface UnsentPost {
-  readonly entry: OutboxEntry;
-  readonly attempt: Attempt | undefined;
-}
-
 /** A delivery in progress. */
 interface Run {
   attempt: Attempt;
@@ -58,8 +53,8 @@ interface Run {
 interface Item {
   entry: OutboxEntry;
   run: Run | undefined;
-  /** The answer that `add` is waiting for. */
-  answer: Deferred<OutboxAnswer> | undefined;
+  /** Set while the post has no row, because the caller of `add` is waiting for an answer or is withdrawing it. */
+  answer: { readonly result: Deferred<OutboxAnswer>; readonly cancelTimer: () => void } | undefined;
 }
 
 export interface OutboxParts {
@@ -74,6 +69,12 @@ export interface OutboxParts {
 }
 
 const queueKey = (address: Address): string => conversationValueKey(OUTBOX_PREFIX, address);
+
+function endWait(item: Item): void {
+  item.answer?.cancelTimer();
+  item.answer?.result.resolve({});
+  item.answer = undefined;
+}
 
 export class Outbox {
   /** The functions to call with the address of a conversation whose unsent posts have changed. */
@@ -90,6 +91,7 @@ export class Outbox {
 
   constructor(parts: OutboxParts) {
     this.#parts = parts;
+    void parts.store.closed.then(() => this.#items().forEach(endWait));
   }
 
   /** Reads the stored entries and starts sending them, unless that has been done. */
@@ -128,15 +130,14 @@ export class Outbox {
       const entry = { ...post, order: (ahead.at(-1)?.entry.order ?? 0) + 1 };
       await this.#write(post.postId, entry, draft);
       const waits = awaitsAnswer && this.#queueOf(post.address).every((item) => item.answer);
-      const answer = waits ? new Deferred<OutboxAnswer>() : undefined;
-      const item = { entry, run: undefined, answer };
+      const item: Item = { entry, run: undefined, answer: undefined };
+      const startTimer = () => store.clock.startTimer(() => this.#answer(item, {}), ANSWER_WAIT_MS);
+      const answer = (item.answer = waits ? { result: new Deferred(), cancelTimer: startTimer() } : undefined);
       this.#insert(item);
       this.#advance(post.address);
-      return answer && { item, answer };
+      return answer;
     });
-    if (added === undefined) return {};
-    const cancelTimer = store.clock.startTimer(() => this.#answer(added.item, {}), ANSWER_WAIT_MS);
-    return this.#untilEnded(added.answer.promise).then((answer) => (cancelTimer(), answer ?? {}));
+    return (await added?.result.promise) ?? {};
   }
 
   /** Sends a refused or waiting post again now. `state` is `held` if the login is in doubt. */
@@ -263,15 +264,16 @@ export class Outbox {
       if (attempt.kind === "checking" && run.attempt.kind === "checking") return;
       run.attempt = attempt;
       const obstacle = obstacleOf(attempt);
-      this.#answer(item, obstacle ? { refusal: { ...obstacle, retryable: true } } : {});
+      // The caller withdraws a refused post. The later ones would not meet a passing obstacle, and would leave without it.
+      const isLast = this.#queueOf(address).at(-1) === item;
+      this.#answer(item, obstacle && isLast ? { refusal: { ...obstacle, retryable: true } } : {});
       this.#notify(address);
     };
     try {
       await abortable(this.#lookups.get(address) ?? Promise.resolve(), signal);
       const { hash } = await this.#parts.courier.deliver(item.entry, signal, report);
       this.#write(postId, undefined).catch(this.#logFailure);
-      item.answer?.resolve({ hash });
-      item.answer = undefined;
+      item.answer?.result.resolve({ hash });
       this.#drop(item);
     } catch (error) {
       const refusal = toRefusal(error);
@@ -284,15 +286,16 @@ export class Outbox {
     this.#advance(address);
   }
 
-  /** Ends the wait of `add` for this post and, since they are behind it, for all later ones. */
+  /**
+   * Ends the wait of `add`. A refused post gets a row only if its caller has not withdrawn it in time. Any other answer
+   * also applies to the later posts, since they are behind this one.
+   */
   #answer(item: Item, answer: OutboxAnswer): void {
     if (item.answer === undefined) return;
-    const queue = this.#queueOf(item.entry.address);
-    for (const one of [item, ...queue.filter(({ entry }) => entry.order > item.entry.order)]) {
-      one.answer?.resolve(one === item ? answer : {});
-      one.answer = undefined;
-    }
-    this.#notify(item.entry.address);
+    if (answer.refusal) return item.answer.result.resolve(answer);
+    const { address, order } = item.entry;
+    for (const later of this.#queueOf(address)) if (later.entry.order >= order) endWait(later);
+    this.#notify(address);
   }
 
   /** Changes a post's state. If that cannot be stored, the next store owner arrives at the same state again. */
@@ -333,6 +336,7 @@ export class Outbox {
   }
 
   #drop(item: Item): void {
+    endWait(item);
     const { address } = item.entry;
     const rest = this.#queueOf(address).filter((other) => other !== item);
     if (rest.length > 0) this.#queues.set(queueKey(address), rest);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isAboutToSign, newestUnsentPostIds, conversationsWithUnsent } from "./unsent_posts.ts";
+import { isAboutToSign, newestUnsentPostIds } from "./unsent_posts.ts";
 
 const ANN = "agent:ann";
 const BOB = "agent:bob";
@@ -10,11 +10,12 @@ const RECOVERING = { conversations: [{ address: BOB }] };
 
 const stateOf = (posts, more) => ({ connection: { state: "online" }, conversations: [], posts, ...more });
 
-test("conversationsWithUnsent() skips already reported posts but includes a newer unsent post", () => {
-  const posts = [recorded("first"), recorded("second")];
-  const reported = [...newestUnsentPostIds(stateOf(posts), ANN).values()];
-  assert.deepEqual(conversationsWithUnsent(stateOf(posts), ANN, reported), []);
-  assert.deepEqual(conversationsWithUnsent(stateOf([...posts, recorded("third")]), ANN, reported), [BOB]);
+const conversationsWithUnsent = (state, own) => [...newestUnsentPostIds(state, own, []).keys()];
+
+test("a conversation's newest unsent post represents it, and one in the outbox is newer than the engine's", () => {
+  const state = stateOf([recorded("first"), recorded("second")]);
+  assert.equal(newestUnsentPostIds(state, ANN, []).get(BOB), "second");
+  assert.equal(newestUnsentPostIds(state, ANN, [{ address: BOB, postId: "third" }]).get(BOB), "third");
 });
 
 test("a proposed post counts as unsent while it is being signed or its conversation is recovering", () => {

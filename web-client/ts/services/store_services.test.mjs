@@ -25,6 +25,7 @@ async function openServices() {
   const engine = {
     closed,
     close,
+    refusals: { listeners: new Set() },
     call: async (operation, [key]) => (operation === "readValue" ? JSON.stringify(values[key]) : []),
     state: () => ({ connection: {}, posts: [], previews: [] }),
     watch: () => () => undefined,
@@ -37,7 +38,7 @@ async function openServices() {
     AbortSignal.any([]),
   );
   await store.opened;
-  return new StoreServices("ann", store, {});
+  return new StoreServices("ann", store, {}, { files: { records: async () => [], whenIdle: () => undefined } });
 }
 
 /** Opens a tab for each value of `asksAboutNewDevices`. The first one owns the store. */

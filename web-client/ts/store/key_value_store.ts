@@ -8,7 +8,7 @@ import { checkWellFormed } from "../rules/util/unicode.js";
 import { PAGE_ROWS_MAX, type ValueEntry, type ValueJson, type WriteCondition } from "../owner/key_value_row_store.js";
 import type { EngineCaller } from "../owner/local_endpoint.js";
 
-const VALUE_LENGTH_MAX = 131_072;
+export const VALUE_LENGTH_MAX = 131_072;
 /**
  * The maximum number of compare-and-swap attempts for one update. An attempt fails only if another writer has
  * succeeded.

@@ -109,18 +109,20 @@ describe("messages between tabs", () => {
       },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 20,
-        values: 5,
+        protocol: 21,
+        values: 6,
         operations:
-          `acknowledge admitAddress agents announceSends arrivals card catchUp checkRegistryKey choose choosePush
+          `acknowledge admitAddress agents arrivals card catchUp checkRegistryKey checkSendsAllowed choose choosePush
           clearStatistics clockOffset contacts conversations createUpload doubtLogin drain findSent forget history
           holdSends invitations isRegistered listValues load markDue name next noteActivity nudge peek peekPage
           peerTopics preview principal principals pushRound pushServerKey pushTarget readValue registryKey retire
-          safetyNumber scrub send sendOnce settled signHead statistics subscribe sweep timestamp unloadAll
-          unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
+          safetyNumber scrub send sendFromOutbox sendOnce settled signHead statistics subscribe sweep timestamp
+          unloadAll unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
         services:
-          `acceptDevice checkAuthor conversationStatus deliveryPosition deviceOf devices findRetired forgetDevice
-          forgetUser lastUsedDevice lookUpMembers markErased markRead storedDevices updateView userOf`.split(/\s+/),
+          `acceptDevice addUnsent checkAuthor checkMembership conversationStatus deliveryPosition deviceOf devices
+          fetchFile findRetired flushOutbox forgetDevice forgetRemains forgetUser judgeHeld lastUsedDevice listUnsent
+          lookUpMembers markErased markRead noteFiles releaseFiles removeFiles removeUnsent retryUnsent storedDevices
+          updateView userOf`.split(/\s+/),
       },
     );
   });

@@ -1,19 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { admitFiles, afterDownload, filesDueAt, nextBatch, refusalReason } from "./record_files.ts";
+import { admitFiles, afterDownload, filesDueAt, nextBatch } from "./record_files.ts";
 
 const MIB = 1 << 20;
-const cite = (count, size, payer = 0) =>
-  Array.from({ length: count }, (_, index) => ({ position: 0, index, payer, size }));
+const cite = (count, size, payer = 0, position = payer) =>
+  Array.from({ length: count }, (_, index) => ({ position, index, payer, size }));
 
-test("a file over 8 MiB is refused, and costs its author nothing", () => {
-  assert.equal(admitFiles([], [...cite(1, 8 * MIB + 1), ...cite(8, 8 * MIB)]).length, 8);
-  assert.deepEqual([refusalReason(8 * MIB + 1), refusalReason(8 * MIB)], ["too-large", "over-budget"]);
+test("a file over 8 MiB has a batch to itself", () => {
+  const tracked = admitFiles([], [...cite(2, 25 * MIB), ...cite(1, 1, 1)]);
+  assert.deepEqual([tracked.length, nextBatch(tracked, 0)], [3, tracked.slice(0, 1)]);
+});
+
+test("a file that is cited again is tracked once", () => {
+  assert.equal(admitFiles(admitFiles([], cite(1, 1)), cite(2, 1)).length, 2);
 });
 
 test("an author's budget spans records, and leaves another author's untouched", () => {
   const spent = admitFiles([], cite(8, 8 * MIB));
-  const added = admitFiles(spent, [...cite(1, 1), ...cite(1, 1, 1)]).slice(8);
+  const added = admitFiles(spent, [...cite(1, 1, 0, 2), ...cite(1, 1, 1)]).slice(8);
   assert.deepEqual(
     added.map(({ payer }) => payer),
     [1],

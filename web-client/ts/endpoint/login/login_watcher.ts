@@ -43,6 +43,8 @@ export class LoginWatcher {
   #request: AbortController | undefined;
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
+  /** How often the login has ended. */
+  #endings = 0;
 
   constructor(connection: Connection, { login, notes, status }: AdmittedLogin, logOut: (() => unknown) | undefined) {
     this.#connection = connection;
@@ -83,7 +85,11 @@ export class LoginWatcher {
     if (this.isSignedOut) throw signedOutError();
     if (!mustHoldPost(this.#state, typedText)) return () => ({ kind: "queued" });
     const session = sessionOf(this.#state);
-    return () => (this.verdict === undefined ? { kind: "held", session } : afterLoginCheck(session, this.verdict));
+    const endings = this.#endings;
+    return () => {
+      const verdict = this.#endings === endings ? this.verdict : "ended";
+      return verdict === undefined ? { kind: "held", session } : afterLoginCheck(session, verdict);
+    };
   }
 
   /** Calls `listener` synchronously when the user is signed out or in again, and when the sign-out becomes final. */
@@ -124,6 +130,7 @@ export class LoginWatcher {
     const isHeard = !this.#isStopped || input.kind === "left";
     const state = (this.#state = isHeard ? reduceLogin(before, input, facts) : before);
     if (isHeard && state.note && state.note !== facts.note) this.notes.write(state.note.state, state.note.at);
+    if (isSignedOut(state) && !isSignedOut(before)) this.#endings += 1;
     if (state.check?.number !== before.check?.number) this.#startRequest();
     if (state.check !== before.check || state.status !== before.status) this.#scheduleTimer();
     if (state.status !== before.status || (input.kind === "answer" && input.answer === "same-user")) this.onVerdict();

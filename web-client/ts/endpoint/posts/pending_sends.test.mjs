@@ -6,7 +6,7 @@ import { IN_FLIGHT_MAX } from "../../tabs/protocol.ts";
 import { PendingSends } from "./pending_sends.ts";
 import { waitUntilIdle } from "./wait_until_idle.ts";
 
-const create = () => new PendingSends({}, { canRetire: false });
+const create = () => new PendingSends({});
 
 /**
  * Starts a fake send, whose `state` is `waiting`, `storing`, `stored` or an error code. The test finishes the storing
@@ -14,8 +14,9 @@ const create = () => new PendingSends({}, { canRetire: false });
  */
 function begin(pending, to, signal) {
   const send = { state: "waiting", store: Promise.withResolvers() };
-  const work = async (waitForTurn) => {
-    await waitForTurn(to, signal);
+  const work = async (turn) => {
+    send.pass = turn.pass;
+    await turn.waitIn(to, signal);
     send.state = "storing";
     await send.store.promise;
     send.state = "stored";
@@ -39,13 +40,13 @@ test("cancelling a queued send rejects it at once and preserves the order of the
   assert.equal(await statesOf(sends), "stored,cancelled,storing");
 });
 
-test("a network failure fails the sends queued in the same conversation, but other errors do not", async () => {
+test("a send proceeds once the earlier ones in its conversation have passed their turn or failed", async () => {
   const pending = create();
   const sends = ["bob", "bob", "bob", "eve"].map((name) => begin(pending, `agent:${name}`));
   sends[0].store.reject(new ConclaveError("content-invalid", "too long"));
   assert.equal(await statesOf(sends), "content-invalid,storing,waiting,storing");
-  sends[1].store.reject(new ConclaveError("network-unavailable", "no answer"));
-  assert.equal(await statesOf(sends), "content-invalid,network-unavailable,network-unavailable,storing");
+  sends[1].pass();
+  assert.equal(await statesOf(sends), "content-invalid,storing,storing,storing");
 });
 
 test("a send is rejected when IN_FLIGHT_MAX sends are already pending", async () => {
@@ -62,25 +63,4 @@ test("waitUntilIdle() also waits for a send that starts during its quiet period"
   await nextTask();
   send.store.resolve();
   assert.equal(await stateAtEnd, "stored");
-});
-
-test("pending sends share one `announceSends` call, which a later send restarts if it has ended", async () => {
-  const calls = [];
-  const call = (_operation, _args, signal) => new Promise((_, reject) => calls.push({ signal, reject }));
-  const pending = new PendingSends({ call }, { canRetire: true });
-  const sends = [begin(pending, "agent:bob"), begin(pending, "agent:eve")];
-  assert.equal(calls.length, 1);
-  calls[0].reject(new ConclaveError("quota-exceeded", "the store is full"));
-  await nextTask();
-  sends.push(begin(pending, "agent:bob"));
-  for (const { store } of sends) {
-    assert.equal(calls[1].signal.aborted, false);
-    store.resolve();
-    await nextTask();
-  }
-  begin(pending, "agent:bob");
-  assert.deepEqual(
-    calls.slice(1).map(({ signal }) => signal.aborted),
-    [true, false],
-  );
 });

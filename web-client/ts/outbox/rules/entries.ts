@@ -4,7 +4,7 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import type { Refusal, UnsentEntry } from "../../rules/unsent_posts.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { backoffMs } from "../../rules/util/time.js";
+import { backoffMs, HOUR_MS } from "../../rules/util/time.js";
 
 /** The maximum number of a conversation's posts in the outbox. */
 export const ENTRIES_MAX = 1_024;
@@ -16,7 +16,7 @@ export const ENTRIES_MAX = 1_024;
  */
 const UPLOAD_RETRY_MS = [5_000, 90_000];
 /** The backoff between the attempts that spend no budget, which continue for as long as their error is retryable. */
-const RETRY_MS = { first: 5_000, longest: 300_000 };
+const RETRY_MS = { first: 5_000, longest: HOUR_MS };
 
 /**
  * Identifies a period in which the user stayed signed in: the time of the browser's note of the sign-in, or `null` if
@@ -50,10 +50,17 @@ export interface OutboxEntry {
 
 /** What is happening to a conversation's first entry, which is the only one that is being sent. */
 export type Attempt =
-  | { readonly kind: "checking" }
+  /** Checking the members. `failure` is that of the previous attempt. */
+  | { readonly kind: "checking"; readonly failure?: Refusal | undefined }
   | { readonly kind: "uploading"; readonly fraction: number }
   /** Waiting for the network or, after a `failure`, for the next attempt. */
   | { readonly kind: "waiting"; readonly failure?: Refusal | undefined };
+
+/** An entry, and what is happening to it. */
+export interface UnsentPost {
+  readonly entry: OutboxEntry;
+  readonly attempt: Attempt | undefined;
+}
 
 export const toRefusal = (error: unknown): Refusal =>
   error instanceof ConclaveError

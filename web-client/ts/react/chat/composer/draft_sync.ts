@@ -13,6 +13,7 @@ import type { ValueEntry } from "../../../owner/key_value_row_store.js";
 import { DRAFT_PREFIX } from "../../../rules/conversation_keys.js";
 import type { Address } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
+import { VALUE_LENGTH_MAX } from "../../../store/key_value_store.js";
 import { SaveThrottle } from "../rules/save_throttle.js";
 import { isSameDraft, parseSavedDraft, type SavedDraft } from "../rules/saved_draft.js";
 
@@ -108,7 +109,9 @@ export class DraftSync {
   saveWith<T>(draftAfter: () => SavedDraft | undefined, commit: (draft?: ValueEntry) => Promise<T>): Promise<T> {
     return this.#queue.run(this.#key, async () => {
       const stored = this.#stored;
-      const draft = draftAfter();
+      const after = draftAfter();
+      // A text that is too long to save must not hold up the post.
+      const draft = JSON.stringify(after ?? null).length > VALUE_LENGTH_MAX ? undefined : after;
       if (stored.kind === "unread" || (stored.kind === "known" && isSameDraft(stored.draft, draft))) return commit();
       this.#stored = { kind: "unconfirmed", draft: stored.draft, written: draft };
       const result = await commit({ key: this.#key, json: draft ? JSON.stringify(draft) : null });

@@ -1,4 +1,4 @@
-// Tests that a piece of text is always in exactly one place: the field, the unsent posts or the store.
+// Tests that a piece of text is always in exactly one place: the field, the submissions or the store.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,11 +7,11 @@ import { withContext } from "../../../rules/content/post_context.ts";
 import { encodeContent } from "../../../rules/content/encode.ts";
 import { Draft } from "./draft.ts";
 
-const FAILED = { kind: "failed", error: new Error("offline") };
+const FAILED = { error: new Error("offline") };
 const typed = (text, seen = []) => new Draft().edit({ text }, seen);
 
-test("no sequence of typing, sending, failing and retrying loses or duplicates text or files", () => {
-  const step = fc.tuple(fc.constantFrom("type", "attach", "submit", "fail", "store", "retry", "takeBack"), fc.nat(3));
+test("no sequence of typing, sending and failing loses or duplicates text or files", () => {
+  const step = fc.tuple(fc.constantFrom("type", "attach", "submit", "fail", "store"), fc.nat(3));
   return fc.assert(
     fc.property(fc.array(step, { size: "medium" }), (steps) => {
       let draft = new Draft();
@@ -21,18 +21,15 @@ test("no sequence of typing, sending, failing and retrying loses or duplicates t
       const calls = [];
       const start = (next) => next && ((draft = next.draft), calls.push(next.post));
       for (const [at, [action, choice]] of steps.entries()) {
-        const id = draft.unsent[choice]?.id ?? -1;
         if (action === "type" || action === "attach") written.push(`w${at}`);
         if (action === "type") draft = draft.edit({ text: `${draft.text} w${at}` }, []);
         if (action === "attach") draft = draft.edit({ files: [...draft.files, { name: `w${at}` }] }, []);
         if (action === "submit") start(draft.submit([]));
-        if (action === "retry") start(draft.retry(id));
-        if (action === "takeBack") draft = draft.restoreUnsentToDraft(id);
         const [ended] = action === "fail" || action === "store" ? calls.splice(choice, 1) : [];
-        if (ended) draft = action === "fail" ? draft.setPostState(ended.id, FAILED) : draft.markStored(ended.id);
+        if (ended) draft = action === "fail" ? draft.withdraw(ended.id, FAILED) : draft.finish(ended.id);
         if (ended && action === "store") stored.push(ended);
       }
-      const places = [draft, ...draft.unsent.filter(({ state }) => state.kind === "failed"), ...calls, ...stored];
+      const places = [draft, ...calls, ...stored];
       const found = places.flatMap(({ text, files }) => [
         ...(text.match(/w\d+/g) ?? []),
         ...files.map(({ name }) => name),
@@ -42,21 +39,28 @@ test("no sequence of typing, sending, failing and retrying loses or duplicates t
   );
 });
 
-test("a failed send leaves the input unchanged, and restoring it prepends its text to the draft", () => {
+test("a failed post goes back in front of the field's text, and the next change clears its failure", () => {
   const { draft, post } = typed("first").submit([]);
-  const failed = draft.edit({ text: "second" }, []).setPostState(post.id, FAILED);
-  assert.equal(failed.text, "second");
-  assert.equal(failed.restoreUnsentToDraft(post.id).text, "first\nsecond");
+  const failed = draft.edit({ text: "second" }, []).withdraw(post.id, FAILED);
+  assert.deepEqual([failed.text, failed.failure], ["first\nsecond", FAILED]);
+  assert.equal(failed.edit({ text: "first" }, []).failure, undefined);
+});
+
+test("a submission is part of the saved draft until it is stored", () => {
+  const { draft, post } = typed("first").submit([]);
+  const next = draft.edit({ text: "second" }, []);
+  assert.equal(next.savedDraft.text, "first\nsecond");
+  assert.equal(next.update(post.id, { isStored: true }).savedDraft.text, "second");
+  assert.equal(draft.prepend({ text: "earlier", reachedUpTo: next.savedDraft.reachedUpTo }).text, "earlier");
 });
 
 test("a draft merged from several restored posts keeps the earliest of their contexts", () => {
   const rows = [0, 1].map((position) => ({ entry: { position, hash: `offer ${position}` } }));
   const first = typed("Yes", rows.slice(0, 1)).submit([]);
   const second = first.draft.edit({ text: "Hello?" }, rows).submit([]);
-  const failed = second.draft.setPostState(0, FAILED).setPostState(1, FAILED);
   for (const joined of [
-    failed.restoreUnsentToDraft(0).restoreUnsentToDraft(1),
-    failed.restoreUnsentToDraft(1).restoreUnsentToDraft(0),
+    second.draft.withdraw(0, FAILED).withdraw(1, FAILED),
+    second.draft.withdraw(1, FAILED).withdraw(0, FAILED),
   ]) {
     assert.deepEqual(joined.submit(rows).post.shown, rows.slice(0, 1));
     assert.equal(joined.savedDraft.reachedUpTo.hash, "offer 0");
@@ -104,24 +108,15 @@ test("a chat card's reply cannot be sent twice and leaves the draft text unchang
   const reply = { to: { hash: "offer" }, body: "Yes" };
   const { draft, post } = typed("But", ["older"]).reply(reply, "Yes", ["older", "offer"]);
   assert.deepEqual(post.shown, ["older", "offer"]);
-  const failed = draft.setPostState(post.id, FAILED);
-  for (const next of [draft, failed, draft.markStored(post.id), draft.markStored(post.id).edit({}, [])]) {
-    assert.equal(next.reply(reply, "Yes", []), undefined);
-    assert.partialDeepStrictEqual(next.submit([]).post, { text: "But", shown: ["older"] });
-  }
-  assert.equal(failed.retry(post.id).post.reply, reply);
-  assert.equal(failed.restoreUnsentToDraft(post.id).reply(reply, "Yes", []).draft.text, "But");
+  assert.equal(draft.reply(reply, "Yes", []), undefined);
+  assert.partialDeepStrictEqual(draft.submit([]).post, { text: "But", shown: ["older"] });
+  assert.equal(draft.savedDraft.text, "But");
+  assert.equal(draft.withdraw(post.id, FAILED).reply(reply, "Yes", []).draft.text, "But");
 });
 
 test("a reply from one card does not block a reply from another", () => {
   const { draft } = new Draft().reply({ to: { hash: "offer" }, body: "Yes" }, "Yes", []);
   assert.equal(draft.hasRepliedTo({ hash: "another offer" }), false);
-});
-
-test("a draft with an unsent post is not empty, and counts as failed only once that post fails", () => {
-  const { draft, post } = typed("first").submit([]);
-  assert.deepEqual([new Draft().isEmpty, draft.isEmpty, draft.hasFailed], [true, false, false]);
-  assert.equal(draft.setPostState(post.id, FAILED).hasFailed, true);
 });
 
 test("restoring saved text keeps the attached files", () => {
@@ -140,7 +135,7 @@ for (const [situation, failedChoice, edit, keeps] of [
 ])
   test(`taking back a failed photo ${keeps ? "keeps" : "does not keep"} the location if ${situation}`, () => {
     const { draft, post } = withPhoto(new Draft(), failedChoice).submit([]);
-    assert.equal(edit(draft).setPostState(post.id, FAILED).restoreUnsentToDraft(post.id).keepsLocation, keeps);
+    assert.equal(edit(draft).withdraw(post.id, FAILED).keepsLocation, keeps);
   });
 
 test("if two merged texts follow the same certified post, the one that saw fewer rows sets the context", () => {
@@ -151,7 +146,7 @@ test("if two merged texts follow the same certified post, the one that saw fewer
     [more, fewer],
   ]) {
     const { draft, post } = typed("Yes", first).submit([]);
-    const merged = draft.edit({ text: "Hello?" }, second).setPostState(post.id, FAILED).restoreUnsentToDraft(post.id);
+    const merged = draft.edit({ text: "Hello?" }, second).withdraw(post.id, FAILED);
     assert.deepEqual(merged.submit([]).post.shown, fewer);
   }
 });

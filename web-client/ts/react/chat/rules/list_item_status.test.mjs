@@ -5,5 +5,5 @@ import { test } from "node:test";
 import { summaryStatus } from "./list_item_status.ts";
 
 test("summaryStatus() gives `statusUnsent` priority over other statuses", () => {
-  assert.equal(summaryStatus({ isEnded: true }, { hasFailed: true, isEarlier: true, needsYou: true }), "statusUnsent");
+  assert.equal(summaryStatus({ isEnded: true }, { hasUnsent: true, isEarlier: true, needsYou: true }), "statusUnsent");
 });

@@ -1,11 +1,10 @@
-// Tests which stored values are restored as a draft or as an unsent post.
+// Tests which stored values are restored as a draft.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isSameDraft, parseSavedDraft, parseSavedPosts } from "./saved_draft.ts";
+import { isSameDraft, parseSavedDraft } from "./saved_draft.ts";
 
 const DRAFT = { text: "Yes", reachedUpTo: { position: 0, hash: "offer" } };
-const POST = { ...DRAFT, fileNames: ["a.jpg"], lock: "tab" };
 
 test("a draft is restored with the post that it follows, or with none in an empty conversation", () => {
   for (const draft of [DRAFT, { text: "Hello", reachedUpTo: { position: -1, hash: null } }])
@@ -16,11 +15,9 @@ for (const [field, change] of Object.entries({
   text: { text: undefined },
   position: { reachedUpTo: { hash: "offer" } },
   hash: { reachedUpTo: { position: 0 } },
-  fileNames: { fileNames: undefined },
-  lock: { lock: undefined },
 }))
-  test(`a saved post without \`${field}\` is skipped, and the others are restored`, () => {
-    assert.deepEqual(parseSavedPosts([{ ...POST, ...change }, POST]), [POST]);
+  test(`a saved draft without \`${field}\` is ignored`, () => {
+    assert.equal(parseSavedDraft({ ...DRAFT, ...change }), undefined);
   });
 
 test("the same text counts as a different draft if it follows another post", () => {

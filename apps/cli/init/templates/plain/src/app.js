@@ -75,7 +75,7 @@ function startChat(endpoint) {
   const talk = conversation(endpoint, `agent:${to}`);
   const seen = new SeenRowTracker();
   const update = (snapshot) => {
-    renderSnapshot(snapshot);
+    renderSnapshot(snapshot, talk);
     showTransientError(snapshot.error);
     seen.watch(snapshot.rows, element("posts").children, (rows) => {
       setLiveRegionText(
@@ -124,9 +124,15 @@ function startChat(endpoint) {
   showScreen("chat");
 }
 
-function renderSnapshot(snapshot) {
+function renderSnapshot(snapshot, talk) {
   const { rows, members, hasOlder, changedRows, invitation } = snapshot;
-  element("posts").replaceChildren(...rows.map((row) => renderPost(row, changedRows.includes(row.key), members)));
+  const actions = {
+    retryUnsent: (row) => talk.retryUnsent(row).catch(showProblem),
+    removeUnsent: (row) => talk.removeUnsent(row).catch(showProblem),
+  };
+  element("posts").replaceChildren(
+    ...rows.map((row) => renderPost(row, changedRows.includes(row.key), members, actions)),
+  );
   element("older").hidden = !hasOlder;
   // The view reads and sends nothing while an invitation is waiting, for example because strangers' posts have used up
   // their storage quota.

@@ -61,11 +61,17 @@ function renderWaitingFor({ mine, author, receivedAt, at }, members) {
   return line;
 }
 
+/** Renders the buttons of a post that is held up in the outbox. All later posts wait until it is sent or removed. */
+function renderOutboxButtons(row, { retryUnsent, removeUnsent }) {
+  const button = (label, act) => Object.assign(createElement("button", "", label), { onclick: () => act(row) });
+  return createElement("div", "", button("Try again", retryUnsent), " ", button("Remove", removeUnsent));
+}
+
 /**
  * Renders a row as a list item. Until a post is certified, a dishonest author can still change it, so show it but never
  * act on it.
  */
-export function renderPost(row, isChanged, members = []) {
+export function renderPost(row, isChanged, members = [], actions = {}) {
   const { author, mine, receivedAt, at, status, entry } = row;
   // `receivedAt` is the server's timestamp, whereas `at` is whatever date the sender claimed.
   const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : " according to the sender"}`;
@@ -90,6 +96,8 @@ export function renderPost(row, isChanged, members = []) {
       "receipt",
       [displayName(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · "),
     ),
+    row.error && createElement("mark", "error", row.error),
+    row.error && row.outbox && renderOutboxButtons(row, actions),
     // After the device has been offline, the newest posts appear first, without a `receivedAt`. They may have been
     // certified long ago, so do not show them as waiting for anyone.
     row.needsAuthor && (mine || receivedAt !== undefined) && renderWaitingFor(row, members),
