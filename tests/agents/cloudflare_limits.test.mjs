@@ -121,14 +121,15 @@ describe("agents that run in the same Worker as their backend", () => {
     assert.ok(depths[1] <= depths[0], `depths ${depths}`);
   });
 
-  test("an `AgentObject` transfers an 8 MiB file within the memory limit, and rejects a larger one", async (t) => {
+  test("an `AgentObject` transfers a 25 MiB file within the memory limit, and rejects a larger one", async (t) => {
     await objects.limits.take();
-    assert.deepEqual(await objects.call("clerk", "transfer", [8 * MIB, MIB]), [8 * MIB, MIB]);
+    assert.deepEqual(await objects.call("clerk", "transfer", [25 * MIB, MIB]), [25 * MIB, MIB]);
     t.diagnostic(`${(await objects.limits.take()).memoryBytes} bytes`);
-    const rejection = /the file is 8388609 bytes, but the limit is 8388608 in a Durable Object/;
-    await assert.rejects(objects.call("clerk", "transfer", [8 * MIB + 1]), rejection);
-    const [file] = readFiles([await alice.attach(new Blob(["small"]))]);
-    await assert.rejects(objects.call("clerk", "download", { ...file, size: 8 * MIB + 1 }), rejection);
+    const rejection = /the file is 26214401 bytes, but the limit is 26214400/;
+    await assert.rejects(objects.call("clerk", "transfer", [25 * MIB + 1]), rejection);
+    const [file] = readFiles([await alice.attach(new Blob([new Uint8Array(25 * MIB)]))]);
+    await objects.call("clerk", "download", file);
+    t.diagnostic(`${(await objects.limits.take()).memoryBytes} bytes`);
   });
 
   test("each post is answered once even if the runtime terminates an invocation inside WebAssembly", async () => {

@@ -6,10 +6,10 @@ import { createHash, randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { FileCache } from "../../target/client-package/dist/endpoint/files/cache.js";
-import { Log } from "../../target/client-package/dist/rules/log/log.js";
+import { archiveExport, conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint, ConclaveError, readFiles, withContext } from "../../target/client-package/dist/node.js";
-import { memory } from "../../target/client-package/dist/hosts/node/memory_host.js";
+import { unpackArchive } from "../../target/client-package/dist/verify.js";
+import { writeZip } from "../../target/client-package/dist/views/zip_writer.js";
 import { Deployment } from "../support/deployment.mjs";
 import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -47,7 +47,7 @@ function failsWith(promise, code, retryable = false) {
   });
 }
 
-test("a file is transferred with progress reports, encrypted on the server, and cached locally", async (t) => {
+test("a file is transferred with progress reports, encrypted on the server, and kept locally", async (t) => {
   const alice = await open(t, "alice");
   const bob = await open(t, "bob");
   const bytes = Buffer.from("a secret ".repeat(300_000));
@@ -192,44 +192,76 @@ test("invalid input, an exhausted budget and disabled files cause typed errors i
   await failsWith(off.download(file), "unimplemented");
 });
 
-test("`FileCache` evicts the least recently used file when it exceeds its size or count limit", async (t) => {
-  t.after(() => memory.remove("memory:cached files"));
-  const cache = new FileCache(memory, "memory:cached", new Log({}), { bytes: 3 * MIB, files: 3 });
-  const files = {
-    a: randomBytes(MIB + 1),
-    b: randomBytes(MIB),
-    c: randomBytes(MIB),
-    d: randomBytes(1),
-    e: randomBytes(1),
-  };
-  const write = (name) => cache.write(name, new Uint8Array(files[name]), new AbortController().signal);
-  const has = async (name) => files[name].equals((await cache.read(name, files[name].length)) ?? Buffer.of());
-  const listed = async () =>
-    (await Promise.all(Object.keys(files).map(async (name) => ((await has(name)) ? name : "")))).join("");
-  await Promise.all([write("a"), write("b")]);
-  assert.ok(await has("a"));
-  await write("c");
-  assert.equal(await listed(), "ac");
-  await Promise.all([write("d"), write("e")]);
-  assert.equal(await listed(), "cde");
+test("`removeFiles` deletes the files that the engine has recorded for a conversation, and no others", async (t) => {
+  const [author, ...readers] = await Promise.all(["keeper", "one", "two"].map((name) => open(t, name)));
+  const views = readers.map(({ address }) => conversation(author, address));
+  const files = [];
+  for (const view of views) {
+    await view.send("", { files: [new File([view.address], "a.txt")] });
+    const row = await until("the post", async () => (await view.load()).rows.find(({ entry }) => entry));
+    await operate(machine.url, "delete-file", row.files[0].digest);
+    files.push(row.files[0]);
+  }
+  await views[0].removeFiles();
+  await failsWith(author.download(files[0]), "not-found");
+  assert.equal(await (await author.download(files[1])).text(), "agent:two");
 });
 
-test("in `FileCache`, downloaded pictures evict only each other", async (t) => {
-  t.after(() => memory.remove("memory:sections files"));
-  const cache = new FileCache(memory, "memory:sections", new Log({}), { bytes: 2, files: 3 });
-  const names = ["contract", "first", "second", "third"];
-  const { signal } = new AbortController();
-  for (const name of names)
-    await cache.write(name, new Uint8Array(1), signal, name === "contract" ? undefined : "pictures");
-  const cached = await Promise.all(names.map(async (name) => (await cache.read(name, 1)) !== undefined));
-  assert.deepEqual(cached, [true, false, true, true]);
+test("an archive has the export and each file that still exists, and `verify` accepts it", async (t) => {
+  const [buyer, seller] = [await open(t, "archivist"), await open(t, "supplier")];
+  const names = ["contract.pdf", "contract.pdf", "../other.jsonl", "expired.pdf"];
+  const parts = await Promise.all(names.map((name, index) => seller.attach(new Blob([`file ${index}`]), { name })));
+  await seller.send(buyer.address, withContext(parts, { at: seller.now(), after: null }));
+  await buyer.inbox({ follow: true }).next();
+  await operate(machine.url, "delete-file", parts[3].value.digest);
+  const exported = await buyer.export(seller.address, { confirm: true, timeoutMs: DEFAULT_DEADLINE_MS });
+  const archive = await archiveExport(buyer, exported);
+  assert.deepEqual(archive.missingFiles, readFiles(parts.slice(3)));
+  const { file, files } = await unpackArchive(archive);
+  assert.equal(await file.text(), await exported.text());
+  assert.deepEqual(await Promise.all(files.map((one) => one.text())), ["file 0", "file 1", "file 2"]);
+
+  fs.writeFileSync(machine.file("deal.jsonl.zip"), await archive.bytes());
+  const child = machine.spawn([process.execPath, AGENT, "verify", "deal.jsonl.zip", "--json"]);
+  await child.ended;
+  const report = JSON.parse(child.lines.join("\n"));
+  assert.deepEqual(
+    report.files.map(({ supplied }) => supplied ?? null),
+    [0, 1, 2, null],
+  );
 });
 
-test("`FileCache.delete` rejects if the cache fails, whereas a read is only skipped", async () => {
-  const broken = { existing: () => Promise.reject(new Error("the disk is gone")) };
-  const cache = new FileCache(broken, "memory:broken", new Log({}));
-  await assert.rejects(cache.delete(new Set(["a"])), /the disk is gone/);
-  assert.equal(await cache.read("a", 1), undefined);
+test("`unpackArchive` reads an archive that was packed again, and names what is wrong with any other", async () => {
+  const zipOf = (...names) => writeZip(names.map((name) => ({ name, input: new Blob([name]) })));
+  const repacked = ["deal/conversation.jsonl", "deal/attachments/1-1/a.jsonl", "deal/.DS_Store", "__MACOSX/deal/._a"];
+  const { file, files } = await unpackArchive(await zipOf(...repacked));
+  assert.deepEqual([await file.text(), files.map(({ name }) => name)], [repacked[0], ["a.jsonl"]]);
+  for (const [archive, message] of [
+    [await zipOf("a.pdf"), /exactly one conversation/],
+    [await zipOf("a.jsonl", "b.jsonl"), /exactly one conversation/],
+    [(await zipOf("a.jsonl")).slice(0, 50), /cannot be unpacked/],
+    [await zipOf("a.jsonl", ...Array.from({ length: 10_001 }, (_, index) => `${index}`)), /10000 attachments/],
+  ])
+    await assert.rejects(unpackArchive(archive), { code: "invalid-file", message });
+});
+
+test("a row says why the app rejects its publish, until the post gets through", async (t) => {
+  let isRejected = false;
+  const headers = { "content-type": "application/grpc-web+proto", "grpc-status": "7", "grpc-message": "no orders" };
+  const gated = (url, init) =>
+    isRejected && url.endsWith("/Publish") ? Promise.resolve(new Response(null, { headers })) : fetch(url, init);
+  const [ann, shop] = [await open(t, "customer", { fetch: gated }), await open(t, "closed-shop")];
+  await ann.send(shop.address, "one coffee");
+  await ann.settled();
+  const view = conversation(ann, shop.address);
+  const lastRow = async () => (await view.load()).rows.at(-1);
+  isRejected = true;
+  await view.send("I cancel my order");
+  await until("the reason", async () => (await lastRow()).errorCode === "permission-denied");
+  assert.match((await lastRow()).error, /no orders/);
+  isRejected = false;
+  await until("the post", async () => (await lastRow()).status === "certified");
+  assert.equal((await lastRow()).error, undefined);
 });
 
 for (const runtime of ["Bun", "Deno"]) {

@@ -168,18 +168,26 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     await objects.call("filer", "setUnreachable", value.digest, true);
     await gus.send("agent:filer", [
       variant("late.txt"),
-      variant("big.txt", { size: 9 << 20 }),
+      variant("big.txt", { size: 65 << 20 }),
       variant("false.txt", { sha256: "0".repeat(64) }),
     ]);
     const first = await recordOf("filer", gus);
     const stillMissing = [
-      ["big.txt", "too-large"],
+      ["big.txt", "over-budget"],
       ["false.txt", "pending"],
     ];
     assert.deepEqual([first.files, first.missingFiles], [[], [["late.txt", "pending"], ...stillMissing]]);
     await objects.call("filer", "setUnreachable", value.digest, false);
     const second = await recordOf("filer", gus, ({ files }) => files.length > 0);
     assert.deepEqual([second.files, second.missingFiles], [[["late.txt", "contents"]], stillMissing]);
+  });
+
+  test("records a file of 20 MiB", async (t) => {
+    await objects.call("filer", "start");
+    const lea = await newDevice(t, "lea");
+    await lea.send("agent:filer", [await lea.attach(new File(["x".repeat(20 << 20)], "scan.txt"))]);
+    const { files, missingFiles } = await recordOf("filer", lea, (record) => record.files.length > 0);
+    assert.deepEqual([files[0][0], missingFiles], ["scan.txt", []]);
   });
 
   test("keeps the file of a post that is certified while an earlier download is retried", async (t) => {

@@ -5,6 +5,7 @@ import { RAISED_LIMITS } from "../support/counting/budget.mjs";
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { WITH_USERS } from "../support/users.mjs";
 import { measureAfterSilence } from "./browser/after_silence.mjs";
+import { measureFiles } from "./browser/files.mjs";
 import { measureFirstVisit } from "./browser/first_visit.mjs";
 import { measureMissedPosts } from "./browser/missed.mjs";
 import { measureCallCounts, measureHumanPace, measureBurst, measureRowCount } from "./browser/post.mjs";
@@ -22,8 +23,14 @@ const WITH_LOGIN = {
   paced: measureHumanPace,
   counts: measureCallCounts,
   visit: measureFirstVisit,
-  ...(!isComparison && { rows: measureRowCount, silence: measureAfterSilence, texts: measureHostileTexts }),
+  ...(!isComparison && {
+    rows: measureRowCount,
+    silence: measureAfterSilence,
+    texts: measureHostileTexts,
+    files: measureFiles,
+  }),
 };
+const WITH_FILES = { CONCLAVE_FILES_ENABLED: "true", CONCLAVE_FILES_BUDGET_MIB: 1_024 };
 const PARTS = { ...WITHOUT_LOGIN, ...WITH_LOGIN };
 
 const chosen = chosenParts(Object.keys(PARTS));
@@ -33,7 +40,11 @@ for (const name of chosen) {
   console.error(`preparing the part "${name}"`);
   const machine = new Machine(RUNTIMES.Node);
   try {
-    await machine.start({ ...RAISED_LIMITS, ...(name in WITH_LOGIN && WITH_USERS) });
+    await machine.start({
+      ...RAISED_LIMITS,
+      ...(name in WITH_LOGIN && WITH_USERS),
+      ...(name === "files" && WITH_FILES),
+    });
     await PARTS[name](machine);
   } finally {
     await machine.stop();

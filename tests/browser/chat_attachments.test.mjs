@@ -1,5 +1,4 @@
-// Tests what `<Chat>` does with attached photos and videos, and with files that are sent offline. The page loads the
-// package's scripts in chunks, so that the code that cleans pictures is a download of its own.
+// Tests what `<Chat>` does with attached photos and videos, with files that are sent offline, and with files that expire.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -7,8 +6,9 @@ import { after, before, describe, test } from "node:test";
 import { conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { assertAccessible } from "../support/accessibility.mjs";
-import { waitForCertified } from "../support/chat_page.mjs";
+import { exportTo, waitForCertified } from "../support/chat_page.mjs";
 import { hasPosition, LOCATED, VIDEO } from "../support/located_pictures.mjs";
+import { OPERATOR, operate } from "../support/operator.mjs";
 import { makeProject } from "../support/project.mjs";
 import { serveReactApp } from "../support/react_app.mjs";
 import { inBrowser } from "../support/suite.mjs";
@@ -17,20 +17,25 @@ import { DEFAULT_DEADLINE_MS, until } from "../support/until.mjs";
 const PHOTO = { name: "photo.jpg", mimeType: "image/jpeg", buffer: LOCATED.jpeg };
 const CLIP = { name: "clip.mov", mimeType: "video/quicktime", buffer: VIDEO };
 const OFFER = { name: "offer.txt", mimeType: "text/plain", buffer: Buffer.from("5 million") };
-const CLEANER = "**/remove_location*";
 
 const appOf = (url) => `
-  import { Chat, ConclaveProvider } from "@conclave/client/react";
+  import { Chat, ConclaveProvider, useConversation } from "@conclave/client/react";
   import { createRoot } from "react-dom/client";
+  function Probe() {
+    const { unsavedFiles } = useConversation("agent:ben");
+    window.unsaved = () => Object.keys(unsavedFiles);
+  }
   createRoot(document.querySelector("main")).render(
-    <ConclaveProvider url="${url}" name="ann" worker={false}><Chat address="agent:ben" /></ConclaveProvider>,
+    <ConclaveProvider url="${url}" name="ann" worker={false}><Chat address="agent:ben" /><Probe /></ConclaveProvider>,
   );`;
 
 describe("files attached in the chat", () => {
-  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
+  const suite = inBrowser({
+    shards: 1,
+    variables: { ...OPERATOR, CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" },
+  });
   const project = makeProject({});
   let server, context, page, ben, view;
-  let cleanerRequests = 0;
 
   async function openPage() {
     const opened = await context.newPage();
@@ -42,9 +47,8 @@ describe("files attached in the chat", () => {
   before(async () => {
     const { url } = suite.deployment;
     const html = '<html lang="en"><title>Chat</title><main><h1>Chat</h1></main>';
-    server = await serveReactApp(project, { html, jsx: appOf(url), splitting: true });
+    server = await serveReactApp(project, { html, jsx: appOf(url) });
     context = await suite.browser.newContext({ locale: "en-US", viewport: { width: 400, height: 640 } });
-    context.on("request", (request) => (cleanerRequests += request.url().includes("/remove_location")));
     ben = await Endpoint.open({ url, name: "ben", store: ":memory:" });
     page = await openPage();
     await until("Ann to register", () => ben.isRegistered("agent:ann"));
@@ -75,40 +79,42 @@ describe("files attached in the chat", () => {
     await page.getByText("The server cannot be reached, or").first().waitFor();
   }
 
-  test("a document is sent without a question, and without loading the code that cleans pictures", async () => {
+  test("a document is sent without a question", async () => {
     await attach(OFFER);
     await send("the offer");
-    assert.deepEqual([await received("the offer"), cleanerRequests], [[OFFER.buffer], 0]);
+    assert.deepEqual(await received("the offer"), [OFFER.buffer]);
   });
 
-  test("a photo waits while the code that cleans it cannot be loaded", async () => {
-    await page.route(CLEANER, (route) => route.fulfill({ status: 404 }));
-    await attach(PHOTO);
-    await send("no cleaner");
-    await until("the failed download", () => cleanerRequests > 0);
-    await button("Cancel").waitFor();
-    assert.deepEqual(await rowsWith("no cleaner"), []);
-  });
-
-  test("a post whose page closes before the upload is reported, but not while that page is open", async () => {
+  test("a refused upload gives its reason in every tab, holds back the next post, and can be edited", async () => {
+    await context.route("**/files/*", (route) => route.fulfill({ status: 413 }));
+    await attach(OFFER);
+    await send("too much");
+    await send("and then");
     const other = await openPage();
-    await waitForCertified(other, "the offer");
-    assert.equal(await other.locator(".conclave-unsent").count(), 0);
-    await Promise.all([other.close(), page.close()]);
-    page = await openPage();
-    await page.getByRole("alert").getByText("Attach photo.jpg again.").waitFor();
-    await button("Edit").click();
-    assert.equal(await field().inputValue(), "no cleaner");
+    for (const tab of [page, other])
+      for (const text of ["A file is too large for this server.", "This waits for an earlier post"])
+        await tab.getByRole("alert").getByText(text).waitFor();
+    await other.close();
+    await assertAccessible(page);
+    assert.deepEqual(await rowsWith("and then"), []);
+    await context.unroute("**/files/*");
+    await page.locator(".conclave-post", { hasText: "too much" }).getByRole("button", { name: "Edit" }).click();
+    await waitForCertified(page, "and then");
+    assert.equal(await field().inputValue(), "too much");
+    await send("less");
+    assert.deepEqual(await received("less"), [OFFER.buffer]);
   });
 
-  test("a photo that is attached offline is sent by itself, without its location, and can be saved", async () => {
+  test("a photo that is sent offline survives its page, and is sent by itself without its location", async () => {
     await goOffline();
     await attach(PHOTO);
     await page.getByRole("checkbox", { name: "Include the location", checked: false }).waitFor();
     await assertAccessible(page);
     await send("the damage");
-    await page.getByRole("status").getByText("will be sent when you are back online").waitFor();
+    await page.locator(".conclave-post[data-status=waiting]", { hasText: "the damage" }).locator("canvas").waitFor();
+    await page.close();
     await context.setOffline(false);
+    page = await openPage();
     const [copy] = await received("the damage");
     assert.equal(hasPosition(copy), false);
     const [download] = await Promise.all([page.waitForEvent("download"), button("Download photo.jpg").click()]);
@@ -131,6 +137,43 @@ describe("files attached in the chat", () => {
     await button("Send anyway").click();
     const [photo, clip] = await received("the clip");
     assert.deepEqual([hasPosition(photo), clip], [false, CLIP.buffer]);
+  });
+
+  test("a received file opens after the deployment has deleted it, and one that is gone says who may have it", async () => {
+    const [kept, gone] = await Promise.all(["kept", "gone"].map((name) => ben.attach(new File([name], `${name}.txt`))));
+    const expire = ({ value }) => operate(suite.deployment.url, "delete-file", value.digest);
+    await expire(gone);
+    await view.send([kept, gone]);
+    await page.getByText("this device has no copy. ben may still have it.").waitFor();
+    await until("the other file", () => page.evaluate(() => window.unsaved().length === 1));
+    await expire(kept);
+    await page.reload();
+    const [download] = await Promise.all([page.waitForEvent("download"), button("Download kept.txt").click()]);
+    assert.equal(fs.readFileSync(await download.path(), "utf8"), "kept");
+  });
+
+  test("one action saves the export with its files, and the verify page accepts it", async () => {
+    const file = `${project.path}/ben.jsonl.zip`;
+    await exportTo(page, file);
+    await page.getByText("could not be included: gone.txt.").waitFor();
+    await assertAccessible(page);
+    const checker = await context.newPage();
+    await checker.goto(`${suite.deployment.url}/verify/`);
+    await checker.locator("#file").setInputFiles(file);
+    await checker
+      .getByText(/1 of \d+ not checked/)
+      .first()
+      .waitFor({ timeout: DEFAULT_DEADLINE_MS });
+    await checker.close();
+  });
+
+  test("the user can remove a conversation's files, after which they are marked as not saved", async () => {
+    await button("Remove files from this device").click();
+    await button("Remove").click();
+    await page.getByText("The attachments have been removed").waitFor();
+    await page.getByText("Not saved on this device").first().waitFor();
+    await button("Download kept.txt").click();
+    await page.getByRole("alert").getByText("This file has expired on the server").waitFor();
   });
 
   test("posts that were sent or taken back are not reported as unsent after a reload", async () => {

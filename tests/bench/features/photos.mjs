@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { createCipheriv, hash } from "node:crypto";
 import { conversation } from "../../../target/client-package/dist/app.js";
 import { readFiles } from "../../../target/client-package/dist/node.js";
+import { internalsOf } from "../../support/internals.mjs";
 import { hasPosition, join, LOCATED, box } from "../../support/located_pictures.mjs";
 import { until } from "../../support/until.mjs";
 import { App } from "./app.mjs";
@@ -35,21 +36,22 @@ async function measureCopy(file) {
   return cpuMsSince(start);
 }
 
-/** Sends a photo, and returns the CPU time until its upload starts. Checks the file that the post cites. */
+/** Sends a photo, and returns the CPU time until its encryption starts. Checks the file that the post cites. */
 async function measureCleaning(device, file, pixels) {
   const view = conversation(device, "agent:witness");
   await view.load();
-  const { attach } = device;
+  const { files } = internalsOf(device);
+  const store = files.storeForOutbox.bind(files);
   let cleaningMs;
   const start = process.threadCpuUsage();
-  device.attach = (...args) => {
+  files.storeForOutbox = (cleaned) => {
     cleaningMs = cpuMsSince(start);
-    return attach(...args);
+    return store(cleaned);
   };
-  const { hash: sent } = await view.send("", { files: [file] });
-  device.attach = attach;
+  const { postId } = await view.send("", { files: [file] });
+  delete files.storeForOutbox;
   const findPost = async () =>
-    (await device.history("agent:witness", { last: 1 })).entries.find((post) => post.hash === sent);
+    (await device.history("agent:witness", { last: 1 })).entries.find((post) => post.postId === postId);
   const post = await until("the post to be certified", findPost);
   const received = Buffer.from(await (await device.download(readFiles(post.content)[0])).arrayBuffer());
   assert.deepEqual([received.length, hasPosition(received), received.includes(pixels)], [file.size, false, true]);

@@ -142,6 +142,26 @@ const app = {
 
   unread: () => Number.parseInt(queryAll(".conclave-badge")[0]?.textContent),
 
+  /** Presses Send, and resolves with the milliseconds until the post has a row, which it has once it is stored. */
+  timeSend() {
+    const [posts, start] = [app.posts(), performance.now()];
+    queryAll('[aria-label="Send"]')[0]?.click();
+    return new Promise((resolve) =>
+      new MutationObserver((_, observer) => {
+        if (app.posts() === posts) return;
+        observer.disconnect();
+        resolve(performance.now() - start);
+      }).observe(document.body, { childList: true, subtree: true }),
+    );
+  },
+
+  /** Returns how many of the open conversation's files this device has, and how many of its posts are in the outbox. */
+  async files() {
+    const { rows, unsavedFiles } = conversation(await opened.promise, /** @type {Address} */ (selected)).get();
+    const saved = rows.flatMap(({ files }) => files).filter(({ digest }) => !(digest in unsavedFiles));
+    return { saved: saved.length, unsent: rows.filter(({ outbox }) => outbox).length };
+  },
+
   /** Returns the duration in milliseconds of each long task (50 ms or more) since the previous call. */
   takeLongTasks: () => longTasks.splice(0).map(({ duration }) => duration),
 
