@@ -8,7 +8,7 @@ import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { archiveExport, conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint, ConclaveError, readFiles, withContext } from "../../target/client-package/dist/node.js";
-import { unpackArchive } from "../../target/client-package/dist/verify.js";
+import { checkExport, unpackArchive } from "../../target/client-package/dist/verify.js";
 import { writeZip } from "../../target/client-package/dist/views/zip_writer.js";
 import { Deployment } from "../support/deployment.mjs";
 import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
@@ -221,6 +221,12 @@ test("an archive has the export and each file that still exists, and `verify` ac
   assert.equal(await file.text(), await exported.text());
   assert.deepEqual(await Promise.all(files.map((one) => one.text())), ["file 0", "file 1", "file 2"]);
 
+  const swapped = ["conversation.jsonl", "attachments/1-2/contract.pdf", "attachments/1-1/contract.pdf"];
+  const forged = await unpackArchive(
+    await writeZip(swapped.map((name, at) => ({ name, input: [file, ...files][at] }))),
+  );
+  assert.equal((await checkExport(forged.file, { files: forged.files })).verdict, "wrong-file");
+
   fs.writeFileSync(machine.file("deal.jsonl.zip"), await archive.bytes());
   const child = machine.spawn([process.execPath, AGENT, "verify", "deal.jsonl.zip", "--json"]);
   await child.ended;
@@ -236,7 +242,10 @@ test("`unpackArchive` reads an archive that was packed again, and names what is 
   const repacked = ["deal/conversation.jsonl", "deal/attachments/1-1/a.jsonl", "deal/.DS_Store", "__MACOSX/deal/._a"];
   const { file, files } = await unpackArchive(await zipOf(...repacked));
   assert.deepEqual([await file.text(), files.map(({ name }) => name)], [repacked[0], ["a.jsonl"]]);
+  const inflating = Buffer.from(await (await zipOf("a.jsonl")).bytes());
+  inflating.writeUInt32LE(100 * MIB, inflating.indexOf("PK\x01\x02") + 24);
   for (const [archive, message] of [
+    [new Blob([inflating]), /compressed too much/],
     [await zipOf("a.pdf"), /exactly one conversation/],
     [await zipOf("a.jsonl", "b.jsonl"), /exactly one conversation/],
     [(await zipOf("a.jsonl")).slice(0, 50), /cannot be unpacked/],

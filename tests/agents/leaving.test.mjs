@@ -155,28 +155,19 @@ describe("retiring with a pending post", { concurrency: true }, () => {
       await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: false });
     }
 
-    /**
-     * Asserts that a retirement fails while `sending` waits for the `held` request, and succeeds once that send has
-     * failed.
-     */
-    async function assertWaitsFor(author, sending, held) {
-      await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: true });
-      held.refuse();
-      await assert.rejects(sending);
-      await retireDevice(author);
-      await until("the device to be retired", () => author.state.connection.reason === "retired");
-    }
-
-    test("retirement keeps failing after its warning while another tab is uploading a file", async () => {
+    test("retirement keeps failing after its warning while another tab's file is being uploaded", async () => {
       const upload = holdRequest((_, { method }) => method === "PUT");
-      await using author = await device(deployment, "gus");
-      await using tab = await device(deployment, "gus", { fetch: upload.fetch });
+      await using author = await device(deployment, "gus", { fetch: upload.fetch });
+      await using tab = await device(deployment, "gus");
       await using partner = await device(deployment, "hana");
       await author.send(partner.address, "hello");
-      const sending = conversation(tab, partner.address).send("", { files: [new File(["%PDF"], "order.pdf")] });
-      await Promise.race([upload.started, sending]);
       await useUpBudget(author, partner.address);
-      await assertWaitsFor(author, sending, upload);
+      const view = conversation(tab, partner.address);
+      await view.send("", { files: [new File(["%PDF"], "order.pdf")] });
+      await upload.started;
+      await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: true });
+      await view.removeUnsent((await view.load()).rows.at(-1));
+      await retireDevice(author);
     });
 
     test("retirement keeps failing after its warning while another tab is looking up a recipient", async () => {
@@ -189,7 +180,11 @@ describe("retiring with a pending post", { concurrency: true }, () => {
       isHolding = true;
       const sending = tab.send("agent:nobody", "hello");
       await Promise.race([lookup.started, sending]);
-      await assertWaitsFor(author, sending, lookup);
+      await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: true });
+      lookup.refuse();
+      await assert.rejects(sending);
+      await retireDevice(author);
+      await until("the device to be retired", () => author.state.connection.reason === "retired");
     });
   });
 });

@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 import { conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { assertAccessible } from "../support/accessibility.mjs";
-import { exportTo, waitForCertified } from "../support/chat_page.mjs";
+import { countSavedFiles, exportTo, waitForCertified } from "../support/chat_page.mjs";
 import { hasPosition, LOCATED, VIDEO } from "../support/located_pictures.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { makeProject } from "../support/project.mjs";
@@ -19,14 +19,10 @@ const CLIP = { name: "clip.mov", mimeType: "video/quicktime", buffer: VIDEO };
 const OFFER = { name: "offer.txt", mimeType: "text/plain", buffer: Buffer.from("5 million") };
 
 const appOf = (url) => `
-  import { Chat, ConclaveProvider, useConversation } from "@conclave/client/react";
+  import { Chat, ConclaveProvider } from "@conclave/client/react";
   import { createRoot } from "react-dom/client";
-  function Probe() {
-    const { unsavedFiles } = useConversation("agent:ben");
-    window.unsaved = () => Object.keys(unsavedFiles);
-  }
   createRoot(document.querySelector("main")).render(
-    <ConclaveProvider url="${url}" name="ann" worker={false}><Chat address="agent:ben" /><Probe /></ConclaveProvider>,
+    <ConclaveProvider url="${url}" name="ann" worker={false}><Chat address="agent:ben" /></ConclaveProvider>,
   );`;
 
 describe("files attached in the chat", () => {
@@ -143,9 +139,10 @@ describe("files attached in the chat", () => {
     const [kept, gone] = await Promise.all(["kept", "gone"].map((name) => ben.attach(new File([name], `${name}.txt`))));
     const expire = ({ value }) => operate(suite.deployment.url, "delete-file", value.digest);
     await expire(gone);
+    const before = await countSavedFiles(page);
     await view.send([kept, gone]);
     await page.getByText("this device has no copy. ben may still have it.").waitFor();
-    await until("the other file", () => page.evaluate(() => window.unsaved().length === 1));
+    await until("the other file", async () => (await countSavedFiles(page)) === before + 2);
     await expire(kept);
     await page.reload();
     const [download] = await Promise.all([page.waitForEvent("download"), button("Download kept.txt").click()]);

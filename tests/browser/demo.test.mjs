@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { before, describe, test } from "node:test";
 import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
-import { sendWithEnter } from "../support/chat_page.mjs";
+import { countSavedFiles, sendWithEnter } from "../support/chat_page.mjs";
 import { demoHelpers } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
@@ -132,7 +132,7 @@ describe("the demo", () => {
     await bob.holds(grownBy(text, "after the long one"));
   });
 
-  test("a file is sent with text, shows transfer progress, and is downloaded only on request", async () => {
+  test("a file is sent with text, shows transfer progress, and is downloaded once", async () => {
     const file = { name: "quote\u202efdp.txt", mimeType: "text/plain", buffer: randomBytes(300_000) };
     const isTransfer = (request) => new URL(request.url()).pathname.startsWith("/files/");
     /** Pauses the page's file transfers until the returned function is called. */
@@ -147,27 +147,24 @@ describe("the demo", () => {
     const downloads = [];
     bob.page.on("request", (request) => isTransfer(request) && downloads.push(request));
 
-    const attached = alice.page.locator(".conclave-tray");
+    const row = alice.page.locator(".conclave-post", { hasText: "the quote" });
     await alice.page.locator(".conclave-field [type=file]").setInputFiles(file);
     await alice.say("the quote");
-    await attached.getByRole("button", { name: "Cancel" }).click({ trial: true });
-    assert.equal(await attached.getByRole("progressbar").count(), 1);
+    await row.getByRole("progressbar", { name: "Uploading" }).waitFor();
     await assertAccessible(alice.page);
-    await attached.getByRole("button", { name: "Cancel" }).click();
-    await attached.getByRole("button", { name: "Remove" }).waitFor();
-    assert.equal(await alice.field.inputValue(), "the quote", "cancelling keeps the draft");
+    await row.getByRole("button", { name: "Edit" }).click();
+    await alice.page.locator(".conclave-tray").getByRole("button", { name: "Remove" }).waitFor();
+    assert.equal(await alice.field.inputValue(), "the quote", "editing brings back the draft");
     await alice.sendButton.click();
     releaseUpload();
     await bob.holds(grownBy("the quote"));
     await alice.holds(texts);
-    await attached.waitFor({ state: "hidden" });
 
     const card = bob.page.locator(".conclave-attachment");
     assert.equal(await card.textContent(), "quotefdp.txt300 kBDownload");
-    assert.equal(downloads.length, 0);
-    await card.getByRole("button", { name: "Download" }).click();
-    await card.getByRole("progressbar").waitFor();
-    const [download] = await Promise.all([bob.page.waitForEvent("download"), releaseDownload()]);
+    releaseDownload();
+    await until("the file to be saved", async () => (await countSavedFiles(bob.page)) === 1);
+    const [download] = await Promise.all([bob.page.waitForEvent("download"), card.getByRole("button").click()]);
     assert.ok(fs.readFileSync(await download.path()).equals(file.buffer));
     assert.equal(download.suggestedFilename(), "quotefdp.txt");
     assert.equal(downloads.length, 1);
@@ -189,16 +186,6 @@ describe("the demo", () => {
     assert.deepEqual((await bob.page.locator(".conclave-attachment bdi").allTextContents()).slice(1), ["alone.txt"]);
   });
 
-  test("a failed download shows the reason, and a retry saves the file under its name", async () => {
-    const { page } = bob;
-    const button = page.getByRole("button", { name: "Download alone.txt" });
-    await page.route("**/files/**", (route) => route.fulfill({ status: 404 }), { times: 1 });
-    await button.click();
-    assert.match(await page.locator(".conclave-bubble").getByRole("alert").textContent(), /does not have this file/);
-    const [download] = await Promise.all([page.waitForEvent("download"), button.click()]);
-    assert.equal(download.suggestedFilename(), "alone.txt");
-  });
-
   test("a file post that waits offline stays separate from the next draft, and is then sent once", async () => {
     const { page } = alice;
     const file = { name: "offline.txt", mimeType: "text/plain", buffer: Buffer.from("offline") };
@@ -206,13 +193,10 @@ describe("the demo", () => {
     await page.locator(".conclave-field [type=file]").setInputFiles(file);
     await alice.say("with a file");
     await alice.field.fill("the next draft");
-    await page.getByText("This will be sent when you are back online").waitFor();
-    assert.match(await page.locator(".conclave-unsent").textContent(), /^with a file.*offline\.txt/);
+    await page.locator(".conclave-post", { hasText: /with a file.*offline\.txt.*Waiting to be sent/ }).waitFor();
+    await page.locator(".conclave-summary", { hasText: "Unsent post" }).waitFor();
     await assertAccessibleInBothThemes(page);
 
-    const question = page.waitForEvent("dialog");
-    await page.evaluate(() => void setTimeout(() => location.reload()));
-    await (await question).dismiss();
     await page.context().setOffline(false);
     await alice.holds(grownBy("with a file"));
     await sendWithEnter(alice.page);

@@ -1,4 +1,4 @@
-// Tests attached files in Chromium: transfers from any tab and from another origin, the locally cached copy, matching
+// Tests attached files in Chromium: transfers from any tab and from another origin, the stored copy, matching
 // files on the verification page, and pictures.
 
 import assert from "node:assert/strict";
@@ -90,7 +90,7 @@ describe("attached files in the browser", () => {
     assert.equal(questions.length, 0);
   });
 
-  test("a second tab uploads cross-origin with progress, and tabs share a cache until deleteStore()", async () => {
+  test("a second tab uploads cross-origin with progress, and tabs share their files until deleteStore()", async () => {
     const url = suite.deployment.url.replace("127.0.0.1", "localhost");
     const [owner, other] = await tabs(2, "sender", { url });
     await other.route("**/files/*", () => other.evaluate(() => window.giveUp()), { times: 1 });
@@ -213,7 +213,7 @@ describe("attached files in the browser", () => {
     const friend = await program("friend");
     const guest = await program("guest");
     let downloads = 0;
-    await page.route("**/files/*", (route) =>
+    await context.route("**/files/*", (route) =>
       (downloads += 1) === 2 ? route.fulfill({ status: 404 }) : route.continue(),
     );
     await friend.send("agent:member", "Hello");
@@ -231,7 +231,7 @@ describe("attached files in the browser", () => {
     const frame = page.locator("figure").first();
     const { height } = await frame.boundingBox();
     await page.getByRole("button", { name: "Show picture a.gif" }).click();
-    await frame.getByText("it has expired").waitFor();
+    await frame.getByText("This picture has expired.").waitFor();
     await frame.getByRole("button", { name: "Try again" }).press("Enter");
     await drawnOn(page, 2);
     assert.equal(Math.round((await frame.boundingBox()).height), Math.round(height));

@@ -62,13 +62,9 @@ const filesAboveWith = (pattern) => [
 ];
 
 test("every client module that calls endpoint.send() tracks the send in `PendingSends`", () => {
-  const senders = [
-    "web-client/ts/agents/reply.ts",
-    "web-client/ts/cloudflare/approvals/order_poster.ts",
-    "web-client/ts/views/send_post.ts",
-  ];
+  const senders = ["web-client/ts/agents/reply.ts", "web-client/ts/cloudflare/approvals/order_poster.ts"];
   assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/).sort(), senders);
   // Saving a draft sends nothing, but it is tracked too, because `close` must wait for the last save.
-  const drafts = ["draft_store", "draft_sync"].map((name) => `web-client/ts/react/chat/composer/${name}.ts`);
-  assert.deepEqual(filesAboveWith(/pendingSends\.runWithPreparation\(/).sort(), [...senders, ...drafts].sort());
+  const others = ["web-client/ts/views/send_post.ts", "web-client/ts/react/chat/composer/draft_sync.ts"];
+  assert.deepEqual(filesAboveWith(/pendingSends\.runWithPreparation\(/).sort(), [...senders, ...others].sort());
 });

@@ -189,6 +189,24 @@ test("removing files includes those of posts that an earlier release certified",
   assert.equal(await keptBy(ann), 0);
 });
 
+test("a download in progress stores nothing once its conversation is forgotten", async () => {
+  const { world, ann, ben, bucket, pass, done } = await twoMembers();
+  bucket.onDownload = () => world.time.sleep(MINUTE);
+  await ben.send("", { files: [..."abcde"].map((name) => pdf(name)) });
+  await done(ann.endpoint.forget("agent:ben"));
+  await pass(10 * MINUTE);
+  assert.deepEqual([bucket.downloads.length, await keptBy(ann)], [3, 0]);
+});
+
+test("a picture on screen is not saved again after its file was removed", async () => {
+  const { ann, ben, done } = await twoMembers();
+  await ben.send("", { files: [pdf("a.jpg")] });
+  await done(ann.view.removeFiles());
+  const [{ author, hash, files }] = ann.rows();
+  await done(ann.internals.client.call("fetchFile", ["agent:ben", author, hash, files[0].digest, files[0].size]));
+  assert.equal(await keptBy(ann), 0);
+});
+
 test("a file goes with its last reference", async () => {
   const { world, ann, ben, openTab, done } = await twoMembers();
   await ben.send("", { files: [pdf("forwarded.pdf"), pdf("other.pdf")] });

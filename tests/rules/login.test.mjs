@@ -72,11 +72,7 @@ function openTab(t, world, url = URL_A) {
   const sent = [];
   const call = async (operation, [, json]) =>
     void (operation === "judgeHeld" || sent.push(json ? JSON.parse(json)[0].text : operation));
-  const client = new LoginClient(
-    { call, log: world.connection.log, closed: new Promise(() => undefined) },
-    watcher,
-    true,
-  );
+  const client = new LoginClient({ call, log: world.connection.log, closed: new Promise(() => undefined) }, watcher);
   const send = (text, context, signal) => {
     const content = withContext([{ type: "text", text }], { at: 1, after: null, ...context });
     return client.call("send", ["agent:shop", JSON.stringify(content)], signal).catch(({ code, name }) => code ?? name);
@@ -145,7 +141,7 @@ async function annsView(t) {
   const { internals, process } = members.ann;
   const login = (internals.login = openTab(t, page).watcher);
   const call = async (operation, args) => operation === "judgeHeld" && process.call(operation, args);
-  new LoginClient({ call, log: process.log, closed: process.closed }, login, true);
+  new LoginClient({ call, log: process.log, closed: process.closed }, login);
   async function returnAs(caller) {
     page.caller = caller;
     page.becomeVisible();

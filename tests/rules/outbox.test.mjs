@@ -93,16 +93,15 @@ test("a burst that exceeds the engine's limit on unfinished posts waits, and lea
   const { world, ann, ben, pass, done } = await twoMembers();
   const texts = Array.from({ length: world.limits.unfinishedPosts + 5 }, (_, index) => String(index));
   ben.engine.setNetwork(false);
-  const results = await done(Promise.allSettled(texts.map((text) => ann.view.send(text))));
+  await done(Promise.all(texts.map((text) => ann.view.send(text))));
   ben.engine.setNetwork(true);
   await pass(10 * MINUTE);
-  const accepted = texts.slice(0, results.findLastIndex(({ value }) => value) + 1);
   assert.deepEqual(
     ben.engine
       .storedAt("agent:ann")
       .history.slice(2)
       .map(({ content }) => content[0].text),
-    accepted,
+    texts,
   );
 });
 
@@ -203,6 +202,51 @@ test("editing a refused post brings back its text and its file, and a reload kee
   const { text, files } = store.get();
   assert.deepEqual([text, files[0].name, await files[0].text()], ["the plan\none more thing", "a.pdf", "%PDF a.pdf"]);
   assert.equal((await done(draftIn(await ann.reload()))).get().text, text);
+});
+
+test("a call that a tab repeats to the next store owner neither adds a post again nor fails to remove it", async (t) => {
+  const { ann, bucket, done } = await twoMembers();
+  const { mock } = t.mock.method(ann.process, "call");
+  const repeat = (name) => done(ann.process.call(...mock.calls.find((call) => call.arguments[0] === name).arguments));
+  await ann.send("sent", { files: [pdf("a.pdf")] });
+  bucket.onUpload = () => fail("too-large");
+  assert.deepEqual([await repeat("addUnsent"), storedEntries(ann)], [{ hash: ann.rows()[0].hash }, []]);
+  await ann.send("refused", { files: [pdf("b.pdf")] });
+  await done(ann.view.removeUnsent(ann.rows()[1]));
+  await repeat("removeUnsent");
+  assert.deepEqual(ann.states(), ["sent: certified"]);
+});
+
+test("the entry of a certified post, which a crash has left behind, is deleted instead of being sent", async () => {
+  const { ann, bucket, done } = await twoMembers();
+  ann.engine.setNetwork(false);
+  await ann.send("sent", { files: [pdf("a.pdf")] });
+  const [key] = storedEntries(ann);
+  const entry = ann.engine.database.peek(key);
+  await done(ann.engine.setNetwork(true));
+  await done(ann.endpoint.values.put(key, entry));
+  assert.deepEqual([storedEntries(await ann.reload()), bucket.uploads.length], [[], 1]);
+});
+
+test("removing a post that the engine is still taking holds up no other conversation", async (t) => {
+  const { world, ann, openTab } = await twoMembers();
+  t.mock.method(ann.engine, "whenReady").mock.mockImplementationOnce(() => new Promise(() => undefined));
+  await ann.send("stalled");
+  void ann.view.removeUnsent(ann.rows()[0]);
+  assert.notEqual((await openTab(ann.engine, world.shop.engine).send("one coffee")).hash, undefined);
+});
+
+test("a file that cannot be read for a while is uploaded later", async (t) => {
+  const { ann, pass } = await twoMembers();
+  ann.engine.setNetwork(false);
+  await ann.send("the plan", { files: [pdf("a.pdf")] });
+  const { mock } = t.mock.method(ann.engine.disk.files, "transact", async () => fail("closed"));
+  ann.engine.setNetwork(true);
+  await pass();
+  assert.equal(ann.rows()[0].errorCode, "store-unavailable");
+  mock.restore();
+  await pass(MINUTE);
+  assert.deepEqual(ann.states(), ["the plan: certified"]);
 });
 
 test("a row in the outbox cannot be replied to, because it has no hash", async () => {

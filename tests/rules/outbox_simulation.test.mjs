@@ -58,7 +58,7 @@ class Browser {
     const login = (tab.internals.login = new LoginWatcher(connection, admitted, undefined));
     const call = (operation, args) =>
       operation === "judgeHeld" ? tab.process.call(operation, args) : Promise.resolve();
-    new LoginClient({ call, log: tab.process.log, closed: tab.process.closed }, login, true);
+    new LoginClient({ call, log: tab.process.log, closed: tab.process.closed }, login);
     tab.process.onStop = () => {
       login.stop();
       this.tabs = this.tabs.filter((other) => other !== tab);

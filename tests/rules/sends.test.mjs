@@ -8,7 +8,7 @@ import { conversation, retireDevice } from "../../web-client/ts/app.ts";
 import { readContent } from "../../web-client/ts/rules/content/read.ts";
 import { SOON_MS } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { createIdentity, seedCrypto } from "../support/year/identity.mjs";
+import { createIdentity, seedCipher, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 import { internalsOf } from "../../web-client/ts/endpoint/internals.ts";
@@ -60,17 +60,17 @@ test("a cancelled send is either rejected or stored, and never both", async (t) 
   assert.deepEqual(await cancelAt(process, "call", (operation) => operation === "addUnsent"), ["stored", 1]);
 });
 
-test("a view neither uploads nor stores a reply until the pending invitation is accepted", async (t) => {
+test("a view neither uploads nor stores a reply until the pending invitation is accepted", async () => {
   const { world, process, done } = await authorWithView();
   const { endpoint } = new Process(new Engine(world, createIdentity("cautious"), { admitsAll: false }));
   await done(conversation(process.endpoint, endpoint.address).send("5 million"));
-  const attach = t.mock.method(endpoint, "attach", async () => ({ type: "text", text: "a file" }));
+  seedCipher();
   const view = conversation(endpoint, process.endpoint.address);
   assert.equal(await done(outcomeOf(view.send("Yes, before loading"))), "certification-unavailable");
   await done(view.subscribe(() => undefined));
   assert.equal(view.get().invitation.preview, "5 million");
   assert.equal(await done(outcomeOf(view.send("Yes", { files: [new Blob(["a file"])] }))), "certification-unavailable");
-  assert.deepEqual([attach.mock.callCount(), view.get().rows], [0, []]);
+  assert.deepEqual([world.files.uploads, view.get().rows], [[], []]);
   assert.equal(await done(outcomeOf(view.accept().then(() => view.send("Yes")))), "stored");
 });
 

@@ -58,3 +58,19 @@ export function waitForPaint(page) {
       );
   });
 }
+
+/**
+ * Returns the number of files whose records the page's origin has stored.
+ * @param {Page} page
+ */
+export function countSavedFiles(page) {
+  return page.evaluate(async () => {
+    /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
+    const resultOf = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const { name } = (await indexedDB.databases()).find((one) => one.name?.endsWith(" files")) ?? {};
+    if (name === undefined) return 0;
+    const database = await resultOf(indexedDB.open(name));
+    const records = IDBKeyRange.bound(["record"], ["record", []]);
+    return resultOf(database.transaction("files").objectStore("files").count(records)).finally(() => database.close());
+  });
+}

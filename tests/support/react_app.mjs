@@ -9,9 +9,9 @@ const SCRIPT = "node_modules/@conclave/client/dist/page.js";
 
 /**
  * @param {ReturnType<typeof import("./project.mjs").makeProject>} project
- * @param {{ html: string, jsx: string, headers?: Record<string, string>, splitting?: boolean }} app
+ * @param {{ html: string, jsx: string, headers?: Record<string, string> }} app
  */
-export async function serveReactApp(project, { html, jsx, headers, splitting = false }) {
+export async function serveReactApp(project, { html, jsx, headers }) {
   project.write("index.html", `<!doctype html>${html}<script type="module" src="${SCRIPT}"></script>`);
   await build({
     stdin: { contents: jsx, loader: "jsx", resolveDir: project.path },
@@ -19,7 +19,6 @@ export async function serveReactApp(project, { html, jsx, headers, splitting = f
     jsx: "automatic",
     bundle: true,
     format: "esm",
-    splitting,
     outdir: path.join(project.path, path.dirname(SCRIPT)),
     entryNames: path.basename(SCRIPT, ".js"),
   });

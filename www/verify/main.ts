@@ -51,18 +51,18 @@ async function check(inputs: Inputs): Promise<void> {
     const wasm = await verifierModule();
     const unpacked = await unpackArchive(file);
     const otherUnpacked = other && (await unpackArchive(other));
-    // A second archive's attachments are left out, because the first export may not have their posts.
+    // The first archive's attachments are not compared with the second export, which may not have their posts.
     const attached = [...chosen, ...unpacked.files];
     const totalBytes = unpacked.file.size + (otherUnpacked?.file.size ?? 0);
-    const checkOne = async (one: Blob, fileName: string, bytesBefore: number) => {
+    const checkOne = async (one: Blob, fileName: string, files: readonly File[], bytesBefore: number) => {
       const onProgress = ({ bytes }: { bytes: number }): void => {
         progress.value = (bytesBefore + bytes) / totalBytes;
       };
-      const report = await checkExport(one, { key: key || undefined, files: attached, wasm, signal, onProgress });
+      const report = await checkExport(one, { key: key || undefined, files, wasm, signal, onProgress });
       return { report, fileName };
     };
-    const first = await checkOne(unpacked.file, file.name, 0);
-    const second = otherUnpacked && (await checkOne(otherUnpacked.file, other.name, unpacked.file.size));
+    const first = await checkOne(unpacked.file, file.name, attached, 0);
+    const second = otherUnpacked && (await checkOne(otherUnpacked.file, other.name, chosen, unpacked.file.size));
     const options = { files: attached, signal, onCompareFingerprint: focusKeyField };
     let { report } = first;
     if (second) report = await renderComparison(byId("outcome"), [first, second], options);

@@ -16,7 +16,7 @@ const GOAL_MS = 100;
 /** The most files that the chat attaches to one post. */
 const FILES_PER_POST = 20;
 const PHOTOS = isQuick ? 10 : 50;
-const WAIT = { deadlineMs: 300_000 };
+const WAIT_MS = 300_000;
 
 /** Returns a photo of 2.5 MB with a position. Random bytes follow the picture, so that a browser can still draw it. */
 const photo = () => join(LOCATED.jpeg, Buffer.from(randomBytes(2_500_000).map((byte) => Math.min(byte, 0xfe))));
@@ -71,13 +71,13 @@ export async function measureFiles(machine) {
     await until("the first post", async () => (await sender.call("posts")) === 1);
     await sender.call("takeLongTasks");
     reportValue(`from Send until ${what} can no longer be lost`, Math.round(await store(sender, paths)), "ms");
-    await until("the uploads", async () => (await sender.call("files")).unsent === 0, WAIT);
+    await until("the uploads", async () => (await sender.call("files")).unsent === 0, WAIT_MS);
     await reportLongestTask(sender, `the chat stores and uploads ${what}`);
 
     await open(reader, "reader", from);
     await reader.call("takeLongTasks");
     const start = performance.now();
-    await until("the downloads", async () => (await reader.call("files")).saved === paths.length, WAIT);
+    await until("the downloads", async () => (await reader.call("files")).saved === paths.length, WAIT_MS);
     reportValue(`until the reader's page has saved ${what}`, Math.round(performance.now() - start), "ms");
     await reportLongestTask(reader, `the chat fetches ${what}`);
   }

@@ -14,6 +14,8 @@ export class SimulatedBucket {
   downloads = [];
   /** Called at the end of each upload, which fails if this throws, and waits if it returns a promise. */
   onUpload = () => undefined;
+  /** Called at the start of each download by a store owner, which waits if this returns a promise. */
+  onDownload = () => undefined;
   /** Called before an upload is allowed, which it is not if this throws. */
   authorize = () => ({});
 
@@ -29,8 +31,9 @@ export class SimulatedBucket {
         );
         this.stored.set(digest, sealed);
       },
-      get: async (digest) => {
+      get: async (digest, _length, { signal }) => {
         this.downloads.push(digest);
+        await abortable(Promise.resolve(this.onDownload()), signal);
         const sealed = await engine.roundTrip(() => this.stored.get(digest));
         if (sealed === undefined) throw new ConclaveError("not-found", "the deployment does not have the file");
         return sealed;

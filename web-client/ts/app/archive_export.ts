@@ -19,17 +19,43 @@ export interface ExportArchive extends Blob {
   readonly missingFiles: readonly FilePart[];
 }
 
-/** @internal Returns the attachments of an export, each with its path in the archive. */
-export async function listAttachments(exported: Blob): Promise<{ name: string; file: FilePart }[]> {
-  const lines = (await exported.text()).split("\n").filter((line) => line.startsWith('{"actionCertifiedRecord"'));
-  return lines.flatMap((line, position) => {
-    if (!line.includes('"conclave":"file"')) return [];
-    const { content } = (JSON.parse(line) as CertifiedRecord).actionCertifiedRecord.recordCore.action.postIntent;
-    return readFiles(content).map((file, index) => ({
-      name: attachmentEntry(position + 1, index + 1, file.name),
-      file,
-    }));
-  });
+/** An attachment of an export, and its path in the archive. */
+interface Attachment {
+  readonly name: string;
+  readonly author: string;
+  readonly file: FilePart;
+}
+
+/** How many of one author's files may fail to download before the rest are left out, since a post can cite any. */
+const FAILURES_MAX = 200;
+
+async function* readLines(text: Blob): AsyncGenerator<string> {
+  const reader = text.stream().pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const lines = (rest + chunk.value).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+  yield rest;
+}
+
+/** @internal Returns the attachments of an export. A file that several posts cite is listed for the first. */
+export async function listAttachments(exported: Blob): Promise<Attachment[]> {
+  const attachments = new Map<string, Attachment>();
+  let message = 0;
+  for await (const line of readLines(exported)) {
+    if (!line.startsWith('{"actionCertifiedRecord"')) continue;
+    message += 1;
+    if (!line.includes('"conclave":"file"')) continue;
+    const post = (JSON.parse(line) as CertifiedRecord).actionCertifiedRecord.recordCore.action.postIntent;
+    for (const [index, file] of readFiles(post.content).entries()) {
+      const id = `${file.digest} ${file.size} ${file.key} ${file.sha256}`;
+      const name = attachmentEntry(message, index + 1, file.name);
+      if (!attachments.has(id)) attachments.set(id, { name, author: post.authorAgentId, file });
+    }
+  }
+  return [...attachments.values()];
 }
 
 /**
@@ -50,27 +76,41 @@ export async function archiveExport(
   exported: Blob,
   options: CancelOptions = {},
 ): Promise<ExportArchive> {
-  const { files } = internalsOf(endpoint);
   checkCancelOptions(options);
   if (!isBlob(exported)) throw invalidOptionsError("the export is not a Blob: pass the result of `export`");
-  const { signal } = options;
-  const attachments = await listAttachments(exported);
+  return packArchive(endpoint, exported, await listAttachments(exported), options.signal);
+}
+
+/** @internal */
+export async function packArchive(
+  endpoint: Endpoint,
+  exported: Blob,
+  attachments: readonly Attachment[],
+  signal: AbortSignal | undefined,
+): Promise<ExportArchive> {
+  const { files } = internalsOf(endpoint);
+  const failures = new Map<string, number>();
   const missingFiles: FilePart[] = [];
   let failure: { readonly error: unknown } | undefined;
   async function* entries(): AsyncGenerator<{ name: string; input: Blob }> {
     yield { name: EXPORT_ENTRY, input: exported };
-    let bytes = 0;
-    for (const [index, { name, file }] of attachments.entries()) {
-      const fits = index < ARCHIVE_FILES_MAX && bytes + file.size <= ARCHIVE_BYTES_MAX;
-      if (fits) bytes += file.size;
+    let [bytes, count] = [0, 0];
+    for (const { name, author, file } of attachments) {
+      const failed = failures.get(author) ?? 0;
+      const fits = count < ARCHIVE_FILES_MAX && bytes + file.size <= ARCHIVE_BYTES_MAX && failed < FAILURES_MAX;
       // The copies are not kept, because any member could otherwise use up the room for files.
       const downloading = fits ? files.download(file, { signal }, "discard") : undefined;
       const input = await downloading?.catch((error: unknown) => {
         if (signal?.aborted || hasCode(error, "closed")) failure = { error };
       });
       if (failure) return;
-      if (input) yield { name, input };
-      else missingFiles.push(file);
+      if (input) {
+        [bytes, count] = [bytes + file.size, count + 1];
+        yield { name, input };
+      } else {
+        failures.set(author, failed + Number(fits));
+        missingFiles.push(file);
+      }
     }
   }
   const archive = await writeZip(entries());

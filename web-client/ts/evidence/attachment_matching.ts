@@ -18,7 +18,11 @@ import type { Bytes } from "../rules/util/bytes.js";
  * A file that the reader supplies for comparison with a post's attachment. Its name is used only to label it in the
  * report.
  */
-export type SuppliedFile = Blob & { readonly name?: string };
+export type SuppliedFile = Blob & {
+  readonly name?: string;
+  /** @internal The message and file number, as in `3-1`, of the one attachment that an archive says this file is. */
+  readonly place?: string | undefined;
+};
 
 /** A file attached to a message, and the result of comparing it with the supplied files. */
 export interface ReportedFile {
@@ -144,12 +148,14 @@ export async function matchFiles(
 ): Promise<FileMatchResult> {
   const named = [...attachedFiles(posts)];
   const wanted = new Set<string | undefined>(named.map(([{ sha256 }]) => sha256));
+  const hashAt = new Map(named.map(([{ message, number, sha256 }]) => [`${message}-${number}`, sha256]));
   const byHash = new Map<string | undefined, CandidateFile>();
   const unmatchedLabels = [] as string[];
   for (const candidate of supplied.map((file, index) => new CandidateFile(file, index))) {
     signal?.throwIfAborted();
     const hash = await candidate.hash();
-    if (!wanted.has(hash)) unmatchedLabels.push(candidate.label);
+    const place = supplied[candidate.index]?.place;
+    if (!wanted.has(hash) || (place !== undefined && hashAt.get(place) !== hash)) unmatchedLabels.push(candidate.label);
     else if (!byHash.has(hash)) byHash.set(hash, candidate);
   }
   const files: ReportedFile[] = [];

@@ -1,6 +1,6 @@
 /** Unpacks the ZIP file that `archiveExport` writes. Anybody may have made it, so its size is checked first. */
 import { ConclaveError } from "../rules/errors.js";
-import { ARCHIVE_BYTES_MAX, ARCHIVE_FILES_MAX, classifyEntry } from "../rules/export_archive.js";
+import { ARCHIVE_BYTES_MAX, ARCHIVE_FILES_MAX, classifyEntry, placeOfEntry } from "../rules/export_archive.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { readZipEntries, type ZipEntry } from "./zip_reader.js";
 
@@ -8,12 +8,16 @@ import { readZipEntries, type ZipEntry } from "./zip_reader.js";
 const ZIP_SIGNATURE = "PK\x03\x04";
 /** The most that is unpacked: the attachments, and as much again for the export. */
 const UNPACKED_BYTES_MAX = 2 * ARCHIVE_BYTES_MAX;
+/** How much an archive may inflate. An export compresses about fivefold, and so do most documents. */
+const INFLATION_MAX = { factor: 50, extraBytes: 64 << 20 };
 
 const archiveError = (problem: string, cause?: unknown): ConclaveError =>
   new ConclaveError("invalid-file", `the ZIP file ${problem}`, { cause });
 
 const toFile = async (entry: ZipEntry): Promise<File> =>
-  new File([await entry.blob()], entry.name.split(/[/\\]/).at(-1) ?? "");
+  Object.assign(new File([await entry.blob()], entry.name.split(/[/\\]/).at(-1) ?? ""), {
+    place: placeOfEntry(entry.name),
+  });
 
 /**
  * Returns the export and the attachments in an archive, to pass to {@link checkExport}. Any file that is not a ZIP file
@@ -33,6 +37,10 @@ export async function unpackArchive(archive: Blob): Promise<{ file: Blob; files:
     const bytes = attachments.reduce((sum, { size }) => sum + size, exported.size);
     if (bytes > UNPACKED_BYTES_MAX || attachments.length > ARCHIVE_FILES_MAX)
       throw archiveError(`contains more than 4 GiB or ${ARCHIVE_FILES_MAX} attachments`);
+    // Entries that overlap take more room together than the archive has.
+    const packedBytes = attachments.reduce((sum, { compressedSize }) => sum + compressedSize, exported.compressedSize);
+    if (packedBytes > archive.size || bytes > INFLATION_MAX.factor * archive.size + INFLATION_MAX.extraBytes)
+      throw archiveError("is compressed too much to be an export: unpack it yourself if you trust it");
     const files: File[] = [];
     for (const entry of attachments) files.push(await toFile(entry));
     return { file: await exported.blob(), files };

@@ -5,6 +5,7 @@ import { unzipRaw } from "unzipit";
 export interface ZipEntry {
   readonly name: string;
   readonly size: number;
+  readonly compressedSize: number;
   blob(): Promise<Blob>;
 }
 

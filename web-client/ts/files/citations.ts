@@ -4,7 +4,7 @@
  */
 import type { Database, RowChange, RowKey, TableRow } from "../hosts/host.js";
 import { readRows } from "../hosts/row_access.js";
-import { rowsAfter, rowsWithPrefix } from "../hosts/row_lookups.js";
+import { rowAt, rowsAfter, rowsWithPrefix } from "../hosts/row_lookups.js";
 import { encodeUtf8, rowText, TABLE } from "../owner/key_value_row_store.js";
 import { FILE_BYTES_MAX } from "../rules/content/field_validators.js";
 import type { Address, AgentAddress } from "../rules/types.js";
@@ -59,6 +59,12 @@ export async function* listFiles(database: Database, { address, author }: FileSo
       .map(parseCitation)
       .flatMap(({ files, isRemoved }) => (isRemoved ? [] : files))
       .flatMap(([digest, size]) => (size > FILE_BYTES_MAX ? [] : toSealedFile({ digest, size })));
+}
+
+/** Returns whether the user has removed the files of the post with this hash. */
+export async function areRemoved(database: Database, { address, author }: FileSource, hash: string): Promise<boolean> {
+  const [row] = await readRows(database, rowAt(TABLE, [BY_POST, address, author, hash]));
+  return row !== undefined && parseCitation(row).isRemoved === true;
 }
 
 /** Returns those of `digests` that no certified post cites. */

@@ -1,8 +1,9 @@
 /** Downloads and stores one file for a page, if its author is trusted and the budgets allow it (decision 0064). */
 import { sha256 } from "../rules/content/cipher.js";
 import { hasCode } from "../rules/errors.js";
-import type { Party } from "../rules/types.js";
+import type { Address, Party } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
+import { linkedController } from "../rules/util/abort.js";
 import type { OwnedStore } from "../store/owned_store.js";
 import type { AuthorChecker } from "../users/author_checker.js";
 import type { FileSource } from "./citations.js";
@@ -39,7 +40,11 @@ export async function knownAgents(store: OwnedStore): Promise<Set<string>> {
   return new Set(contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "known" ? agent : [])));
 }
 
+/** `declined` means that a file is not wanted or does not fit, and `distrusted` that its author's files are not fetched. */
+type FetchResult = "done" | "declined" | "distrusted";
+
 export class FileDownloader {
+  readonly #controllers = new Map<Address, AbortController>();
   readonly #parts: DownloaderParts;
   /** The downloads in progress. They are charged from the start, so that concurrent ones cannot exceed a budget. */
   readonly #running = new Map<string, SealedFile & FileCharge & { readonly done: Promise<void> }>();
@@ -49,23 +54,42 @@ export class FileDownloader {
   }
 
   /**
-   * Downloads a file, or joins its download. `declined` means that it is not wanted or does not fit.
-   *
-   * @throws if trying again later may help.
+   * Returns a function that downloads one of a source's files, or joins its download, until `cancel` is called. It checks
+   * the author once, and throws if trying again later may help.
    */
-  async fetch(source: FileSource, file: SealedFile): Promise<"done" | "declined" | "distrusted"> {
+  startFetching(source: FileSource): (file: SealedFile) => Promise<FetchResult> {
+    const controller = this.#controllers.get(source.address) ?? linkedController(this.#parts.store.ended);
+    this.#controllers.set(source.address, controller);
+    let payer: Promise<Party | undefined> | undefined;
+    const findPayer = () => (payer ??= this.#findPayer(source));
+    return (file) => this.#fetch(file, source.address, findPayer, controller.signal);
+  }
+
+  /** Stops the downloads for a conversation, and resolves once none of them can store a file any more. */
+  async cancel(address: Address): Promise<void> {
+    this.#controllers.get(address)?.abort();
+    this.#controllers.delete(address);
+    await Promise.allSettled([...this.#running.values()].flatMap((one) => (one.address === address ? one.done : [])));
+  }
+
+  async #fetch(
+    file: SealedFile,
+    address: Address,
+    findPayer: () => Promise<Party | undefined>,
+    signal: AbortSignal,
+  ): Promise<FetchResult> {
     const { files, ledger } = this.#parts;
     await ledger.load();
     if (!isWanted(ledger.get(file)) || (savesData() && file.length >= SAVE_DATA_BYTES)) return "declined";
-    const payer = await this.#findPayer(source);
+    const payer = await findPayer();
     if (payer === undefined) return "distrusted";
     const id = fileId(file);
-    const isDue = (): boolean => !this.#running.has(id) && isWanted(ledger.get(file)) && this.#mayCharge(payer, file);
+    const isDue = (): boolean =>
+      !signal.aborted && !this.#running.has(id) && isWanted(ledger.get(file)) && this.#mayCharge(payer, file);
     const bytes = [...this.#running.values()].reduce((sum, { length }) => sum + length, file.length);
     if (isDue() && (await files.hasRoomFor(bytes)) && isDue()) {
-      const charge = { payer, address: source.address };
-      const done = this.#download(file, charge).finally(() => this.#running.delete(id));
-      this.#running.set(id, { ...file, ...charge, done });
+      const done = this.#download(file, { payer, address }, signal).finally(() => this.#running.delete(id));
+      this.#running.set(id, { ...file, payer, address, done });
     }
     return this.#running.get(id)?.done.then(() => "done" as const) ?? "declined";
   }
@@ -87,13 +111,13 @@ export class FileDownloader {
   }
 
   /** Downloads a file and records the outcome, unless the failure is a passing one. */
-  async #download(file: SealedFile, charge: FileCharge): Promise<void> {
-    const { store, files, ledger, http, onChange } = this.#parts;
+  async #download(file: SealedFile, charge: FileCharge, signal: AbortSignal): Promise<void> {
+    const { files, ledger, http, onChange } = this.#parts;
     const { digest, length } = file;
     const known = ledger.get(file);
     const attempts = known?.state === "mismatched" ? known.attempts + 1 : 1;
     const described = { digest, length, ...charge };
-    const transfer = { signal: store.ended, onBytes: () => undefined };
+    const transfer = { signal, onBytes: () => undefined };
     const sealed = await http.get(digest, length, transfer).catch((error: unknown) => {
       if (!hasCode(error, "not-found", "unimplemented", "invalid-file")) throw error;
       return error.code === "invalid-file" ? undefined : ("gone" as const);

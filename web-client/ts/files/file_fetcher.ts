@@ -94,11 +94,10 @@ export class FileFetcher {
     const key = sourceKey(source);
     // The source is reviewed as a whole once the obstacle has gone.
     const isPostponed = (): boolean => this.#distrusted.has(key) || this.#failed.has(key);
+    const fetch = this.downloader.startFetching(source);
     const fetchOne = async (file: SealedFile): Promise<void> => {
       if (isPostponed()) return;
-      const result = await this.downloader
-        .fetch(source, file)
-        .catch((error: unknown) => this.#retryLater(source, error));
+      const result = await fetch(file).catch((error: unknown) => this.#retryLater(source, error));
       if (result === "distrusted") this.#distrusted.set(key, source);
       if (result === "done") this.#failures = 0;
     };

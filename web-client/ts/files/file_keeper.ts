@@ -7,7 +7,7 @@ import type { Address, AgentAddress } from "../rules/types.js";
 import { DAY_MS } from "../rules/util/time.js";
 import { HISTORY_PAGE_MAX, readEntries } from "../store/history.js";
 import type { OwnedStore } from "../store/owned_store.js";
-import { type FileSource, findUncited, releaseFiles } from "./citations.js";
+import { areRemoved, type FileSource, findUncited, releaseFiles } from "./citations.js";
 import type { DownloaderParts } from "./file_downloader.js";
 import { FileFetcher } from "./file_fetcher.js";
 import { FileLedger } from "./file_ledger.js";
@@ -56,9 +56,10 @@ export class FileKeeper {
     return Object.fromEntries(states);
   }
 
-  /** Fetches a file ahead of the others, if it is one that the page fetches at all. */
-  async fetchNow(source: FileSource, file: SealedFile): Promise<void> {
-    await this.#fetcher?.downloader.fetch(source, file);
+  /** Fetches a file of the post with the hash `post` ahead of the others, if the page fetches that file at all. */
+  async fetchNow(source: FileSource, post: string, file: SealedFile): Promise<void> {
+    const fetch = this.#fetcher?.downloader.startFetching(source);
+    if (fetch && !(await areRemoved((await this.#store.opened).database, source, post))) await fetch(file);
   }
 
   /** Takes note of files that a tab has stored. */
@@ -71,6 +72,7 @@ export class FileKeeper {
   /** Deletes the files of a conversation that no other one cites. See `releaseFiles` for `citations`. */
   async release(address: Address, citations: "delete" | "mark"): Promise<void> {
     const { database } = await this.#store.opened;
+    await this.#fetcher?.downloader.cancel(address);
     await releaseFiles(database, address, citations, (digests) => this.deleteUnused(digests));
     await this.#ledger.load();
     const mayBeUncited = this.#ledger.all().some(({ state }) => state === "inherited" || state === "requested");

@@ -136,7 +136,10 @@ export class Courier {
         onBytes(0);
         return headers;
       };
-      const sealed = await files.read(file);
+      const sealed = await files.read(file).catch((cause: unknown) => {
+        // The files have their own database, so its `closed` does not mean that the engine has ended.
+        throw new ConclaveError("store-unavailable", "a file of the post cannot be read", { cause, retryable: true });
+      });
       if (sealed === undefined) throw new ConclaveError("not-found", "a file of the post is no longer on this device");
       await http.put(file.digest, sealed, authorize, { signal, onBytes });
       uploaded.add(file);

@@ -9,17 +9,17 @@ import { OUTBOX_PREFIX } from "../rules/conversation_keys.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
 import type { Refusal, UnsentEntry } from "../rules/unsent_posts.js";
-import { abortable, linkedController } from "../rules/util/abort.js";
+import { abortable, linkedController, whenAborted } from "../rules/util/abort.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import type { OwnedStore } from "../store/owned_store.js";
 import type { Courier } from "./courier.js";
+import { findOwnPost, type PostPlace } from "./find_own_post.js";
 import {
   afterLoginCheck,
   type Attempt,
   ENTRIES_MAX,
   type EntryState,
-  obstacleOf,
   type OutboxEntry,
   outlookOf,
   type Session,
@@ -30,10 +30,10 @@ import {
 /** The longest that `add` waits for the engine's answer, for a caller that wants it. */
 const ANSWER_WAIT_MS = 5_000;
 
-/** The post's hash if the engine has stored it, or the reason if the first attempt to send it has failed. */
+/** The post's hash if the engine has stored it, or the reason if it has been refused. */
 export interface OutboxAnswer {
   readonly hash?: string;
-  readonly refusal?: Refusal & { readonly retryable?: boolean };
+  readonly refusal?: Refusal;
 }
 
 export interface AddOptions {
@@ -53,6 +53,8 @@ interface Run {
 interface Item {
   entry: OutboxEntry;
   run: Run | undefined;
+  /** The number of calls that are retrying or removing the post, which must not start meanwhile. */
+  stops: number;
   /** Set while the post has no row, because the caller of `add` is waiting for an answer or is withdrawing it. */
   answer: { readonly result: Deferred<OutboxAnswer>; readonly cancelTimer: () => void } | undefined;
 }
@@ -70,6 +72,8 @@ export interface OutboxParts {
 
 const queueKey = (address: Address): string => conversationValueKey(OUTBOX_PREFIX, address);
 
+const hasLeftError = (): ConclaveError => new ConclaveError("not-found", "the post has left the outbox");
+
 function endWait(item: Item): void {
   item.answer?.cancelTimer();
   item.answer?.result.resolve({});
@@ -85,8 +89,6 @@ export class Outbox {
   readonly #changes = new KeyedQueue<"all">();
   /** The lookup for which each conversation's next post waits. */
   readonly #lookups = new Map<Address, Promise<unknown>>();
-  /** The post that is being retried or removed, and must not start meanwhile. */
-  #stopped: Item | undefined;
   #loading: Promise<void> | undefined;
 
   constructor(parts: OutboxParts) {
@@ -115,8 +117,11 @@ export class Outbox {
   /** Stores a post, unless it is stored already, and starts sending it. */
   async add(post: Omit<OutboxEntry, "order">, { draft, awaitsAnswer }: AddOptions): Promise<OutboxAnswer> {
     const { store, checkStored, onStored } = this.#parts;
-    const added = await this.#change(async () => {
-      if (this.#find(post.postId)) return undefined;
+    const added = await this.#change(async (): Promise<OutboxAnswer | Deferred<OutboxAnswer>> => {
+      // A tab repeats the call if the previous store owner has not answered it.
+      if (this.#find(post.postId)) return {};
+      const hash = await findOwnPost(store, post);
+      if (hash !== undefined) return { hash };
       await Promise.all([
         store.call("checkSendsAllowed", []),
         checkStored(post.address),
@@ -130,19 +135,20 @@ export class Outbox {
       const entry = { ...post, order: (ahead.at(-1)?.entry.order ?? 0) + 1 };
       await this.#write(post.postId, entry, draft);
       const waits = awaitsAnswer && this.#queueOf(post.address).every((item) => item.answer);
-      const item: Item = { entry, run: undefined, answer: undefined };
+      const item: Item = { entry, run: undefined, stops: 0, answer: undefined };
       const startTimer = () => store.clock.startTimer(() => this.#answer(item, {}), ANSWER_WAIT_MS);
       const answer = (item.answer = waits ? { result: new Deferred(), cancelTimer: startTimer() } : undefined);
       this.#insert(item);
       this.#advance(post.address);
-      return answer;
+      return answer?.result ?? {};
     });
-    return (await added?.result.promise) ?? {};
+    return added instanceof Deferred ? added.promise : added;
   }
 
   /** Sends a refused or waiting post again now. `state` is `held` if the login is in doubt. */
   retry(postId: string, state: EntryState): Promise<void> {
     return this.#whileStopped(postId, async (item) => {
+      if (item === undefined) throw hasLeftError();
       if (item.entry.state.kind === "interrupted")
         throw new ConclaveError("not-found", "only the text of this post was saved: remove it, and send it again");
       await this.#write(postId, { ...item.entry, state });
@@ -150,12 +156,17 @@ export class Outbox {
     });
   }
 
-  /** Deletes a post, writes `draft` in the same commit, and returns the deleted entry. */
-  remove(postId: string, draft?: ValueEntry): Promise<OutboxEntry> {
-    return this.#whileStopped(postId, async (item) => {
-      await this.#write(postId, undefined, draft);
-      this.#drop(item);
-      return item.entry;
+  /**
+   * Deletes a post, writes `draft` in the same commit, and returns the post's files. Repeating this is harmless.
+   *
+   * @throws `not-found` if the engine has the post.
+   */
+  remove(post: PostPlace, draft?: ValueEntry): Promise<OutboxEntry["uploads"]> {
+    return this.#whileStopped(post.postId, async (item) => {
+      if (item === undefined && (await findOwnPost(this.#parts.store, post))) throw hasLeftError();
+      await this.#write(post.postId, undefined, draft);
+      if (item) this.#drop(item);
+      return item?.entry.uploads ?? [];
     });
   }
 
@@ -197,16 +208,11 @@ export class Outbox {
       this.listeners.add(changed.resolve);
       try {
         if (!(await this.list()).some(isBusy)) return;
-        await abortable(this.#untilEnded(changed.promise), signal);
+        await abortable(Promise.race([changed.promise, this.#parts.store.closed]), signal);
       } finally {
         this.listeners.delete(changed.resolve);
       }
     }
-  }
-
-  #untilEnded<T>(promise: Promise<T>): Promise<T | undefined> {
-    // Expected: the engine has ended, which the tabs learn by themselves.
-    return abortable(promise, this.#parts.store.ended).catch(() => undefined);
   }
 
   async #read(): Promise<void> {
@@ -214,10 +220,13 @@ export class Outbox {
     await store.opened;
     const entries = (await store.values.list<OutboxEntry>(OUTBOX_PREFIX)).map(([, entry]) => entry);
     // A crash can leave the entry of a post that the engine has stored. The user must not be offered to edit it.
-    const stored = new Set(store.state.posts.flatMap(({ author, postId }) => (author === store.address ? postId : [])));
-    for (const { postId } of entries) if (stored.has(postId)) await this.#write(postId, undefined);
-    const unsent = entries.filter(({ postId }) => !stored.has(postId)).sort((one, other) => one.order - other.order);
-    for (const entry of unsent) this.#insert({ entry, run: undefined, answer: undefined });
+    const unsent: OutboxEntry[] = [];
+    for (const entry of entries.sort((one, other) => one.order - other.order)) {
+      const isFirst = !unsent.some(({ address }) => address === entry.address);
+      if (isFirst && (await findOwnPost(store, entry))) await this.#write(entry.postId, undefined);
+      else unsent.push(entry);
+    }
+    for (const entry of unsent) this.#insert({ entry, run: undefined, stops: 0, answer: undefined });
     for (const address of new Set(unsent.map((entry) => entry.address))) this.#advance(address);
   }
 
@@ -225,20 +234,20 @@ export class Outbox {
     return this.#changes.run("all", () => this.load().then(change));
   }
 
-  /** Stops a post's delivery and runs `change`, unless the engine has stored the post by then. */
-  #whileStopped<T>(postId: string, change: (item: Item) => Promise<T>): Promise<T> {
-    return this.#change(async () => {
-      const item = (this.#stopped = this.#find(postId));
-      try {
-        item?.run?.controller.abort();
-        await item?.run?.done;
-        if (item && this.#find(postId)) return await change(item);
-        throw new ConclaveError("not-found", "the post has left the outbox");
-      } finally {
-        this.#stopped = undefined;
-        if (item) this.#advance(item.entry.address);
-      }
-    });
+  /** Stops a post's delivery, and then calls `change` with the post if it is still in the outbox. */
+  async #whileStopped<T>(postId: string, change: (item: Item | undefined) => Promise<T>): Promise<T> {
+    const item = await this.#change(async () => this.#find(postId));
+    if (item === undefined) return this.#change(() => change(undefined));
+    item.stops += 1;
+    try {
+      item.run?.controller.abort();
+      // The engine cannot be stopped, so other changes must not wait for it.
+      await item.run?.done;
+      return await this.#change(() => change(this.#find(postId)));
+    } finally {
+      item.stops -= 1;
+      this.#advance(item.entry.address);
+    }
   }
 
   /** Starts sending a conversation's first post if it is ready, and reports the change. */
@@ -246,7 +255,7 @@ export class Outbox {
     const { store } = this.#parts;
     const [item] = this.#queueOf(address);
     const state = item?.entry.state;
-    const mayStart = item !== this.#stopped && !store.isReadOnly && !store.ended.aborted;
+    const mayStart = item?.stops === 0 && !store.isReadOnly && !store.ended.aborted;
     if (item && state?.kind === "queued" && item.run === undefined && mayStart) {
       const run: Run = (item.run = { attempt: { kind: "checking" }, controller: linkedController(store.ended) });
       run.done = this.#send(item, run);
@@ -263,10 +272,7 @@ export class Outbox {
     const report = (attempt: Attempt): void => {
       if (attempt.kind === "checking" && run.attempt.kind === "checking") return;
       run.attempt = attempt;
-      const obstacle = obstacleOf(attempt);
-      // The caller withdraws a refused post. The later ones would not meet a passing obstacle, and would leave without it.
-      const isLast = this.#queueOf(address).at(-1) === item;
-      this.#answer(item, obstacle && isLast ? { refusal: { ...obstacle, retryable: true } } : {});
+      this.#answer(item, {});
       this.#notify(address);
     };
     try {
@@ -278,7 +284,7 @@ export class Outbox {
     } catch (error) {
       const refusal = toRefusal(error);
       // The engine is ending, so the next store owner tries again.
-      if (refusal.code === "closed") await this.#untilEnded(new Promise(() => undefined));
+      if (refusal.code === "closed") await whenAborted(signal);
       else if (!signal.aborted) await this.#setState(item, { kind: "refused", ...refusal });
     }
     run.controller.abort();

@@ -1,6 +1,6 @@
 /**
  * The layout of an *archive*: a ZIP file with an export and its attachments. Only the export's signatures vouch for its
- * contents, so a reader relies on nothing here but which entry is the export. Does no I/O.
+ * contents, so a reader checks each file against the attachment that its path names. Does no I/O.
  */
 import { safeFileName } from "./content/file_name.js";
 
@@ -15,10 +15,15 @@ export const ARCHIVE_FILES_MAX = 10_000;
 export const attachmentEntry = (message: number, number: number, name: string): string =>
   `${ATTACHMENTS_FOLDER}/${message}-${number}/${safeFileName(name)}`;
 
+/** Returns the numbers, as in `3-1`, of the attachment that a path claims to be, if it does. */
+export function placeOfEntry(path: string): string | undefined {
+  const [folder, place] = path.split(/[/\\]/).slice(-3);
+  return folder === ATTACHMENTS_FOLDER && /^\d+-\d+$/.test(place ?? "") ? place : undefined;
+}
+
 /** Returns what an entry is. An archive that was unpacked and packed again can have a top folder, and system files. */
 export function classifyEntry(path: string): "export" | "attachment" | "other" {
-  const names = path.split(/[/\\]/);
-  const name = names.at(-1) ?? "";
-  if (name === "" || names.includes("__MACOSX") || /^(?:\.|(?:thumbs\.db|desktop\.ini)$)/i.test(name)) return "other";
-  return /\.jsonl$/i.test(name) && names.at(-3) !== ATTACHMENTS_FOLDER ? "export" : "attachment";
+  const name = path.split(/[/\\]/).at(-1) ?? "";
+  if (/^(?:\._.*|\.ds_store|thumbs\.db|desktop\.ini|)$/i.test(name)) return "other";
+  return /\.jsonl$/i.test(name) && placeOfEntry(path) === undefined ? "export" : "attachment";
 }

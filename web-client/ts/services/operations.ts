@@ -8,6 +8,7 @@ import type { ViewQuery } from "../conversations/rules/served.js";
 import type { ViewServer } from "../conversations/view_server.js";
 import type { FileKeeper } from "../files/file_keeper.js";
 import { toSealedFile } from "../files/rules/file_records.js";
+import type { PostPlace } from "../outbox/find_own_post.js";
 import type { AddOptions, Outbox } from "../outbox/outbox.js";
 import type { EntryState, OutboxEntry, Session } from "../outbox/rules/entries.js";
 import type { ValueEntry } from "../owner/key_value_row_store.js";
@@ -52,10 +53,10 @@ const optional =
 
 async function removeUnsent(
   { outbox, keeper, store }: ServiceContext,
-  postId: string,
+  post: PostPlace,
   draft?: ValueEntry,
 ): Promise<void> {
-  const { uploads } = await outbox.remove(postId, draft);
+  const uploads = await outbox.remove(post, draft);
   await keeper.deleteUnused(uploads.map(({ digest }) => digest)).catch(store.log.failureHandler("deleting files"));
 }
 
@@ -109,7 +110,7 @@ export const SERVICE_OPERATIONS = {
     outbox.add(...added),
   ),
   retryUnsent: define([String, toObject<EntryState>()], ({ outbox }, ...retried) => outbox.retry(...retried)),
-  removeUnsent: define([String, optional(toObject<ValueEntry>())], removeUnsent),
+  removeUnsent: define([toObject<PostPlace>(), optional(toObject<ValueEntry>())], removeUnsent),
   judgeHeld: define([toVerdict], ({ outbox }, verdict) => outbox.judgeHeld(verdict)),
   listUnsent: define([], async ({ outbox }): Promise<UnsentEntry[]> => {
     const entries = await outbox.list();
@@ -122,16 +123,16 @@ export const SERVICE_OPERATIONS = {
   }),
   flushOutbox: define([toFlag], ({ outbox, signal }, includesWaiting) => outbox.flush(includesWaiting, signal)),
 
-  fetchFile: define([toAddress, toAgent, String, Number], ({ keeper }, address, author, digest, size) =>
-    keeper.fetchNow({ address, author }, toSealedFile({ digest, size })),
+  fetchFile: define([toAddress, toAgent, String, String, Number], ({ keeper }, address, author, post, digest, size) =>
+    keeper.fetchNow({ address, author }, post, toSealedFile({ digest, size })),
   ),
   noteFiles: define([toStrings], ({ keeper }, digests) => keeper.onStored(digests)),
-  releaseFiles: define([toStrings], ({ keeper }, digests) => keeper.deleteUnused(digests)),
+  deleteUnusedFiles: define([toStrings], ({ keeper }, digests) => keeper.deleteUnused(digests)),
   removeFiles: define([toAddress], ({ keeper }, address) => keeper.release(address, "mark")),
   // Deletes the unsent posts and the files of a conversation that the engine has forgotten.
   forgetRemains: define([toAddress], async (context, address) => {
-    for (const entry of await context.outbox.list())
-      if (entry.address === address) await removeUnsent(context, entry.postId);
+    for (const entry of (await context.outbox.list()).reverse())
+      if (entry.address === address) await removeUnsent(context, entry);
     await context.keeper.release(address, "delete");
   }),
 };

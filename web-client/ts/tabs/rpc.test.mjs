@@ -119,10 +119,10 @@ describe("messages between tabs", () => {
           safetyNumber scrub send sendFromOutbox sendOnce settled signHead statistics subscribe sweep timestamp
           unloadAll unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
         services:
-          `acceptDevice addUnsent checkAuthor checkMembership conversationStatus deliveryPosition deviceOf devices
-          fetchFile findRetired flushOutbox forgetDevice forgetRemains forgetUser judgeHeld lastUsedDevice listUnsent
-          lookUpMembers markErased markRead noteFiles releaseFiles removeFiles removeUnsent retryUnsent storedDevices
-          updateView userOf`.split(/\s+/),
+          `acceptDevice addUnsent checkAuthor checkMembership conversationStatus deleteUnusedFiles deliveryPosition
+          deviceOf devices fetchFile findRetired flushOutbox forgetDevice forgetRemains forgetUser judgeHeld
+          lastUsedDevice listUnsent lookUpMembers markErased markRead noteFiles removeFiles removeUnsent retryUnsent
+          storedDevices updateView userOf`.split(/\s+/),
       },
     );
   });

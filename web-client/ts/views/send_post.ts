@@ -9,6 +9,7 @@ import { internalsOf } from "../endpoint/internals.js";
 import { typedTextOf } from "../endpoint/login/rules/typed_text.js";
 import { newPostId } from "../endpoint/posts/sending.js";
 import { toSealedFile } from "../files/rules/file_records.js";
+import type { PostPlace } from "../outbox/find_own_post.js";
 import type { OutboxAnswer } from "../outbox/outbox.js";
 import type { ValueEntry } from "../owner/key_value_row_store.js";
 import { CONTENT_BYTES_MAX, encodeContent } from "../rules/content/encode.js";
@@ -18,6 +19,7 @@ import { readFiles, withoutContext } from "../rules/content/read.js";
 import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import type { Address, Content, ContentPart, HistoryEntry } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
+import { Deferred } from "../rules/util/deferred.js";
 import { createOptionCheck } from "../rules/util/options.js";
 import { isBlob } from "../rules/util/type_guards.js";
 import { whenSettled } from "../rules/util/when_settled.js";
@@ -105,22 +107,22 @@ interface SendDependencies {
   readonly earlier: readonly HistoryEntry[];
   readonly loadShownState: (shown: readonly Row[]) => Promise<ShownPostState>;
   /**
-   * Called after a post has been stored whose context reports discrepancies (previously shown posts that have changed
+   * Called after the engine has stored a post whose context reports discrepancies (previously shown posts that have changed
    * or disappeared). Must not reject.
    */
   readonly onDiscrepanciesReported: (discrepancies: ShownPostDiscrepancies) => Promise<void>;
 }
 
 /** Takes a post that was refused at once out of the outbox again, and throws the reason. */
-async function withdrawIfRefused(endpoint: Endpoint, postId: string, { refusal }: OutboxAnswer): Promise<void> {
+async function withdrawIfRefused(endpoint: Endpoint, post: PostPlace, { refusal }: OutboxAnswer): Promise<void> {
   if (refusal === undefined) return;
-  const removing = internalsOf(endpoint).client.call("removeUnsent", [postId, undefined]);
+  const removing = internalsOf(endpoint).client.call("removeUnsent", [post, undefined]);
   // Expected: the endpoint has ended, or the post has left after all. It is still stored, so the send has succeeded.
   const isRemoved = await removing.then(
     () => true,
     () => false,
   );
-  if (isRemoved) throw new ConclaveError(refusal.code, refusal.message, { retryable: refusal.retryable ?? false });
+  if (isRemoved) throw new ConclaveError(refusal.code, refusal.message);
 }
 
 /** Stores a post with its files and its context. Implements `ConversationActions.send`. */
@@ -129,7 +131,7 @@ export function sendPost(
   content: string | Content,
   options: ConversationSendOptions,
 ): Promise<QueuedPost> {
-  const { client, pendingSends, login, activity, log } = internalsOf(endpoint);
+  const { client, pendingSends, login, activity, events, log } = internalsOf(endpoint);
   return pendingSends.runWithPreparation(async (turn) => {
     checkSendOptions(options);
     const { shown = lastShown, commitWithDraft, replyTo, signal } = options;
@@ -161,14 +163,22 @@ export function sendPost(
       turn.pass();
       return adding;
     };
+    let stopWaiting = (): void => undefined;
     try {
       const { recalled, json } = await prepare();
+      // A post that is removed from the outbox reports nothing, so the discrepancies stand until the engine has it.
+      const taken = new Deferred();
+      const hasDiscrepancies = recalled.changed.length > 0 || recalled.absent.length > 0;
+      if (hasDiscrepancies)
+        stopWaiting = events.listen((event) => event.kind === "post" && event.postId === postId && taken.resolve());
+      const reporting = taken.promise.then(() => (stopWaiting(), onDiscrepanciesReported(recalled)));
       const answer = await (commitWithDraft?.((draft) => add(json, draft)) ?? add(json));
-      await withdrawIfRefused(endpoint, postId, answer);
-      if (recalled.changed.length > 0 || recalled.absent.length > 0) await onDiscrepanciesReported(recalled);
+      await withdrawIfRefused(endpoint, { address, postId }, answer);
+      if (hasDiscrepancies && answer.hash !== undefined) await (taken.resolve(), reporting);
       return { postId, hash: answer.hash };
     } catch (error) {
-      const release = () => client.call("releaseFiles", [readFiles(attached).map(({ digest }) => digest)]);
+      stopWaiting();
+      const release = () => client.call("deleteUnusedFiles", [readFiles(attached).map(({ digest }) => digest)]);
       if (files.length > 0)
         whenSettled(storing).then(release).catch(log.failureHandler("deleting the files of a post"));
       throw error;

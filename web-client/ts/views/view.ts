@@ -60,6 +60,7 @@ const snapshotWithoutRows = ({ members }: LoadedConversation): ConversationSnaps
 
 function unsentIdOf(row: Row): string {
   if (typeof row?.postId !== "string") throw invalidOptionsError("expected a row");
+  if (row.outbox === undefined) throw new ConclaveError("not-found", "the post is not in the outbox");
   return row.postId;
 }
 
@@ -186,7 +187,7 @@ export class LiveConversationView implements ConversationView {
   }
 
   async removeUnsent(row: Row): Promise<void> {
-    await this.#internals.client.call("removeUnsent", [unsentIdOf(row), undefined]);
+    await this.#internals.client.call("removeUnsent", [{ address: this.address, postId: unsentIdOf(row) }, undefined]);
   }
 
   async removeFiles(): Promise<void> {

@@ -24,18 +24,15 @@ function typedTextOfJson(contentJson: string): string | undefined {
 export class LoginClient extends ClientDecorator {
   override readonly closed: EndpointClient["closed"];
   readonly #login: LoginWatcher;
-  readonly #guardsActions: boolean;
   readonly #watchers = new Set<EventWatcher>();
   /** The engine's latest report, which applies again once the user has signed in. */
   #reported: ConnectionEvent = { kind: "connection", state: "connecting", since: 0, detail: null, nextAttemptAt: null };
   /** The event that replaces the engine's reports while the user is signed out. */
   #signedOut: ConnectionEvent | undefined;
 
-  /** `guardsActions` is false outside a browser, where no other person takes over a running program. */
-  constructor(client: EndpointClient, login: LoginWatcher, guardsActions: boolean) {
+  constructor(client: EndpointClient, login: LoginWatcher) {
     super(client);
     this.#login = login;
-    this.#guardsActions = guardsActions;
     this.closed = client.closed.then((failure) => {
       // The engine stops with this code when its calls carry another user's login.
       if (failure?.code === "unauthenticated") login.dispatch({ kind: "rejected" });
@@ -50,7 +47,8 @@ export class LoginClient extends ClientDecorator {
   }
 
   override readonly call: EndpointClient["call"] = (operation, args, signal) => {
-    if (!this.#guardsActions || !USER_ACTIONS.includes(operation)) return this.inner.call(operation, args, signal);
+    if (!this.#login.guardsActions || !USER_ACTIONS.includes(operation))
+      return this.inner.call(operation, args, signal);
     const typedText = operation === "send" ? typedTextOfJson(args[1] as string) : undefined;
     return this.#login.guard(() => this.inner.call(operation, args, signal), typedText, signal);
   };

@@ -28,6 +28,7 @@ import {
 
 export class LoginWatcher {
   readonly notes: LoginNoteStore;
+  readonly guardsActions: boolean;
   /** The app's function that ends its session. */
   readonly logOut: (() => unknown) | undefined;
   /** Called with the `verdict` after each check that has confirmed the login, and when it has ended. */
@@ -46,7 +47,14 @@ export class LoginWatcher {
   /** How often the login has ended. */
   #endings = 0;
 
-  constructor(connection: Connection, { login, notes, status }: AdmittedLogin, logOut: (() => unknown) | undefined) {
+  /** `guardsActions` is false outside a browser, where no other person takes over a running program. */
+  constructor(
+    connection: Connection,
+    { login, notes, status }: AdmittedLogin,
+    logOut: (() => unknown) | undefined,
+    guardsActions = true,
+  ) {
+    this.guardsActions = guardsActions;
     this.#connection = connection;
     this.#user = login.user;
     this.logOut = logOut;
@@ -83,7 +91,7 @@ export class LoginWatcher {
     // A `storage` event may still be on its way.
     this.dispatch({ kind: "note" });
     if (this.isSignedOut) throw signedOutError();
-    if (!mustHoldPost(this.#state, typedText)) return () => ({ kind: "queued" });
+    if (!this.guardsActions || !mustHoldPost(this.#state, typedText)) return () => ({ kind: "queued" });
     const session = sessionOf(this.#state);
     const endings = this.#endings;
     return () => {

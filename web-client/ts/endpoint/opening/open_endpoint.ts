@@ -202,9 +202,9 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
         startWorker(engineSettingsFor(settings, isTakeover), { pagePort, log, signal })),
     waitsForRoom: host === browser,
   });
-  const watcher = admitted && new LoginWatcher(connection, admitted, logOut);
+  const watcher = admitted && new LoginWatcher(connection, admitted, logOut, host === browser);
   watcher?.onChange(() => attempt.abort(signedOutError({ retryable: watcher.state === "ended" })));
-  const client: EndpointClient = watcher ? new LoginClient(tab, watcher, host === browser) : tab;
+  const client: EndpointClient = watcher ? new LoginClient(tab, watcher) : tab;
   const opened = tab.waitUntilOpen(signal);
   const createEndpoint = (registered: string, through: EndpointClient): Opened =>
     create(host, { ...settings, name: registered }, through, connection, watcher);

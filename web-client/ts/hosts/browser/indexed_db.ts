@@ -284,7 +284,7 @@ function read(
 
 /** IndexedDB stores the whole buffer behind a view, so a view of part of one must be copied. */
 const withOwnBuffer = (value: unknown): unknown =>
-  value instanceof Uint8Array && value.byteLength < value.buffer.byteLength ? value.slice() : value;
+  ArrayBuffer.isView(value) && value.byteLength < value.buffer.byteLength ? (value as Uint8Array).slice() : value;
 
 function write(transaction: IDBTransaction, changes: readonly RowChange[]): void {
   for (const [table, key, value] of changes) {

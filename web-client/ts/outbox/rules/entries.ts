@@ -68,7 +68,7 @@ export const toRefusal = (error: unknown): Refusal =>
     : { code: "internal", message: describeError(error) };
 
 /** Returns why an attempt is waiting, unless that is only the network, which needs nobody's help. */
-export const obstacleOf = (attempt: Attempt): Refusal | undefined =>
+const obstacleOf = (attempt: Attempt): Refusal | undefined =>
   attempt.kind === "waiting" && attempt.failure?.code !== "network-unavailable" ? attempt.failure : undefined;
 
 /** Returns the outlook of a conversation's entries, given the state and the attempt of the first. */

@@ -3,7 +3,7 @@
  * confirmations, attachments or a missing timestamp.
  */
 import { type ReactNode, useEffect, useState } from "react";
-import { archiveExport, listAttachments } from "../../app/archive_export.js";
+import { listAttachments, packArchive } from "../../app/archive_export.js";
 import type { Party } from "../../rules/types.js";
 import { safeFileName } from "../../rules/content/file_name.js";
 import { fingerprintOf } from "../../rules/evidence/fingerprint.js";
@@ -58,12 +58,13 @@ export function useExport(view: ConversationSnapshot & ConversationActions, pres
     const made = await view.export({ signal });
     const silent = view.members.filter(({ agent }) => agent !== endpoint.address && !made.confirmedBy.includes(agent));
     const unconfirmed = distinctParties(silent);
-    const hasAttachments = (await listAttachments(made)).length > 0;
+    const attachments = await listAttachments(made);
+    const hasAttachments = attachments.length > 0;
     signal.throwIfAborted();
     const hasTimestamp = made.timestamp !== undefined;
     setFile({ href: URL.createObjectURL(made), unconfirmed, hasTimestamp, fingerprint, hasAttachments });
     if (!hasAttachments) return;
-    const packed = await archiveExport(endpoint, made, { signal });
+    const packed = await packArchive(endpoint, made, attachments, signal);
     setArchive({ href: URL.createObjectURL(packed), missingNames: packed.missingFiles.map(({ name }) => name) });
   }
 

@@ -152,8 +152,9 @@ export function admitAction(state: LoginState, typedText: string | undefined): "
 export const mustHoldPost = ({ status, check }: LoginState, typedText: string | undefined): boolean =>
   status === "doubted" && !isCheckedDraft(check, typedText);
 
-/** Returns the period in which the user has stayed signed in, as `OutboxEntry` records it. */
-export const sessionOf = ({ note }: LoginState): number | null => (note?.state === "signed-in" ? note.at : null);
+/** Returns the period in which the user has stayed signed in, as `OutboxEntry` records it. -1 matches none. */
+export const sessionOf = ({ note }: LoginState): number | null =>
+  note === undefined ? null : note.state === "signed-in" ? note.at : -1;
 
 function isCheckedDraft(check: LoginCheck | undefined, typedText: string | undefined): boolean {
   const draft = check?.draft?.trim();

@@ -24,6 +24,7 @@ export class DraftStore {
   readonly #listeners = new Set<() => void>();
   /** The abort controller of each send in flight, by the id of its submission. */
   readonly #sending = new Map<number, AbortController>();
+  readonly #address: Address;
   readonly #sync: DraftSync;
   #endpoint: Endpoint | undefined;
   readonly #isInUse: () => boolean;
@@ -38,6 +39,7 @@ export class DraftStore {
    * draft any more.
    */
   constructor(address: Address, isInUse: () => boolean) {
+    this.#address = address;
     this.#isInUse = isInUse;
     this.#sync = new DraftSync(address, {
       get: () => this.#draft.savedDraft,
@@ -96,7 +98,10 @@ export class DraftStore {
     await this.#sync.saveWith(
       () => this.#draft.putBack(post).savedDraft,
       async (draft) => {
-        await internalsOf(endpoint).client.call("removeUnsent", [row.postId, draft]);
+        await internalsOf(endpoint).client.call("removeUnsent", [
+          { address: this.#address, postId: row.postId },
+          draft,
+        ]);
         this.#set(this.#draft.putBack(post));
       },
     );

@@ -36,7 +36,11 @@ export function SavedFilesProvider({ address, view, children }: SavedFilesProvid
     const row = unsaved[digest] && rows.find(({ files }) => files.some((file) => file.digest === digest));
     if (endpoint === undefined || !row) return;
     const conversation = canonicalAddress(address, endpoint.address);
-    const fetching = internalsOf(endpoint).client.call("fetchFile", [conversation, row.author, digest, size], signal);
+    const fetching = internalsOf(endpoint).client.call(
+      "fetchFile",
+      [conversation, row.author, row.hash, digest, size],
+      signal,
+    );
     // Expected: the download that follows fails in the same way, and reports it.
     await fetching.catch(() => undefined);
   });
