@@ -6,6 +6,7 @@ import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { conversation } from "../../target/client-package/dist/app.js";
 import { SqliteDatabase } from "../../target/client-package/dist/hosts/node/database.js";
 import { fileBacking } from "../../target/client-package/dist/hosts/node/sqlite_backing.js";
 import { files } from "../../target/client-package/dist/hosts/node/host.js";
@@ -168,6 +169,23 @@ for (const [what, code, damage] of [
     assert.ok(fs.readFileSync(store).equals(bytes));
   });
 }
+
+test("a post that 0.9.0's chat had saved has a row after the upgrade", async () => {
+  const store = recordedFile("saved post.db");
+  const saved = { text: "the receipt", reachedUpTo: { position: -1, hash: null }, fileNames: ["a.jpg"], lock: "a b" };
+  {
+    await using endpoint = await openOffline(store);
+    await endpoint.values.put("conversations/unsent/agent:bob", [saved]);
+  }
+  setValuesVersion(store, 5);
+  await using endpoint = await openOffline(store);
+  assert.partialDeepStrictEqual((await conversation(endpoint, "agent:bob").load()).rows.at(-1), {
+    text: "the receipt",
+    status: "failed",
+    outbox: { state: "interrupted", fileNames: ["a.jpg"] },
+  });
+  assert.deepEqual(await endpoint.values.list("conversations/unsent/"), []);
+});
 
 test("a store's files are private to their owner, and names cannot escape the state folder", async () => {
   await machine.member("careful");
