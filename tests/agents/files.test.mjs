@@ -217,6 +217,8 @@ test("an archive has the export and each file that still exists, and `verify` ac
   const exported = await buyer.export(seller.address, { confirm: true, timeoutMs: DEFAULT_DEADLINE_MS });
   const archive = await archiveExport(buyer, exported);
   assert.deepEqual(archive.missingFiles, readFiles(parts.slice(3)));
+  await failsWith(archiveExport(buyer, archive), "invalid-options");
+  await failsWith(unpackArchive("deal.zip"), "invalid-options");
   const { file, files } = await unpackArchive(archive);
   assert.equal(await file.text(), await exported.text());
   assert.deepEqual(await Promise.all(files.map((one) => one.text())), ["file 0", "file 1", "file 2"]);

@@ -169,6 +169,8 @@ test("removed files are not fetched again, but can be downloaded, and later ones
   const { ann, ben, done } = await twoMembers();
   await ben.send("", { files: [pdf("a.pdf")] });
   await ann.send("", { files: [pdf("b.pdf")] });
+  const { files } = ann.rows()[0];
+  for (const some of [files, files[0]]) await assert.rejects(ann.view.removeFiles(some), { code: "invalid-options" });
   await done(ann.view.removeFiles());
   const page = await ann.reload();
   assert.deepEqual([await keptBy(page), unsavedIn(page)], [0, ["unsaved", "unsaved"]]);

@@ -173,9 +173,10 @@ test("a refused post is never skipped, even after a reload, and the next row say
 });
 
 test("a refused post stops only its own conversation", async () => {
-  const { world, ann, openTab } = await refusedUpload();
+  const { world, ann, openTab, done } = await refusedUpload();
   const shop = openTab(ann.engine, world.shop.engine);
   assert.notEqual((await shop.send("one coffee")).hash, undefined);
+  await assert.rejects(done(shop.view.removeUnsent(ann.rows()[0])), { code: "not-found" });
 });
 
 test("retrying a refused post sends it and the later ones in order", async () => {
@@ -325,10 +326,12 @@ test("a conversation's outbox is bounded", async () => {
   await assert.rejects((await ann.reload()).send("one more"), { code: "certification-unavailable", retryable: true });
 });
 
-test("`settled` reports a post that cannot leave the outbox, once", async () => {
+test("`settled` reports a post that cannot leave the outbox, until it is removed", async () => {
   const { ann, done } = await refusedUpload();
   await done(ann.internals.client.call("flushOutbox", [true]));
-  await assert.rejects(done(throwIfNewlyUnsent(ann.internals)), { code: "delivery-pending", message: /outbox/ });
+  for (let calls = 0; calls < 2; calls++)
+    await assert.rejects(done(throwIfNewlyUnsent(ann.internals)), { code: "delivery-pending", message: /outbox/ });
+  await done(ann.view.removeUnsent(ann.rows()[0]));
   await done(throwIfNewlyUnsent(ann.internals));
 });
 

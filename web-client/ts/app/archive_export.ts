@@ -4,6 +4,7 @@ import { internalsOf } from "../endpoint/internals.js";
 import type { CancelOptions } from "../endpoint/posts/delivery.js";
 import { type FilePart, readFiles } from "../rules/content/read.js";
 import { hasCode, invalidOptionsError } from "../rules/errors.js";
+import { readHeaderKey } from "../rules/evidence/fingerprint.js";
 import type { CertifiedRecord } from "../rules/evidence/history_lines.js";
 import { ARCHIVE_BYTES_MAX, ARCHIVE_FILES_MAX, attachmentEntry, EXPORT_ENTRY } from "../rules/export_archive.js";
 import { isBlob } from "../rules/util/type_guards.js";
@@ -29,7 +30,7 @@ interface Attachment {
 /** How many of one author's files may fail to download before the rest are left out, since a post can cite any. */
 const FAILURES_MAX = 200;
 
-async function* readLines(text: Blob): AsyncGenerator<string> {
+async function* readLines(text: Blob): AsyncGenerator<string, undefined> {
   const reader = text.stream().pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
@@ -77,7 +78,8 @@ export async function archiveExport(
   options: CancelOptions = {},
 ): Promise<ExportArchive> {
   checkCancelOptions(options);
-  if (!isBlob(exported)) throw invalidOptionsError("the export is not a Blob: pass the result of `export`");
+  const header = isBlob(exported) ? (await readLines(exported).next()).value : "";
+  if (readHeaderKey(header ?? "") === "malformed") throw invalidOptionsError("pass the result of `export`");
   return packArchive(endpoint, exported, await listAttachments(exported), options.signal);
 }
 

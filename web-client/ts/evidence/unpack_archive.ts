@@ -1,7 +1,8 @@
 /** Unpacks the ZIP file that `archiveExport` writes. Anybody may have made it, so its size is checked first. */
-import { ConclaveError } from "../rules/errors.js";
+import { ConclaveError, invalidOptionsError } from "../rules/errors.js";
 import { ARCHIVE_BYTES_MAX, ARCHIVE_FILES_MAX, classifyEntry, placeOfEntry } from "../rules/export_archive.js";
 import { describeError } from "../rules/util/foreign_error.js";
+import { isBlob } from "../rules/util/type_guards.js";
 import { readZipEntries, type ZipEntry } from "./zip_reader.js";
 
 /** The first bytes of a ZIP file. An export starts with a brace. */
@@ -26,6 +27,7 @@ const toFile = async (entry: ZipEntry): Promise<File> =>
  * @throws {@link ConclaveError} `invalid-file` if the archive is damaged, too large, or has no export or several.
  */
 export async function unpackArchive(archive: Blob): Promise<{ file: Blob; files: File[] }> {
+  if (!isBlob(archive)) throw invalidOptionsError("the archive is not a `Blob`: use `new Blob([bytes])`");
   if ((await archive.slice(0, ZIP_SIGNATURE.length).text()) !== ZIP_SIGNATURE) return { file: archive, files: [] };
   try {
     const entries = await readZipEntries(archive);
@@ -45,6 +47,8 @@ export async function unpackArchive(archive: Blob): Promise<{ file: Blob; files:
     for (const entry of attachments) files.push(await toFile(entry));
     return { file: await exported.blob(), files };
   } catch (cause) {
-    throw cause instanceof ConclaveError ? cause : archiveError(`cannot be unpacked: ${describeError(cause)}`, cause);
+    throw cause instanceof ConclaveError
+      ? cause
+      : archiveError(`cannot be unpacked (${describeError(cause)}): if it is incomplete, ask for it again`, cause);
   }
 }

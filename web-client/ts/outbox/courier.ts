@@ -35,7 +35,7 @@ interface Delivery {
   readonly uploaded: Set<SealedFile>;
   /** Whether the current attempt has been allowed to upload, which spends the sender's budget. */
   hasSpentBudget: boolean;
-  failure?: Refusal;
+  failure?: Refusal | undefined;
 }
 
 export class Courier {
@@ -66,7 +66,9 @@ export class Courier {
         uploadFailures += Number(delivery.hasSpentBudget && before.state === "online");
         const delayMs = retryDelayMs(error, failures, uploadFailures);
         if (delayMs === undefined) throw error;
-        report({ kind: "waiting", failure: (delivery.failure = toRefusal(error)) });
+        // Being offline explains itself.
+        delivery.failure = before.state === "offline" ? undefined : toRefusal(error);
+        report({ kind: "waiting", failure: delivery.failure });
         // Each certified post makes room in the engine, which takes only so many unfinished ones.
         const isFull = hasCode(error, "certification-unavailable");
         const mayHelp = (event: RawEvent): boolean =>

@@ -146,12 +146,12 @@ export class Outbox {
   }
 
   /** Sends a refused or waiting post again now. `state` is `held` if the login is in doubt. */
-  retry(postId: string, state: EntryState): Promise<void> {
-    return this.#whileStopped(postId, async (item) => {
+  retry(post: PostPlace, state: EntryState): Promise<void> {
+    return this.#whileStopped(post, async (item) => {
       if (item === undefined) throw hasLeftError();
       if (item.entry.state.kind === "interrupted")
         throw new ConclaveError("not-found", "only the text of this post was saved: remove it, and send it again");
-      await this.#write(postId, { ...item.entry, state });
+      await this.#write(post.postId, { ...item.entry, state });
       item.entry = { ...item.entry, state };
     });
   }
@@ -162,7 +162,7 @@ export class Outbox {
    * @throws `not-found` if the engine has the post.
    */
   remove(post: PostPlace, draft?: ValueEntry): Promise<OutboxEntry["uploads"]> {
-    return this.#whileStopped(post.postId, async (item) => {
+    return this.#whileStopped(post, async (item) => {
       if (item === undefined && (await findOwnPost(this.#parts.store, post))) throw hasLeftError();
       await this.#write(post.postId, undefined, draft);
       if (item) this.#drop(item);
@@ -235,9 +235,11 @@ export class Outbox {
   }
 
   /** Stops a post's delivery, and then calls `change` with the post if it is still in the outbox. */
-  async #whileStopped<T>(postId: string, change: (item: Item | undefined) => Promise<T>): Promise<T> {
+  async #whileStopped<T>({ address, postId }: PostPlace, change: (item: Item | undefined) => Promise<T>): Promise<T> {
     const item = await this.#change(async () => this.#find(postId));
     if (item === undefined) return this.#change(() => change(undefined));
+    if (queueKey(item.entry.address) !== queueKey(address))
+      throw new ConclaveError("not-found", "the post belongs to another conversation");
     item.stops += 1;
     try {
       item.run?.controller.abort();

@@ -56,7 +56,7 @@ function bindActions(
     send: async (content, options) => open().send(content, { ...options, shown: options?.shown ?? rows }),
     retryUnsent: async (row) => open().retryUnsent(row),
     removeUnsent: async (row) => open().removeUnsent(row),
-    removeFiles: async () => open().removeFiles(),
+    removeFiles: async (...mistaken) => open().removeFiles(...mistaken),
     markRead: async (shown) => view?.markRead(rowsToMark(shown, rows)),
     loadOlder: async () => view?.loadOlder(),
     loadNewer: async () => view?.loadNewer(),

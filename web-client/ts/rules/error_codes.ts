@@ -81,8 +81,8 @@ export type ErrorCode =
    * The post is stored, but the deployment is unreachable or the endpoint has stopped. The post stays queued, even
    * across reloads, and is sent as soon as possible. Final: wait, because sending again would create a duplicate. When
    * `settled` or `retireDevice` throws this error, a post still needs this device. If they throw it as
-   * non-retryable, it is a one-time warning, and later calls no longer wait for that post. On a row or from
-   * `transferOut`, it means that a post in the outbox must first be sent or removed.
+   * non-retryable, it is a one-time warning, and later calls no longer wait for that post. A post that is held up in
+   * the outbox causes it too, on later rows, in `transferOut` and in every `settled`, until it is sent or removed.
    */
   | "delivery-pending"
   // Names and logins

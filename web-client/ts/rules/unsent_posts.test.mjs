@@ -10,12 +10,11 @@ const RECOVERING = { conversations: [{ address: BOB }] };
 
 const stateOf = (posts, more) => ({ connection: { state: "online" }, conversations: [], posts, ...more });
 
-const conversationsWithUnsent = (state, own) => [...newestUnsentPostIds(state, own, []).keys()];
+const conversationsWithUnsent = (state, own) => [...newestUnsentPostIds(state, own).keys()];
 
-test("a conversation's newest unsent post represents it, and one in the outbox is newer than the engine's", () => {
+test("a conversation's newest unsent post represents it", () => {
   const state = stateOf([recorded("first"), recorded("second")]);
-  assert.equal(newestUnsentPostIds(state, ANN, []).get(BOB), "second");
-  assert.equal(newestUnsentPostIds(state, ANN, [{ address: BOB, postId: "third" }]).get(BOB), "third");
+  assert.equal(newestUnsentPostIds(state, ANN).get(BOB), "second");
 });
 
 test("a proposed post counts as unsent while it is being signed or its conversation is recovering", () => {

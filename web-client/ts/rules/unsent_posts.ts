@@ -56,12 +56,8 @@ export const needsAuthor = ({ author, storedBy }: PostEvent): boolean => !stored
  * Returns the id of the newest unsent post in each conversation. Posts are sent in order, so the newest one represents
  * all earlier ones too.
  */
-export function newestUnsentPostIds(
-  state: EndpointState,
-  own: AgentAddress,
-  outbox: readonly UnsentEntry[],
-): Map<Address, string> {
-  const unsent = [...state.posts.filter((post) => isUnsent(state, own, post)), ...outbox];
+export function newestUnsentPostIds(state: EndpointState, own: AgentAddress): Map<Address, string> {
+  const unsent = state.posts.filter((post) => isUnsent(state, own, post));
   return new Map(unsent.map(({ address, postId }) => [address, postId]));
 }
 

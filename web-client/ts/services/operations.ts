@@ -109,7 +109,9 @@ export const SERVICE_OPERATIONS = {
   addUnsent: define([toObject<Omit<OutboxEntry, "order">>(), toObject<AddOptions>()], ({ outbox }, ...added) =>
     outbox.add(...added),
   ),
-  retryUnsent: define([String, toObject<EntryState>()], ({ outbox }, ...retried) => outbox.retry(...retried)),
+  retryUnsent: define([toObject<PostPlace>(), toObject<EntryState>()], ({ outbox }, ...retried) =>
+    outbox.retry(...retried),
+  ),
   removeUnsent: define([toObject<PostPlace>(), optional(toObject<ValueEntry>())], removeUnsent),
   judgeHeld: define([toVerdict], ({ outbox }, verdict) => outbox.judgeHeld(verdict)),
   listUnsent: define([], async ({ outbox }): Promise<UnsentEntry[]> => {

@@ -183,14 +183,20 @@ export class LiveConversationView implements ConversationView {
 
   async retryUnsent(row: Row): Promise<void> {
     const { client, login } = this.#internals;
-    await client.call("retryUnsent", [unsentIdOf(row), login?.admitPost(undefined)() ?? { kind: "queued" }]);
+    await client.call("retryUnsent", [
+      { address: this.address, postId: unsentIdOf(row) },
+      login?.admitPost(undefined)() ?? { kind: "queued" },
+    ]);
   }
 
   async removeUnsent(row: Row): Promise<void> {
     await this.#internals.client.call("removeUnsent", [{ address: this.address, postId: unsentIdOf(row) }, undefined]);
   }
 
-  async removeFiles(): Promise<void> {
+  async removeFiles(files?: unknown): Promise<void> {
+    // Any other argument may be the event of a click handler.
+    if (Array.isArray(files) || "digest" in Object(files))
+      throw invalidOptionsError("`removeFiles` takes no argument: it removes all of the conversation's files");
     await this.#internals.client.call("removeFiles", [this.address]);
   }
 

@@ -55,23 +55,26 @@ export function drain({ host, client, events, pendingSends, log }: EndpointInter
 }
 
 /**
- * Throws `delivery-pending` if the endpoint, although idle, still has an unsent post that no earlier call has reported.
+ * Throws `delivery-pending` if the endpoint, although idle, has a post that cannot leave the outbox, or an unsent
+ * one that no earlier call has reported.
  *
  * @internal
  */
 export async function throwIfNewlyUnsent({ client, events, address, exemptValues }: EndpointInternals): Promise<void> {
   const outbox = await client.call("listUnsent", []);
   const state = events.state();
-  const unsent = newestUnsentPostIds(state, address, outbox);
-  if (unsent.size === 0 || state.connection.reason === "retired") return;
+  if (state.connection.reason === "retired") return;
+  // The caller can remove such a post, so it is reported every time.
+  const stuck = new Set(outbox.flatMap((entry) => (entry.outlook === "stuck" ? entry.address : [])));
+  if (stuck.size > 0) throw cannotSendError([...stuck], "cannot leave the outbox: its row gives the reason");
+  const unsent = newestUnsentPostIds(state, address);
+  if (unsent.size === 0) return;
   const reported = (await exemptValues.get<string[]>(REPORTED_BY_SETTLED)) ?? [];
   const addresses = [...unsent].flatMap(([to, postId]) => (reported.includes(postId) ? [] : to));
   if (addresses.length === 0) return;
   await exemptValues.put(REPORTED_BY_SETTLED, [...unsent.values()]);
   throw cannotSendError(
     addresses,
-    outbox.some((entry) => addresses.includes(entry.address))
-      ? "cannot leave the outbox: its row gives the reason"
-      : "will never be sent unless other members come online and this device then reconnects",
+    "will never be sent unless other members come online and this device then reconnects",
   );
 }
