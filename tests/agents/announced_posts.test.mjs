@@ -370,11 +370,11 @@ test("posts loaded by a background tab stay unread in other tabs until markRead(
   await until("the gap to close", async () => !(await showsGap(ann)));
 });
 
-test("a post whose upload began before an offer was replaced does not clear the warning", async (t) => {
+test("a post that was submitted before an offer was replaced does not clear the warning", async (t) => {
   const { group, ben, ann } = await meet(t);
   await ann.row("Hello", "certified");
   const upload = Promise.withResolvers();
-  t.mock.method(ann.endpoint, "attach", () => upload.promise);
+  t.mock.method(internalsOf(ann.endpoint).files, "storeForOutbox", () => upload.promise);
   const sending = ann.view.send("", { files: [new Blob(["a plan"])] });
   const [offer] = await ben.announce(group, [post(OFFER)]);
   await ann.row(OFFER, "sent");

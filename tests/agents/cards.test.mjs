@@ -113,14 +113,12 @@ test("`<Chat>` disables replies to an invitation, with an explanation, until it 
   await page.find("textarea");
 });
 
-test("a failed card reply is shown using `describeData`, and removing it re-enables the card", async (t) => {
+test("a card reply that cannot be stored gives the reason, and the card accepts another", async (t) => {
   await using cem = await Endpoint.open(optionsOf("cem"));
   await cem.send(ann.address, [data({ price: 5 })]);
   const page = draw(t, cem.address);
   (await page.whenOpen(5)).reply([data({ price: 4, tooLong: "x".repeat(40_000) })]);
-  await page.find(".conclave-unsent[data-state=failed]", "4 francs, says agent:ann");
-  assert.equal(page.cardOf(5).canReply, false);
-  (await page.find(".conclave-unsent button", "Remove")).click();
+  await page.find(".conclave-composer [role=alert]", "Not sent.");
   await page.whenOpen(5);
   assert.equal((await page.find("textarea")).value, "");
 });

@@ -245,7 +245,10 @@ test("`unpackArchive` reads an archive that was packed again, and names what is 
   const { file, files } = await unpackArchive(await zipOf(...repacked));
   assert.deepEqual([await file.text(), files.map(({ name }) => name)], [repacked[0], ["a.jsonl"]]);
   const inflating = Buffer.from(await (await zipOf("a.jsonl")).bytes());
-  inflating.writeUInt32LE(100 * MIB, inflating.indexOf("PK\x01\x02") + 24);
+  // Change the entry in the central directory to the deflate method, with a much larger size.
+  const entry = inflating.indexOf("PK\x01\x02");
+  inflating.writeUInt16LE(8, entry + 10);
+  inflating.writeUInt32LE(100 * MIB, entry + 24);
   for (const [archive, message] of [
     [new Blob([inflating]), /compressed too much/],
     [await zipOf("a.pdf"), /exactly one conversation/],

@@ -120,10 +120,10 @@ describe("operator commands on an app with an AgentObject", { timeout: 16 * DEFA
     const files = [posted, elsewhere, his, cited].map(({ file }) => file);
     // Each of them also cites one of the other's files.
     const topics = [await post(nora, posted.part, cited.part), await post(omar, his.part, elsewhere.part)];
-    // The topics as they appear in the agent's push subscriptions, and the files' entries in its cache's index.
+    // The topics as they appear in the agent's push subscriptions, and the files' records.
     const inAgent = [
       ...topics.map((topic) => Buffer.from(topic, "hex").toString("base64url")),
-      ...files.map(({ digest }) => `["${digest}",`),
+      ...files.map(({ digest }) => `"digest":"${digest}","length"`),
     ];
     assert.deepEqual(await areStored(inAgent), Array(6).fill(true));
     await operate(objects.url, "backup", backup);

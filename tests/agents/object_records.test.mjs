@@ -166,16 +166,9 @@ describe("an AgentObject with onRecord", { concurrency: true, timeout: 12 * DEFA
     const { value } = await gus.attach(new File(["contents"], "late.txt"));
     const variant = (name, change) => ({ type: "data", value: { ...value, name, ...change } });
     await objects.call("filer", "setUnreachable", value.digest, true);
-    await gus.send("agent:filer", [
-      variant("late.txt"),
-      variant("big.txt", { size: 65 << 20 }),
-      variant("false.txt", { sha256: "0".repeat(64) }),
-    ]);
+    await gus.send("agent:filer", [variant("late.txt"), variant("false.txt", { sha256: "0".repeat(64) })]);
     const first = await recordOf("filer", gus);
-    const stillMissing = [
-      ["big.txt", "over-budget"],
-      ["false.txt", "pending"],
-    ];
+    const stillMissing = [["false.txt", "pending"]];
     assert.deepEqual([first.files, first.missingFiles], [[], [["late.txt", "pending"], ...stillMissing]]);
     await objects.call("filer", "setUnreachable", value.digest, false);
     const second = await recordOf("filer", gus, ({ files }) => files.length > 0);

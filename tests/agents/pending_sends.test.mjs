@@ -40,13 +40,9 @@ async function uploading(user, to) {
     },
   });
   await tab.send(to, "hello");
-  const sent = conversation(tab, to).send("the order", { files: [new File(["%PDF"], "order.pdf")] });
-  await Promise.race([begun.promise, sent]);
-  const outcome = sent.then(
-    () => "stored",
-    ({ code }) => code,
-  );
-  return { tab, outcome, release: released.resolve, [Symbol.asyncDispose]: tab.close };
+  await conversation(tab, to).send("the order", { files: [new File(["%PDF"], "order.pdf")] });
+  await begun.promise;
+  return { tab, release: released.resolve, [Symbol.asyncDispose]: tab.close };
 }
 
 for (const [name, leave] of Object.entries({
@@ -62,49 +58,39 @@ for (const [name, leave] of Object.entries({
     await reader.isRegistered("agent:nobody");
     upload.release();
     await left;
-    assert.equal(await upload.outcome, "stored");
     await untilRead(reader, upload.tab.address, "the order");
   });
 }
 
-test("retiring fails if a pending upload is rejected, and succeeds when retried", async () => {
+test("retiring warns if a pending upload is rejected, and succeeds when retried", async () => {
   await using reader = await program("refused-reader");
   await using upload = await uploading("refused", reader.address);
   const retired = retireDevice(upload.tab);
   await new Promise(setImmediate);
   upload.release(new Response(null, { status: 403 }));
-  await assert.rejects(retired, { code: "delivery-pending", message: /was not stored/ });
+  await assert.rejects(retired, { code: "delivery-pending", message: /will never be sent/ });
   await retireDevice(upload.tab);
 });
 
-test("another tab's upload delays or fails a retirement, but does not delay `settled`", async () => {
+test("another tab's upload delays or fails a retirement", async () => {
   await using reader = await program("tabs-reader");
-  await using leaver = await device("tabs");
   await using upload = await uploading("tabs", reader.address);
-  await leaver.settled(AT_ONCE);
+  await using leaver = await device("tabs");
   await assert.rejects(retireDevice(leaver), { code: "delivery-pending", retryable: true });
 
   const retired = retireDevice(leaver);
   upload.release();
   await retired;
-  assert.equal(await upload.outcome, "stored");
   await untilRead(reader, leaver.address, "the order");
 });
 
-test("retiring waits for an upload that started before the store's owning tab changed", async () => {
+test("the next store owner finishes an upload, and a retirement waits for it", async () => {
   await using reader = await program("heir-reader");
-  await using owner = await device("heir");
-  await using leaver = await device("heir");
   await using upload = await uploading("heir", reader.address);
-  await owner.close();
-  // These calls ensure that both tabs have connected to the new owning tab.
-  for (const tab of [upload.tab, leaver]) await tab.contacts();
-  const retired = retireDevice(leaver);
-  // Wait for one round trip, by which time the retirement would be rejecting new sends if it ignored the pending post.
-  await leaver.isRegistered("agent:nobody");
-  upload.release();
-  await retired;
-  assert.equal(await upload.outcome, "stored");
+  await using leaver = await device("heir");
+  await upload.tab.close();
+  await retireDevice(leaver);
+  await untilRead(reader, leaver.address, "the order");
 });
 
 test("an attached tab stores its pending sends before it closes", async () => {

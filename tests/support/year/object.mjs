@@ -12,7 +12,7 @@ import { SECOND } from "./scheduler.mjs";
 import { internalsOf } from "../../../web-client/ts/endpoint/internals.ts";
 
 /** Stands in for `ErasureLeftovers`, because the simulated engine has no topic ids, files or push subscriptions. */
-const NO_LEFTOVERS = { evictCitedFiles: async () => 0, queueTopics: async () => {} };
+const NO_LEFTOVERS = { eraseCitedFiles: async () => 0, queueTopics: async () => {} };
 
 export class SimulatedObject {
   #storage;

@@ -66,7 +66,7 @@ async function deleteConversations(
     const owner = await endpoint.values.get(deviceUserCacheKey(device));
     if (owner !== undefined && owner !== user) continue;
     if (conversations === BATCH_SIZE || posts >= BATCH_POSTS) return { isDone: false, conversations };
-    const length = await agent.leftovers.evictCitedFiles(device);
+    const length = await agent.leftovers.eraseCitedFiles(device);
     posts += length;
     // The topics of any other device are queued once its agent card has shown that it is the user's.
     if (owner !== undefined || length > 0) {

@@ -46,7 +46,7 @@ export class ErasureLeftovers {
    * Deletes the stored copies of the files that the conversation with `device` cites, and returns the number of posts
    * that it read. Call it before the conversation is forgotten.
    */
-  async evictCitedFiles(device: AgentAddress): Promise<number> {
+  async eraseCitedFiles(device: AgentAddress): Promise<number> {
     const digests = new Set<string>();
     let posts = 0;
     try {

@@ -684,9 +684,8 @@ export class Endpoint {
    * @throws {@link ConclaveError} `delivery-pending` if everything else is done but a stored post cannot be sent, for
    *   example because a new group or a recovery is waiting for a member. Each such post is reported only once, even
    *   across restarts. It stays in `state.posts`, usually at the `recorded` stage, and can be sent only while this
-   *   agent is open. A view's post that cannot leave the outbox is reported every time.
-   *   Also throws if an option is invalid or the
-   *   endpoint closes, and throws the signal's reason if the signal aborts.
+   *   agent is open. A view's post that cannot leave the outbox is reported every time. Also throws if an option is
+   *   invalid or the endpoint closes, and throws the signal's reason if the signal aborts.
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
