@@ -261,17 +261,20 @@ test("`unpackArchive` reads an archive that was packed again, and names what is 
 
 test("a row says why the app rejects its publish, until the post gets through", async (t) => {
   let isRejected = false;
-  const headers = { "content-type": "application/grpc-web+proto", "grpc-status": "7", "grpc-message": "no orders" };
+  const headers = { "content-type": "application/grpc-web+proto", "grpc-status": "16", "grpc-message": "no orders" };
   const gated = (url, init) =>
     isRejected && url.endsWith("/Publish") ? Promise.resolve(new Response(null, { headers })) : fetch(url, init);
-  const [ann, shop] = [await open(t, "customer", { fetch: gated }), await open(t, "closed-shop")];
+  const [ann, shop] = [
+    await open(t, "customer", { fetch: gated, credential: () => "session" }),
+    await open(t, "closed-shop"),
+  ];
   await ann.send(shop.address, "one coffee");
   await ann.settled();
   const view = conversation(ann, shop.address);
   const lastRow = async () => (await view.load()).rows.at(-1);
   isRejected = true;
   await view.send("I cancel my order");
-  await until("the reason", async () => (await lastRow()).errorCode === "permission-denied");
+  await until("the reason", async () => (await lastRow()).errorCode === "credential-failed");
   assert.match((await lastRow()).error, /no orders/);
   isRejected = false;
   await until("the post", async () => (await lastRow()).status === "certified");

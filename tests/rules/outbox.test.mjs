@@ -106,11 +106,10 @@ test("a burst that exceeds the engine's limit on unfinished posts waits, and lea
 });
 
 for (const [cause, code, status] of [
-  ["the app's rule", "permission-denied", { code: "permission-denied", isFromServer: true }],
   ["a quota", "resource-exhausted", { code: "resource-exhausted", isFromServer: true }],
   ["a fault in the deployment", "unavailable", { code: "internal", isFromServer: true }],
   ["a proxy", "network-unavailable", { code: "permission-denied", isFromServer: false }],
-  ["the app's credential function", "credential-failed", { code: "unauthenticated", awaitsCredential: true }],
+  ["the app's `authenticate`", "credential-failed", { code: "unauthenticated", awaitsCredential: true }],
 ])
   test(`a row gives the reason while ${cause} refuses its publish`, async (t) => {
     const { ann, pass } = await twoMembers();

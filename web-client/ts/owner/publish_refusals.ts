@@ -2,14 +2,11 @@
  * Remembers why the endpoint's last publish did not succeed. The engine retries publishes by itself, so nothing else
  * would tell a post's author what it is waiting for. Does no I/O.
  */
-import { isCredentialRejected } from "../backend/transport/retry.js";
 import type { CallFailure, CallStatus } from "../backend/transport/status.js";
 import type { Refusal } from "../rules/unsent_posts.js";
 
 function refusalCode(status: CallStatus): Refusal["code"] {
   if (status.awaitsCredential) return "credential-failed";
-  // The endpoint's other calls get through with the same credential, so the user need not sign in again.
-  if (isCredentialRejected(status)) return "permission-denied";
   if (!status.isFromServer) return "network-unavailable";
   return status.code === "resource-exhausted" ? status.code : "unavailable";
 }

@@ -399,7 +399,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
 
 /** User-facing reasons why a post was not sent. Any other reason is quoted. */
 const REFUSALS: Partial<Record<ErrorCode, string>> = {
-  "permission-denied": "The server does not allow you to send this.",
+  "credential-failed": "The server does not allow you to send this.",
   "resource-exhausted": "You have reached one of the server’s limits.",
   unauthenticated: "Your login was not valid when this was sent.",
   "unknown-agent": "A member of this conversation could not be found.",
