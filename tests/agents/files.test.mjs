@@ -208,7 +208,8 @@ test("`removeFiles` deletes the files that the engine has recorded for a convers
 });
 
 test("an archive has the export and each file that still exists, and `verify` accepts it", async (t) => {
-  const [buyer, seller] = [await open(t, "archivist"), await open(t, "supplier")];
+  const buyer = await open(t, "archivist");
+  const seller = await open(t, "supplier");
   const names = ["contract.pdf", "contract.pdf", "../other.jsonl", "expired.pdf"];
   const parts = await Promise.all(names.map((name, index) => seller.attach(new Blob([`file ${index}`]), { name })));
   await seller.send(buyer.address, withContext(parts, { at: seller.now(), after: null }));
@@ -264,10 +265,8 @@ test("a row says why the app rejects its publish, until the post gets through", 
   const headers = { "content-type": "application/grpc-web+proto", "grpc-status": "16", "grpc-message": "no orders" };
   const gated = (url, init) =>
     isRejected && url.endsWith("/Publish") ? Promise.resolve(new Response(null, { headers })) : fetch(url, init);
-  const [ann, shop] = [
-    await open(t, "customer", { fetch: gated, credential: () => "session" }),
-    await open(t, "closed-shop"),
-  ];
+  const ann = await open(t, "customer", { fetch: gated, credential: () => "session" });
+  const shop = await open(t, "closed-shop");
   await ann.send(shop.address, "one coffee");
   await ann.settled();
   const view = conversation(ann, shop.address);

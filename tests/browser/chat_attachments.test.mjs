@@ -1,4 +1,4 @@
-// Tests what `<Chat>` does with attached photos and videos, with files that are sent offline, and with files that expire.
+// Tests what `<Chat>` does with attached photos and videos, and with files that are sent offline or expire.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

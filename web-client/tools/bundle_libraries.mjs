@@ -43,7 +43,7 @@ const pureEnums = sourceTransformPlugin(/\/descriptor_pb\.js$/, (text) =>
   ),
 );
 
-/** Removes an import that only unzipit's optional workers use. Its specifier is a variable, which bundlers warn about. */
+/** Removes an import for unzipit's optional workers. Its specifier is a variable, which bundlers warn about. */
 const withoutNodeWorkers = sourceTransformPlugin(/\/unzipit\.module\.js$/, (text) =>
   text.replace("await import(moduleId)", "{}"),
 );

@@ -60,7 +60,8 @@ export async function measureFiles(machine) {
       if (other) await until("the conversation", () => tab.call("select", other));
       return tab.call("address");
     };
-    const [from, to] = [await open(sender, "sender"), await open(reader, "reader")];
+    const from = await open(sender, "sender");
+    const to = await open(reader, "reader");
     await sender.call("begin", to);
     await until("the conversation", () => reader.call("select", from));
     await reader.call("accept", from);

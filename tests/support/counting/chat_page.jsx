@@ -144,7 +144,8 @@ const app = {
 
   /** Presses Send, and resolves with the milliseconds until the post has a row, which it has once it is stored. */
   timeSend() {
-    const [posts, start] = [app.posts(), performance.now()];
+    const posts = app.posts();
+const start = performance.now();
     queryAll('[aria-label="Send"]')[0]?.click();
     return new Promise((resolve) =>
       new MutationObserver((_, observer) => {

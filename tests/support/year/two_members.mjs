@@ -34,7 +34,8 @@ export async function twoMembers({ seed = 1, hasStarted = true, place = "page", 
   function openTab(engine, other, options) {
     const process = new Process(engine, { place, ...options });
     const { endpoint } = process;
-    const [view, list] = [conversation(endpoint, other.address), conversations(endpoint)];
+    const view = conversation(endpoint, other.address);
+    const list = conversations(endpoint);
     for (const live of [view, list]) live.subscribe(() => undefined);
     const rows = () => view.get().rows.slice(hasStarted ? 2 : 0);
     return {
@@ -50,7 +51,8 @@ export async function twoMembers({ seed = 1, hasStarted = true, place = "page", 
   }
 
   const engines = [new Engine(world, createIdentity("ann", user)), new Engine(world, createIdentity("ben"))];
-  const [ann, ben] = [openTab(...engines), openTab(...engines.toReversed())];
+  const ann = openTab(...engines);
+  const ben = openTab(...engines.toReversed());
   await pass();
   for (const member of hasStarted ? [ann, ben] : []) await member.send("hello");
   return { world, bucket: world.files, ann, ben, pass, done, openTab };

@@ -38,8 +38,8 @@ export class World {
   /** The pages that may still be open. Closed pages are removed lazily. */
   pages = new Set();
   /**
-   * The posts for which `view.send()` has resolved. Each entry has the post's `name` and `postId`, its author's `side` of
-   * the conversation, and the time when the call resolved (`at`).
+   * The posts for which `view.send()` has resolved. Each entry has the post's `name` and `postId`, its author's `side`
+   * of the conversation, and the time when the call resolved (`at`).
    */
   posts = [];
   /**

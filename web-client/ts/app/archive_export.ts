@@ -96,7 +96,8 @@ export async function packArchive(
   let failure: { readonly error: unknown } | undefined;
   async function* entries(): AsyncGenerator<{ name: string; input: Blob }> {
     yield { name: EXPORT_ENTRY, input: exported };
-    let [bytes, count] = [0, 0];
+    let bytes = 0;
+    let count = 0;
     for (const { name, author, file } of attachments) {
       const failed = failures.get(author) ?? 0;
       const fits = count < ARCHIVE_FILES_MAX && bytes + file.size <= ARCHIVE_BYTES_MAX && failed < FAILURES_MAX;
@@ -107,7 +108,8 @@ export async function packArchive(
       });
       if (failure) return;
       if (input) {
-        [bytes, count] = [bytes + file.size, count + 1];
+        bytes += file.size;
+        count += 1;
         yield { name, input };
       } else {
         failures.set(author, failed + Number(fits));

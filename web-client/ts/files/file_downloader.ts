@@ -40,7 +40,7 @@ export async function knownAgents(store: OwnedStore): Promise<Set<string>> {
   return new Set(contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "known" ? agent : [])));
 }
 
-/** `declined` means that a file is not wanted or does not fit, and `distrusted` that its author's files are not fetched. */
+/** A `declined` file is not wanted or does not fit. Nothing is fetched from a `distrusted` author. */
 type FetchResult = "done" | "declined" | "distrusted";
 
 export class FileDownloader {
@@ -54,8 +54,8 @@ export class FileDownloader {
   }
 
   /**
-   * Returns a function that downloads one of a source's files, or joins its download, until `cancel` is called. It checks
-   * the author once, and throws if trying again later may help.
+   * Returns a function that downloads one of a source's files, or joins its download, until `cancel` is called. It
+   * checks the author once, and throws if trying again later may help.
    */
   startFetching(source: FileSource): (file: SealedFile) => Promise<FetchResult> {
     const controller = this.#controllers.get(source.address) ?? linkedController(this.#parts.store.ended);
@@ -69,6 +69,7 @@ export class FileDownloader {
   async cancel(address: Address): Promise<void> {
     this.#controllers.get(address)?.abort();
     this.#controllers.delete(address);
+    // Expected: the abort, or an earlier failure, which the caller of the download receives.
     await Promise.allSettled([...this.#running.values()].flatMap((one) => (one.address === address ? one.done : [])));
   }
 

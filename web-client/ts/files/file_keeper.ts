@@ -92,7 +92,7 @@ export class FileKeeper {
 
   /** Deletes the files of posts that have no citation, because an earlier release certified them. */
   async #deleteFilesInHistory(address: Address): Promise<void> {
-    const [{ posts = 0 } = {}] = (await this.#store.call("conversations", [])).filter((one) => one.address === address);
+    const posts = (await this.#store.call("conversations", [])).find((one) => one.address === address)?.posts ?? 0;
     for (let start = 0; start < posts; ) {
       const entries = await readEntries(this.#store, address, start, HISTORY_PAGE_MAX);
       const digests = entries.flatMap(({ content }) => readFiles(content).map(({ digest }) => digest));

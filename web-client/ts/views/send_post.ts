@@ -107,8 +107,8 @@ interface SendDependencies {
   readonly earlier: readonly HistoryEntry[];
   readonly loadShownState: (shown: readonly Row[]) => Promise<ShownPostState>;
   /**
-   * Called after the engine has stored a post whose context reports discrepancies (previously shown posts that have changed
-   * or disappeared). Must not reject.
+   * Called after the engine has stored a post whose context reports discrepancies (previously shown posts that
+   * have changed or disappeared). Must not reject.
    */
   readonly onDiscrepanciesReported: (discrepancies: ShownPostDiscrepancies) => Promise<void>;
 }

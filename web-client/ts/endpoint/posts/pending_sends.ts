@@ -54,8 +54,8 @@ export class PendingSends {
   }
 
   /**
-   * Runs and tracks a send that must await something, such as a file, before calling the store owner. `work` must settle
-   * as soon as its post is stored.
+   * Runs and tracks a send that must await something, such as a file, before calling the store owner. `work` must
+   * settle as soon as its post is stored.
    */
   runWithPreparation<T>(work: (turn: SendTurn) => Promise<T>): Promise<T> {
     if (this.#sends.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCallsError("send"));
@@ -66,8 +66,8 @@ export class PendingSends {
 
   /**
    * Runs a call to the engine, and tracks it as a pending send until it settles or `onStored` is called with `postId`.
-   * A send started with `runWithPreparation` may end in such a call, and is then tracked twice. That is harmless to code
-   * that waits for sends, and lets such a send use the public `Endpoint.send`.
+   * A send started with `runWithPreparation` may end in such a call, and is then tracked twice. That is harmless to
+   * code that waits for sends, and lets such a send use the public `Endpoint.send`.
    */
   track<T>(postId: string, call: () => Promise<T>): Promise<T> {
     return this.#run({ ended: new Deferred(), postId }, call);

@@ -148,7 +148,7 @@ export function admitAction(state: LoginState, typedText: string | undefined): "
   return isCheckedDraft(check, typedText) ? "allow" : "wait";
 }
 
-/** Returns whether a post must stay in the outbox until a check has confirmed the login. Nothing leaves offline anyway. */
+/** Returns whether a post must stay in the outbox until a check has confirmed the login. */
 export const mustHoldPost = ({ status, check }: LoginState, typedText: string | undefined): boolean =>
   status === "doubted" && !isCheckedDraft(check, typedText);
 

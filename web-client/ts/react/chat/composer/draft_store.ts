@@ -49,7 +49,7 @@ export class DraftStore {
     });
   }
 
-  /** Whether a reload could lose attached files or unsaved text. The endpoint prompts for a send in flight by itself. */
+  /** Whether a reload could lose attached files or unsaved text. The endpoint prompts for a send in flight. */
   get #hasUnsavedWork(): boolean {
     return this.#draft.files.length > 0 || !this.#sync.isSaved;
   }

@@ -73,10 +73,12 @@ function wasStartedEarlier(field: Writing, post: Writing): boolean {
 }
 
 /** Returns the text of a post that the message field can hold, or `undefined` for any other, such as a card's reply. */
-export function editableTextOf({ parts, quotation, content }: Row): string | undefined {
+export function editableTextOf(row: Row): string | undefined {
+  const { parts, quotation } = row;
   if (quotation !== undefined || parts.some(({ kind }) => kind === "data")) return undefined;
   // The field needs the text as it was typed, and displays it by itself.
-  return content.flatMap((part) => (part.type === "text" ? part.text : [])).join("\n");
+  // oxlint-disable-next-line conclave/no-raw-content
+  return row.content.flatMap((part) => (part.type === "text" ? part.text : [])).join("\n");
 }
 
 /**
