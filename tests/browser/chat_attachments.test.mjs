@@ -1,6 +1,7 @@
 // Tests what `<Chat>` does with attached photos and videos, and with files that are sent offline or expire.
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { conversation } from "../../target/client-package/dist/app.js";
@@ -79,6 +80,20 @@ describe("files attached in the chat", () => {
     await attach(OFFER);
     await send("the offer");
     assert.deepEqual(await received("the offer"), [OFFER.buffer]);
+  });
+
+  test("a large file, which the store owner encrypts and decrypts, can be sent and saved in a second tab", async () => {
+    const large = { name: "large.txt", mimeType: "text/plain", buffer: randomBytes(3 << 20) };
+    const owner = page;
+    page = await openPage();
+    await attach(large);
+    await send("the scan");
+    assert.ok((await received("the scan"))[0].equals(large.buffer));
+    await context.route("**/files/*", (route) => route.abort(), { times: 3 });
+    const [download] = await Promise.all([page.waitForEvent("download"), button("Download large.txt").click()]);
+    assert.ok(fs.readFileSync(await download.path()).equals(large.buffer));
+    await Promise.all([context.unroute("**/files/*"), page.close()]);
+    page = owner;
   });
 
   test("a refused upload gives its reason in every tab, holds back the next post, and can be edited", async () => {

@@ -197,7 +197,7 @@ test("a download in progress stores nothing once its conversation is forgotten",
   await ben.send("", { files: [..."abcde"].map((name) => pdf(name)) });
   await done(ann.endpoint.forget("agent:ben"));
   await pass(10 * MINUTE);
-  assert.deepEqual([bucket.downloads.length, await keptBy(ann)], [3, 0]);
+  assert.deepEqual([bucket.downloads.length, await keptBy(ann)], [2, 0]);
 });
 
 test("a picture on screen is not saved again after its file was removed", async () => {

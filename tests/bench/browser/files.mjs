@@ -3,7 +3,9 @@
 
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
+import { waitForPaint } from "../../support/chat_page.mjs";
 import { waitUntilQuiet } from "../../support/counting/quiet.mjs";
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { join, LOCATED } from "../../support/located_pictures.mjs";
@@ -26,24 +28,40 @@ const CASES = {
   [`${PHOTOS} photos of 2.5 MB`]: () => Array.from({ length: PHOTOS }, (_, index) => [`${index}.jpg`, photo()]),
 };
 
-/** Sends the files at `paths` in as few posts as possible. Returns the time from each Send until its post is stored. */
-async function store({ page }, paths) {
+/**
+ * Sends the files at `paths` in as few posts as possible. Returns the time from each Send until its post is stored, and
+ * the long tasks from each Send until its files are uploaded.
+ */
+async function send(browser, tab, paths) {
   let ms = 0;
+  const tasks = [];
   for (let start = 0; start < paths.length; start += FILES_PER_POST) {
-    await page.locator("[type=file]").setInputFiles(paths.slice(start, start + FILES_PER_POST));
-    await waitUntilQuiet();
-    ms += await page.evaluate(() => window.app.timeSend());
+    await tab.page.locator("[type=file]").setInputFiles(paths.slice(start, start + FILES_PER_POST));
+    await browser.measure(`sending ${paths.length} files from ${start}`, async () => {
+      await tab.call("takeLongTasks");
+      ms += await tab.call("timeSend");
+      await until("the uploads", async () => (await tab.call("files")).unsent === 0, WAIT_MS);
+    });
+    tasks.push(...(await takeLongTasks(tab)));
   }
-  return ms;
+  return { ms, tasks };
 }
 
-async function reportLongestTask(tab, what) {
-  await waitUntilQuiet();
-  const longest = Math.max(0, ...(await tab.call("takeLongTasks")));
-  reportValue(`the longest task while ${what}; 0 if none takes 50 ms`, longest, "ms", GOAL_MS);
+const takeLongTasks = (tab) => waitUntilQuiet().then(() => tab.call("takeLongTasks"));
+
+function reportLongestTask(tasks, what) {
+  reportValue(`the longest task while ${what}; 0 if none takes 50 ms`, Math.max(0, ...tasks), "ms", GOAL_MS);
+}
+
+/** Gives the backend the lowest priority. It is not on a user's device, so it must not take the page's cores. */
+function deprioritise({ deployment }) {
+  for (const { pid } of deployment.runtimes())
+    for (const thread of fs.readdirSync(`/proc/${pid}/task`))
+      os.setPriority(Number(thread), os.constants.priority.PRIORITY_LOW);
 }
 
 export async function measureFiles(machine) {
+  deprioritise(machine);
   await using browser = await ReadersBrowser.launch(machine.url);
   const folder = temporaryFolder();
   using _ = { [Symbol.dispose]: () => folder.remove() };
@@ -70,16 +88,21 @@ export async function measureFiles(machine) {
 
     await open(sender, "sender", to);
     await until("the first post", async () => (await sender.call("posts")) === 1);
-    await sender.call("takeLongTasks");
-    reportValue(`from Send until ${what} can no longer be lost`, Math.round(await store(sender, paths)), "ms");
-    await until("the uploads", async () => (await sender.call("files")).unsent === 0, WAIT_MS);
-    await reportLongestTask(sender, `the chat stores and uploads ${what}`);
+    const { ms, tasks } = await send(browser, sender, paths);
+    reportValue(`from Send until the chat has stored ${what}`, Math.round(ms), "ms");
+    reportLongestTask(tasks, `the chat stores and uploads ${what}`);
 
-    await open(reader, "reader", from);
-    await reader.call("takeLongTasks");
-    const start = performance.now();
-    await until("the downloads", async () => (await reader.call("files")).saved === paths.length, WAIT_MS);
-    reportValue(`until the reader's page has saved ${what}`, Math.round(performance.now() - start), "ms");
-    await reportLongestTask(reader, `the chat fetches ${what}`);
+    const fetched = await browser.measure(`fetching ${what}`, async () => {
+      await open(reader, "reader", from);
+      const start = performance.now();
+      // Opening a chat has long tasks of its own, with or without files to fetch.
+      await until("the rows", async () => (await reader.call("posts")) > Math.ceil(paths.length / FILES_PER_POST));
+      await waitForPaint(reader.page);
+      await reader.call("takeLongTasks");
+      await until("the downloads", async () => (await reader.call("files")).saved === paths.length, WAIT_MS);
+      return { ms: performance.now() - start };
+    });
+    reportValue(`until the reader's page has saved ${what}`, Math.round(fetched.ms), "ms");
+    reportLongestTask(await takeLongTasks(reader), `the chat fetches ${what}`);
   }
 }

@@ -1,5 +1,4 @@
 /** Downloads and stores one file for a page, if its author is trusted and the budgets allow it (decision 0064). */
-import { sha256 } from "../rules/content/cipher.js";
 import { hasCode } from "../rules/errors.js";
 import type { Address, Party } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
@@ -19,6 +18,7 @@ import {
   SAVE_DATA_BYTES,
   type SealedFile,
 } from "./rules/file_records.js";
+import { matchesDigest } from "./sealing.js";
 
 const savesData = (): boolean =>
   (globalThis.navigator as { connection?: { saveData?: boolean } } | undefined)?.connection?.saveData === true;
@@ -124,7 +124,7 @@ export class FileDownloader {
       return error.code === "invalid-file" ? undefined : ("gone" as const);
     });
     if (sealed === "gone") await files.write({ ...described, state: "gone" });
-    else if (sealed?.length === length && (await sha256(sealed)) === digest)
+    else if (sealed && (await matchesDigest(sealed, file)))
       await files.write({ ...described, state: "fetched" }, sealed);
     else await files.write({ ...described, state: "mismatched", attempts });
     await ledger.refresh([digest]);

@@ -15,7 +15,7 @@ import { type DownloaderParts, FileDownloader, knownAgents } from "./file_downlo
 import { filesInJson, isWanted, type SealedFile } from "./rules/file_records.js";
 
 /** The number of files that are fetched at a time. Each is held in memory. */
-const CONCURRENT_FETCHES = 3;
+const CONCURRENT_FETCHES = 2;
 const RETRY_MS = { first: 10_000, longest: HOUR_MS };
 
 const sourceKey = ({ address, author }: FileSource): string => `${address} ${author}`;

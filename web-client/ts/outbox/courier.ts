@@ -13,8 +13,10 @@ import { Semaphore } from "../rules/util/semaphore.js";
 import type { OwnedStore } from "../store/owned_store.js";
 import { type Attempt, type OutboxEntry, retryDelayMs, toRefusal } from "./rules/entries.js";
 
-/** The number of files that are uploaded at a time. Each is held in memory. */
+/** The number of small files that are uploaded at a time, so that their round trips overlap. */
 const CONCURRENT_UPLOADS = 4;
+/** The size above which files are uploaded one at a time. More would only compete for bandwidth, memory and CPU. */
+const SMALL_BYTES_MAX = 1 << 20;
 /** The number of steps in which an upload's progress is reported, since each one is a message to every tab. */
 const PROGRESS_STEPS = 25;
 
@@ -40,11 +42,11 @@ interface Delivery {
 
 export class Courier {
   readonly #parts: CourierParts;
-  readonly #uploads: Semaphore;
+  readonly #smallUploads = new Semaphore(CONCURRENT_UPLOADS);
+  readonly #largeUploads = new Semaphore(1);
 
   constructor(parts: CourierParts) {
     this.#parts = parts;
-    this.#uploads = new Semaphore(parts.store.isLazy ? 1 : CONCURRENT_UPLOADS);
   }
 
   /**
@@ -147,7 +149,9 @@ export class Courier {
       uploaded.add(file);
       onBytes(file.length);
     };
-    const uploads = waiting.map((file) => this.#uploads.run(signal, () => upload(file)));
+    const uploads = waiting.map((file) =>
+      (file.length > SMALL_BYTES_MAX ? this.#largeUploads : this.#smallUploads).run(signal, () => upload(file)),
+    );
     await abortable(Promise.all(uploads), signal).finally(() => uploading.abort());
   }
 

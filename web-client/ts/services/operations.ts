@@ -7,13 +7,16 @@ import { loadMemberStatus } from "../conversations/posting_checks.js";
 import type { ViewQuery } from "../conversations/rules/served.js";
 import type { ViewServer } from "../conversations/view_server.js";
 import type { FileKeeper } from "../files/file_keeper.js";
+import type { FileStore } from "../files/file_store.js";
 import { toSealedFile } from "../files/rules/file_records.js";
+import { sealAndStore, unsealStored } from "../files/sealing.js";
 import type { PostPlace } from "../outbox/find_own_post.js";
 import type { AddOptions, Outbox } from "../outbox/outbox.js";
 import type { EntryState, OutboxEntry, Session } from "../outbox/rules/entries.js";
 import type { ValueEntry } from "../owner/key_value_row_store.js";
 import { type Caller, defineOperation, type OPERATIONS, toFlag, toStrings } from "../owner/local_endpoint.js";
 import { OWNER_ENDED } from "../owner/raw_events.js";
+import type { FilePart } from "../rules/content/read.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import type { UnsentEntry } from "../rules/unsent_posts.js";
@@ -28,6 +31,7 @@ export interface ServiceContext extends Users {
   readonly registry: UserRegistry;
   readonly outbox: Outbox;
   readonly keeper: FileKeeper;
+  readonly files: FileStore;
   /** Returns the server of views, which is created on first use because it makes every commit report what it stores. */
   readonly views: () => ViewServer;
   /** Aborts when the caller cancels the call. */
@@ -127,6 +131,10 @@ export const SERVICE_OPERATIONS = {
 
   fetchFile: define([toAddress, toAgent, String, String, Number], ({ keeper }, address, author, post, digest, size) =>
     keeper.fetchNow({ address, author }, post, toSealedFile({ digest, size })),
+  ),
+  sealFile: define([toObject<Blob>(), String], ({ files }, blob, name) => sealAndStore(files, blob, name)),
+  unsealFile: define([toObject<FilePart>()], ({ files, store }, part) =>
+    unsealStored(files, part, store.log.failureHandler("reading a stored file")),
   ),
   noteFiles: define([toStrings], ({ keeper }, digests) => keeper.onStored(digests)),
   deleteUnusedFiles: define([toStrings], ({ keeper }, digests) => keeper.deleteUnused(digests)),

@@ -177,7 +177,7 @@ export class StoreServices {
       if (server === undefined) this.#viewServers.push((server = new ViewServer(store, users, parts)));
       return server;
     };
-    const context = { ...users, ...parts, store, views, registry: this.#registry };
+    const context = { ...users, ...parts, store, views, registry: this.#registry, files: this.#files };
     this.#contexts.set(asks, context);
     return context;
   }

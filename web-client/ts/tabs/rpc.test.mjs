@@ -122,7 +122,7 @@ describe("messages between tabs", () => {
           `acceptDevice addUnsent checkAuthor checkMembership conversationStatus deleteUnusedFiles deliveryPosition
           deviceOf devices fetchFile findRetired flushOutbox forgetDevice forgetRemains forgetUser judgeHeld
           lastUsedDevice listUnsent lookUpMembers markErased markRead noteFiles removeFiles removeUnsent retryUnsent
-          storedDevices updateView userOf`.split(/\s+/),
+          sealFile storedDevices unsealFile updateView userOf`.split(/\s+/),
       },
     );
   });

@@ -2,14 +2,13 @@
  * Attaches and downloads files (decision 0064). A file is too large to fit in a post, so it is encrypted and uploaded
  * separately, and the post carries its digest and key. Start at `FileTransfers.attach`.
  *
- * The calling tab does the encryption and, except for the outbox's files, the transfer. File contents never pass
- * between tabs. Only `CreateUpload`, which requests permission to upload, goes through the tab that runs the agent,
- * because only that tab can prove the agent's identity to the deployment.
+ * The calling tab does the transfer, except for the outbox's files. Only `CreateUpload`, which requests permission to
+ * upload, goes through the tab that runs the agent, because only that tab can prove the agent's identity.
  */
 import { FILE_BYTES_MAX } from "../../rules/content/field_validators.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
-import { readBlobBytes, fileMetadata, UNKNOWN_TYPE } from "../../rules/content/file_metadata.js";
+import { fileMetadata } from "../../rules/content/file_metadata.js";
 import { waitForCloseError } from "../close_error.js";
 import { browser } from "../../hosts/browser/browser.js";
 import type { StorageHost } from "../../hosts/host.js";
@@ -18,10 +17,10 @@ import type { Connection } from "../../backend/transport/connection.js";
 import type { ContentPart } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/type_guards.js";
-import { decrypt, encrypt, newKey, sha256 } from "../../rules/content/cipher.js";
 import { FileStore } from "../../files/file_store.js";
 import { FileHttpClient, type TransferContext } from "../../files/http.js";
 import { type SealedFile, toSealedFile } from "../../files/rules/file_records.js";
+import { matchesDigest, seal, sealAndStore, toContentPart, unseal, unsealStored } from "../../files/sealing.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
@@ -63,38 +62,8 @@ export interface AttachOptions extends DownloadOptions {
  */
 const CONCURRENT_TRANSFERS_MAX = 4;
 
-/**
- * Matches the media types that cannot run scripts when opened from a `blob:` URL. Such a script would run in the app's
- * origin, which holds the agent's key.
- */
-const PASSIVE_TYPE =
-  /^(?:image\/(?:avif|gif|jpeg|png|webp)|(?:audio|video)\/(?:aac|flac|mp4|mpeg|ogg|quicktime|wav|webm)|text\/plain|application\/pdf)$/;
-
-/**
- * Returns a safe media type for a downloaded blob. Plain text is labelled as UTF-8, because a post specifies no charset
- * and a browser would otherwise use its locale's legacy encoding.
- */
-const safeBlobType = (type: string): string =>
-  type === "text/plain" ? "text/plain;charset=utf-8" : PASSIVE_TYPE.test(type) ? type : UNKNOWN_TYPE;
-
-const toContentPart = ({ name, type, size, sha256, digest, key }: FilePart): ContentPart => ({
-  type: "data",
-  value: { conclave: "file", name, type, size, sha256, digest, key },
-});
-
-/** Encrypts a file, and returns the result together with the content part that refers to it. */
-async function seal(blob: Blob, givenName?: string): Promise<{ part: ContentPart; file: SealedFile; sealed: Bytes }> {
-  const { name, type } = fileMetadata(blob, givenName);
-  const key = newKey();
-  // One step at a time, and the plaintext goes first, because each step copies its input.
-  const encryptPlain = async (plain: Bytes) => [await sha256(plain), plain.length, await encrypt(key, plain)] as const;
-  const [plainHash, size, sealed] = await encryptPlain(await readBlobBytes(blob));
-  const digest = await sha256(sealed);
-  const part = toContentPart({ name, type, size, sha256: plainHash, digest, key });
-  if (readFiles([part]).length === 0)
-    throw invalidOptionsError("`name` must be well-formed Unicode, 1 to 255 characters long");
-  return { part, file: { digest, length: sealed.length }, sealed };
-}
+/** The size above which a page has the store owner encrypt and decrypt a file in its database. */
+const PAGE_BYTES_MAX = 1 << 20;
 
 function sizeOf(blob: Blob): number {
   if (!isBlob(blob)) throw invalidOptionsError("the file is not a `Blob`: use `new Blob([bytes])`");
@@ -111,6 +80,8 @@ export class FileTransfers {
   readonly #http: FileHttpClient;
   readonly #files: FileStore;
   readonly #semaphore: Semaphore;
+  /** The size of the largest file that this tab seals or unseals by itself in the database. */
+  readonly #ownBytesMax: number;
   /** Aborts when the endpoint has ended. */
   readonly #lifetime = new AbortController();
 
@@ -120,6 +91,7 @@ export class FileTransfers {
     this.#files = new FileStore(host, store, this.#lifetime.signal);
     // A Durable Object has the memory for only one file of the largest size.
     this.#semaphore = new Semaphore(host.lazy ? 1 : CONCURRENT_TRANSFERS_MAX);
+    this.#ownBytesMax = host === browser ? PAGE_BYTES_MAX : Infinity;
     void waitForCloseError(client).then((error) => this.#lifetime.abort(error));
   }
 
@@ -136,11 +108,11 @@ export class FileTransfers {
 
   /** Encrypts a file and stores it for the outbox to upload. Returns the content part that refers to it. */
   async storeForOutbox(blob: Blob): Promise<ContentPart> {
-    return this.#transfer(sizeOf(blob), {}, async () => {
-      const { part, file, sealed } = await seal(blob);
-      await this.#files.write({ ...file, state: "sent", at: Date.now() }, sealed);
-      return part;
-    });
+    return this.#transfer(sizeOf(blob), {}, () =>
+      blob.size > this.#ownBytesMax
+        ? this.#client.call("sealFile", [blob, fileMetadata(blob).name])
+        : sealAndStore(this.#files, blob),
+    );
   }
 
   /** Reads a file from the store or the deployment, verifies it and decrypts it. Implements `Endpoint.download`. */
@@ -148,32 +120,22 @@ export class FileTransfers {
     const [file] = readFiles([toContentPart(Object(given) as FilePart)]);
     if (file === undefined) throw invalidOptionsError("expected a file returned by `readFiles`");
     return this.#transfer(file.size, options, async (transfer) => {
-      const plain = await this.#readPlain(file, transfer, copy);
-      // A ciphertext can be valid under two different keys, so only the plaintext hash proves that all members get the
-      // same file.
-      if (plain === undefined || (await sha256(plain)) !== file.sha256)
-        throw new ConclaveError("invalid-file", "the author uploaded a file that does not match the post");
-      return new Blob([plain], { type: safeBlobType(file.type) });
+      const stored = await (file.size > this.#ownBytesMax
+        ? this.#client.call("unsealFile", [file], transfer.signal)
+        : unsealStored(this.#files, file, this.#client.log.failureHandler("reading a stored file")));
+      if (stored !== undefined) return stored;
+      const wanted = toSealedFile(file);
+      const sealed = await this.#http.get(wanted.digest, wanted.length, transfer);
+      if (!(await matchesDigest(sealed, wanted)))
+        throw new ConclaveError("invalid-file", "the deployment served a file that does not match the post");
+      if (copy === "keep") await this.#keepIfRoom(wanted, sealed);
+      return unseal(sealed, file);
     });
   }
 
   /** Deletes the files with these digests, whatever cites them. */
   erase(digests: ReadonlySet<string>): Promise<void> {
     return this.#files.delete(digests);
-  }
-
-  /** Returns a file's decrypted bytes, or `undefined` if its key does not fit. */
-  async #readPlain(part: FilePart, transfer: TransferContext, copy: "keep" | "discard"): Promise<Bytes | undefined> {
-    const file = toSealedFile(part);
-    const ifDigestMatches = async (bytes: Bytes | undefined) =>
-      bytes?.length === file.length && (await sha256(bytes)) === file.digest ? bytes : undefined;
-    const reading = this.#files.read(file).catch(this.#client.log.failureHandler("reading a stored file"));
-    const stored = await ifDigestMatches(await reading);
-    const sealed = stored ?? (await ifDigestMatches(await this.#http.get(file.digest, file.length, transfer)));
-    if (sealed === undefined)
-      throw new ConclaveError("invalid-file", "the deployment served a file that does not match the post");
-    if (stored === undefined && copy === "keep") await this.#keepIfRoom(file, sealed);
-    return decrypt(part.key, sealed);
   }
 
   /** Stores a file that has been transferred. Never rejects, because the transfer has succeeded. */

@@ -52,6 +52,7 @@ const READS: readonly Operation[] = [
   "lastUsedDevice",
   "listUnsent",
   "storedDevices",
+  "unsealFile",
   "updateView",
   "userOf",
 ];

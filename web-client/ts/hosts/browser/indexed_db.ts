@@ -141,7 +141,7 @@ export function open(
         if (changes !== undefined) {
           for (const table of tables) if (!database.objectStoreNames.contains(table)) database.createObjectStore(table);
           failed = () => reject(transaction.error ?? request.error);
-          return write(transaction, changes);
+          return void writeBatch(transaction, changes, Infinity);
         }
         failed = () => resolve(undefined);
       } catch (thrown) {
@@ -192,6 +192,9 @@ export function remove(name: string): Promise<void> {
   }).catch((thrown: unknown) => throwStorageError(thrown, name));
 }
 
+/** How much a transaction writes in one task. A `put` copies its value at once, so a large file would block the page. */
+const BATCH_BYTES = 1 << 20;
+
 function toHostDatabase(database: IDBDatabase): Database {
   const turn = new Semaphore(1);
   const closing = new AbortController();
@@ -233,14 +236,16 @@ function toHostDatabase(database: IDBDatabase): Database {
           transaction.error ?? new ConclaveError("closed", "the transaction was aborted: the database is closing"),
         );
       const reads = lookups.map((lookup) => read(transaction, lookup));
-      const finish = (): void => {
+      const writeFrom = (getChanges: () => readonly RowChange[]): void => {
         try {
-          write(transaction, decide(reads.map(({ rows }) => rows())) ?? []);
+          const { last, rest } = writeBatch(transaction, getChanges(), BATCH_BYTES);
+          if (last && rest.length > 0) last.onsuccess = () => writeFrom(() => rest);
         } catch (thrown) {
           transaction.onabort = () => reject(thrown);
           abort(transaction);
         }
       };
+      const finish = (): void => writeFrom(() => decide(reads.map(({ rows }) => rows())) ?? []);
       // A transaction's requests complete in order, so all results are available once the last one succeeds.
       const last = reads.at(-1)?.request;
       if (last === undefined) finish();
@@ -286,13 +291,26 @@ function read(
 const withOwnBuffer = (value: unknown): unknown =>
   ArrayBuffer.isView(value) && value.byteLength < value.buffer.byteLength ? (value as Uint8Array).slice() : value;
 
-function write(transaction: IDBTransaction, changes: readonly RowChange[]): void {
-  for (const [table, key, value] of changes) {
+/**
+ * Requests the first of `changes`, up to `bytesMax`, and returns the last request and the remaining changes.
+ */
+function writeBatch(
+  transaction: IDBTransaction,
+  changes: readonly RowChange[],
+  bytesMax: number,
+): { last?: IDBRequest; rest: readonly RowChange[] } {
+  let bytes = 0;
+  for (const [index, [table, key, value]] of changes.entries()) {
     const store = transaction.objectStore(table);
     if (key === undefined) store.clear();
     else if (value === undefined) store.delete(key as IDBValidKey);
-    else store.put(withOwnBuffer(value), key as IDBValidKey);
+    else {
+      const last = store.put(withOwnBuffer(value), key as IDBValidKey);
+      bytes += ArrayBuffer.isView(value) ? value.byteLength : 0;
+      if (bytes >= bytesMax) return { last, rest: changes.slice(index + 1) };
+    }
   }
+  return { rest: [] };
 }
 
 function abort(transaction: IDBTransaction): void {

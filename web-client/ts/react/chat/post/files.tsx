@@ -9,7 +9,7 @@ import { useEndpoint } from "../../provider.js";
 import { Picture } from "./picture.js";
 import { looksLikePicture } from "../rules/picture_loading.js";
 import { saveFile } from "./save_file.js";
-import { useSavedFiles } from "./saved_files.js";
+import { type SavedFiles, useSavedFiles } from "./saved_files.js";
 import type { ChatPresenter } from "../presenter.js";
 import { Alert, Button, useAsyncAction } from "../async_action.js";
 
@@ -62,14 +62,25 @@ interface PostFileProps {
 }
 
 /** Renders a file attached to a post, with its download button and, for a picture, the picture itself. */
-export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, presenter }: PostFileProps): ReactNode {
+export function PostFile({ file, presenter }: PostFileProps): ReactNode {
+  const { unsaved, others, saveFirst } = useSavedFiles();
+  return (
+    <FileItem file={file} state={unsaved[file.digest]} others={others} saveFirst={saveFirst} presenter={presenter} />
+  );
+}
+
+interface FileItemProps extends PostFileProps, Pick<SavedFiles, "others" | "saveFirst"> {
+  readonly state: SavedFiles["unsaved"][string] | undefined;
+}
+
+/** It is memoised, so saving one file does not render all the others again. */
+const FileItem = /* @__PURE__ */ memo(function FileItem(props: FileItemProps): ReactNode {
+  const { file, state, others, saveFirst, presenter } = props;
   const endpoint = useEndpoint();
   const { isBusy, failure, run, cancel } = useAsyncAction(presenter);
   const [done, setDone] = useState<number | undefined>(undefined);
   const [isPictureAsked, setIsPictureAsked] = useState(false);
   const [wasNotFound, setWasNotFound] = useState(false);
-  const { unsaved, others } = useSavedFiles();
-  const state = unsaved[file.digest];
   const requestPicture = (): void => setIsPictureAsked(true);
   async function download(signal: AbortSignal): Promise<void> {
     setDone(undefined);
@@ -90,7 +101,13 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, presenter
   return (
     <>
       {isPicture && (
-        <Picture file={file} isRequested={isPictureAsked} onRequest={requestPicture} presenter={presenter} />
+        <Picture
+          file={file}
+          isRequested={isPictureAsked}
+          onRequest={requestPicture}
+          saveFirst={saveFirst}
+          presenter={presenter}
+        />
       )}
       <FileCard
         file={file}

@@ -13,7 +13,7 @@ import { useIsAutoDownload } from "./auto_downloads.js";
 import { PictureCanvas, type PictureFailure, failureText, type PictureSource } from "./picture_canvas.js";
 import type { ChatPresenter } from "../presenter.js";
 import { Button } from "../async_action.js";
-import { useSavedFiles } from "./saved_files.js";
+import type { SavedFiles } from "./saved_files.js";
 import { PictureViewer } from "./picture_viewer.js";
 
 /**
@@ -39,7 +39,7 @@ function useIsNearViewport(element: Element | null): boolean {
   return isNear;
 }
 
-interface PictureProps {
+interface PictureProps extends Pick<SavedFiles, "saveFirst"> {
   readonly file: FilePart;
   /** Whether the user has explicitly requested this file. */
   readonly isRequested: boolean;
@@ -47,7 +47,7 @@ interface PictureProps {
   readonly presenter: ChatPresenter;
 }
 
-export function Picture({ file, isRequested, onRequest, presenter }: PictureProps): ReactNode {
+export function Picture({ file, isRequested, onRequest, saveFirst, presenter }: PictureProps): ReactNode {
   const { labels } = presenter;
   const endpoint = useEndpoint();
   const [frame, setFrame] = useState<HTMLElement | null>(null);
@@ -56,7 +56,6 @@ export function Picture({ file, isRequested, onRequest, presenter }: PictureProp
   const isNear = useIsNearViewport(frame);
   const isWanted = useIsAutoDownload(file) || isRequested;
   const name = safeFileName(file.name);
-  const { saveFirst } = useSavedFiles();
   const source: PictureSource | undefined =
     endpoint && isWanted
       ? async (signal, draw) => {

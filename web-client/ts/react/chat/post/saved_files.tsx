@@ -9,7 +9,7 @@ import type { Address, Party } from "../../../rules/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 
-interface SavedFiles {
+export interface SavedFiles {
   readonly unsaved: ConversationSnapshot["unsavedFiles"];
   /** The other members, who may have a file that is gone. */
   readonly others: readonly Party[];
@@ -44,10 +44,8 @@ export function SavedFilesProvider({ address, view, children }: SavedFilesProvid
     // Expected: the download that follows fails in the same way, and reports it.
     await fetching.catch(() => undefined);
   });
-  const value = useMemo(
-    () => ({ unsaved, others: endpoint ? otherParties(members, endpoint) : [], saveFirst }),
-    [unsaved, endpoint, members, saveFirst],
-  );
+  const others = useMemo(() => (endpoint ? otherParties(members, endpoint) : []), [endpoint, members]);
+  const value = useMemo(() => ({ unsaved, others, saveFirst }), [unsaved, others, saveFirst]);
   return <Context.Provider value={value}>{children}</Context.Provider>;
 }
 
