@@ -31,14 +31,17 @@ interface LookupState {
   startedAt: number;
 }
 
-/** The address whose users `addressWith` has looked up most recently, for each endpoint. */
-const lookedUp = /* @__PURE__ */ new WeakMap<object, Address>();
+/** How long after its first use a lookup by `addressWith` counts, because a chat may open the same view again. */
+const REOPEN_MS = 2_000;
+
+/** The address whose users `addressWith` has looked up most recently, and when a view first relied on that. */
+const lookedUp = /* @__PURE__ */ new WeakMap<object, { readonly address: Address; usedAt?: number }>();
 
 /**
  * Records that `addressWith` has just looked up the users of an address, so that its view can skip its first lookup.
  */
 export const markLookedUp = (endpoint: Endpoint, address: Address): void =>
-  void lookedUp.set(internalsOf(endpoint), address);
+  void lookedUp.set(internalsOf(endpoint), { address });
 
 export class MembershipChecker {
   readonly #endpoint: Endpoint;
@@ -154,8 +157,9 @@ export class MembershipChecker {
 
   #startFirstLookup(connectedAt: number): LookupState {
     const endpoint = this.#endpoint;
-    const isLookedUp =
-      lookedUp.get(internalsOf(endpoint)) === this.#rawAddress && lookedUp.delete(internalsOf(endpoint));
+    const last = lookedUp.get(internalsOf(endpoint));
+    const now = internalsOf(endpoint).clock.now();
+    const isLookedUp = last?.address === this.#rawAddress && Math.abs(now - (last.usedAt ??= now)) < REOPEN_MS;
     const maxAgeMs = isLookedUp ? REUSED_LIST_AGE_MS_MAX : 0;
     const address = canonicalAddress(this.#rawAddress, endpoint.address);
     void this.#lookUp(agentsInAddress(this.#rawAddress), maxAgeMs, address).then((hasSucceeded) => {
@@ -164,7 +168,7 @@ export class MembershipChecker {
     const lookups: LookupState = {
       schedule: new LookupSchedule(internalsOf(endpoint).clock.monotonic()),
       failedOnConnection: undefined,
-      startedAt: internalsOf(endpoint).clock.now(),
+      startedAt: now,
     };
     return lookups;
   }
