@@ -92,7 +92,8 @@ describe("files attached in the chat", () => {
     await context.route("**/files/*", (route) => route.abort(), { times: 3 });
     const [download] = await Promise.all([page.waitForEvent("download"), button("Download large.txt").click()]);
     assert.ok(fs.readFileSync(await download.path()).equals(large.buffer));
-    await Promise.all([context.unroute("**/files/*"), page.close()]);
+    await context.unroute("**/files/*");
+    await page.close();
     page = owner;
   });
 
@@ -103,7 +104,7 @@ describe("files attached in the chat", () => {
     await send("and then");
     const other = await openPage();
     for (const tab of [page, other])
-      for (const text of ["A file is too large for this server.", "This waits for an earlier post"])
+      for (const text of ["The file is too large.", "This waits for an earlier post"])
         await tab.getByRole("alert").getByText(text).waitFor();
     await other.close();
     await assertAccessible(page);

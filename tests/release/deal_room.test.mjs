@@ -154,7 +154,7 @@ describe("the deal room", () => {
     assert.deepEqual(await listOf(BEN), [{ id: dealId(), title: "A bike" }]);
   });
 
-  test("a file that the witness could not keep is refused, with the limit", async () => {
+  test("a file that is too large is refused, with the limit", async () => {
     ben = await signIn(BEN, app.origin);
     await leave(ben);
     await press(ann, "Try again");
@@ -162,7 +162,7 @@ describe("the deal room", () => {
     await send(ann, "Too large");
     await ann.getByText("Each file can be up to 8 MiB").waitFor();
     await press(ann, "Edit");
-    await ann.getByRole("button", { name: "Remove" }).click();
+    await ann.locator(".conclave-tray").getByRole("button", { name: "Remove" }).click();
   });
 
   test("the app's server learns of an agreement while no page is open", async () => {

@@ -192,7 +192,7 @@ export function remove(name: string): Promise<void> {
   }).catch((thrown: unknown) => throwStorageError(thrown, name));
 }
 
-/** How much a transaction writes in one task. A `put` copies its value at once, so a large file would block the page. */
+/** How much a transaction writes in one task. A `put` copies its value at once, which blocks the page. */
 const BATCH_BYTES = 1 << 20;
 
 function toHostDatabase(database: IDBDatabase): Database {

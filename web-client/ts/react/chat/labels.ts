@@ -95,8 +95,8 @@ export interface ChatLabels {
   readonly waitingForLogin: string;
   /** The status of the user's own post while its files are being uploaded. */
   readonly uploading: string;
-  /** Returns the reason shown below a post that could not be sent. Translate the error by its `code`. */
-  readonly refusal: (error: ConclaveError) => string;
+  /** Returns the reason shown below a post that could not be sent, or `undefined` to use `error`. */
+  readonly refusal: (error: ConclaveError) => string | undefined;
   /** The note after `refusal` if the post will be tried again without the user's help. */
   readonly stillTrying: string;
   /** The reason shown below a post that cannot leave until an earlier one has been sent or removed. */
@@ -397,7 +397,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   unauthenticated: "Your login is no longer valid. Reload the page and sign in again.",
 };
 
-/** User-facing reasons why a post was not sent. Any other reason is quoted. */
+/** User-facing reasons why a post was not sent. */
 const REFUSALS: Partial<Record<ErrorCode, string>> = {
   "credential-failed": "The server does not allow you to send this.",
   "resource-exhausted": "You have reached one of the server’s limits.",
@@ -405,8 +405,6 @@ const REFUSALS: Partial<Record<ErrorCode, string>> = {
   "unknown-agent": "A member of this conversation could not be found.",
   unimplemented: "This server does not accept files.",
   "network-unavailable": "The server could not be reached.",
-  "quota-exceeded": "This browser’s storage is full.",
-  "too-large": "A file is too large for this server.",
 };
 
 const DISGUISES: Record<SpoofingKind, string> = {
@@ -506,7 +504,7 @@ export const CHAT_LABELS: ChatLabels = {
   waitingToSend: "Waiting to be sent",
   waitingForLogin: "Waiting for the server to confirm your login",
   uploading: "Uploading",
-  refusal: ({ code, message }) => REFUSALS[code] ?? `This could not be sent: ${message}.`,
+  refusal: ({ code }) => REFUSALS[code],
   stillTrying: "This device will keep trying.",
   behindUnsent: "This waits for an earlier post that was not sent.",
   sent: "Sent, not certified",

@@ -54,7 +54,8 @@ function describeRefusal({ row: { outbox, error, errorCode, status }, presenter 
   }
   if (error === undefined || errorCode === undefined) return undefined;
   if (errorCode === "delivery-pending") return labels.behindUnsent;
-  const reason = labels.refusal(new ConclaveError(errorCode, error));
+  const refusal = new ConclaveError(errorCode, error);
+  const reason = labels.refusal(refusal) ?? labels.error(refusal);
   return status === "failed" ? reason : `${reason} ${labels.stillTrying}`;
 }
 

@@ -4,8 +4,8 @@
  */
 import { tryAppCallback, type InvalidValueHandler } from "./app_callbacks.js";
 
-/** The only entry of `labels` that may return `undefined`. */
-const OPTIONAL_LABEL = "nameTag";
+/** The labels that may return `undefined`. */
+const OPTIONAL_LABELS = ["nameTag", "refusal"];
 
 type LabelFunction = (...values: unknown[]) => unknown;
 
@@ -50,7 +50,7 @@ function resolveCustomLabel(custom: object, name: string, fallback: unknown, onI
     () => fallback,
   );
   if (typeof label !== "function") return label;
-  const results = name === OPTIONAL_LABEL ? ["string", "undefined"] : ["string"];
+  const results = OPTIONAL_LABELS.includes(name) ? ["string", "undefined"] : ["string"];
   return (...values: unknown[]) =>
     attempt(
       () => label.apply(custom, values),
