@@ -309,6 +309,13 @@ describe("the starter app with a cookie that contains the user and, optionally, 
         await assertSignedOut(one, two);
         await one.reload();
         await signIn(one, FIRST);
+        if (action === "pressing Yes") {
+          // The reply was held in the outbox and then refused, so only its user can send or remove it.
+          await press(one, "Chat with the assistant");
+          const refused = one.locator(".conclave-post[data-status=failed]", { hasText: "Your login was not valid" });
+          await refused.getByRole("button", { name: "Remove" }).click();
+          await refused.waitFor({ state: "detached" });
+        }
         await assertUntouched();
       });
     }

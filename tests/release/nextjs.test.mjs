@@ -226,11 +226,11 @@ describe("the guide for a Next.js app", () => {
     await server.closeDeal("second");
   });
 
-  test("a file that is too large for a witness to keep cannot be sent", async () => {
+  test("a file over 8 MiB can be sent, because a witness keeps whatever the backend accepts", async () => {
     const buffer = Buffer.alloc(8 * 1024 * 1024 + 1);
     await ann.locator("input[type=file]").setInputFiles({ name: "scan.pdf", mimeType: "application/pdf", buffer });
     await send(ann, "The scan");
-    await ann.getByText("The file is too large.").waitFor();
+    await waitForCertified(ann, "The scan");
   });
 
   test("the browser caches its token, but not after the user has signed out in another tab", async () => {

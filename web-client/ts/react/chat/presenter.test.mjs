@@ -19,7 +19,7 @@ test("a custom label falls back to its default if it throws or yields a value of
   for (const [name, fallback] of Object.entries(CHAT_LABELS)) {
     const values = [undefined, null, 1, {}, () => null, () => ({}), async () => "late", fail];
     values.push(typeof fallback === "string" ? () => "text" : "text");
-    if (name !== "nameTag") values.push(() => undefined);
+    if (name !== "nameTag" && name !== "refusal") values.push(() => undefined);
     for (const property of [{ get: fail }, ...values.map((value) => ({ value }))]) {
       const { show, invalid } = presenterOf({ labels: Object.defineProperty({}, name, property) });
       assert.equal(say(show.labels[name]), say(fallback), name);

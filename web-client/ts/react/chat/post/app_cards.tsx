@@ -22,6 +22,7 @@ import type { DraftStore } from "../composer/draft_store.js";
 import type { ChatPresenter } from "../presenter.js";
 import {
   awaitsOwnReply,
+  repliesToShow,
   INPUT_DELAY_MS,
   isSameThread,
   acceptsCardReplies,
@@ -141,7 +142,8 @@ const isSameCard = (one: CardProps, other: CardProps): boolean =>
   isSameThread(one.thread, other.thread) && one.host === other.host && one.presenter === other.presenter;
 
 const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, presenter }: CardProps): ReactNode {
-  const { row, replies } = thread;
+  const { row } = thread;
+  const replies = repliesToShow(thread);
   const isNew = !useIsUnchangedFor(row.hash, INPUT_DELAY_MS);
   const hasReplied = useHasReplied(host.drafts, row);
   const canReply = host.isOpen && !isNew && !hasReplied && awaitsOwnReply(thread);

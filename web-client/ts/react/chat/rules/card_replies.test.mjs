@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { acceptsCardReplies, awaitsOwnReply, buildThreads, isSameThread } from "./card_replies.ts";
+import { acceptsCardReplies, awaitsOwnReply, repliesToShow, buildThreads, isSameThread } from "./card_replies.ts";
 
 const OFFER = { hash: "offer", status: "certified" };
 const reply = (mine) => ({ hash: `reply ${mine}`, replyTo: "offer", mine });
@@ -38,4 +38,10 @@ test("a thread changes if its row changes, or a reply is added or replaced", () 
   assert.equal(isSameThread(thread, threadOf({ ...OFFER }, first)), false);
   assert.equal(isSameThread(thread, threadOf(OFFER, first, reply(true))), false);
   assert.equal(isSameThread(thread, threadOf(OFFER, reply(true))), false);
+});
+
+test("a reply that the outbox has refused is not shown as an answer, but still blocks a second one", () => {
+  const replies = ["waiting", "failed"].map((status) => ({ mine: true, status, outbox: {} }));
+  assert.deepEqual(repliesToShow({ replies }), replies.slice(0, 1));
+  assert.equal(awaitsOwnReply({ row: {}, replies: replies.slice(1) }), false);
 });

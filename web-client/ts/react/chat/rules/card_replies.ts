@@ -42,6 +42,10 @@ export const acceptsCardReplies = (
 export const awaitsOwnReply = ({ row, replies }: Thread): boolean =>
   row.status !== "failed" && row.outbox === undefined && !replies.some(({ mine }) => mine);
 
+/** Returns the replies that a card is told about. One that the outbox has refused must not look like an answer. */
+export const repliesToShow = ({ replies }: Thread): readonly Row[] =>
+  replies.filter(({ outbox, status }) => outbox === undefined || status !== "failed");
+
 export const isSameThread = (one: Thread, other: Thread): boolean =>
   one.row === other.row &&
   one.replies.length === other.replies.length &&
