@@ -133,6 +133,12 @@ export class MembershipChecker {
     this.#hasNewPost = true;
   }
 
+  /** Stops relying on the lookup by `addressWith`, so that a view that is opened for the next post makes its own. */
+  onPostStored(): void {
+    const internals = internalsOf(this.#endpoint);
+    if (lookedUp.get(internals)?.usedAt !== undefined) lookedUp.delete(internals);
+  }
+
   /**
    * Starts the first lookup of the members, or a later one if `isNeeded` returns true. Does nothing while the endpoint
    * is offline.

@@ -177,6 +177,7 @@ export class LiveConversationView implements ConversationView {
       onDiscrepanciesReported: (discrepancies: ShownPostDiscrepancies) => this.#onDiscrepanciesReported(discrepancies),
     };
     const post = await sendPost(sender, content, options);
+    this.#roster.onPostStored();
     if (this.#loaded?.hasNewer) await this.#load("newest");
     return post;
   }
