@@ -1,5 +1,6 @@
 /** Downloads and stores one file for a page, if its author is trusted and the budgets allow it (decision 0064). */
 import { hasCode } from "../rules/errors.js";
+import { knownAgents } from "../rules/known_agents.js";
 import type { Address, Party } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
 import { linkedController } from "../rules/util/abort.js";
@@ -32,12 +33,6 @@ export interface DownloaderParts {
   readonly checker: () => Pick<AuthorChecker, "check">;
   /** Called when what views say about files may have changed. */
   readonly onChange: () => void;
-}
-
-/** Returns the agents that the user knows and has not blocked. */
-export async function knownAgents(store: OwnedStore): Promise<Set<string>> {
-  const contacts = await store.call("contacts", []);
-  return new Set(contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "known" ? agent : [])));
 }
 
 /** A `declined` file is not wanted or does not fit. Nothing is fetched from a `distrusted` author. */
@@ -98,7 +93,7 @@ export class FileDownloader {
   /** Returns whose budget pays for a source's files, or `undefined` if nothing may be fetched from its author. */
   async #findPayer({ address, author }: FileSource): Promise<Party | undefined> {
     const { store, checker } = this.#parts;
-    if (author !== store.address && !(await knownAgents(store)).has(author)) return undefined;
+    if (author !== store.address && !knownAgents(await store.call("contacts", [])).has(author)) return undefined;
     const { from, device, isUnconfirmed } = await checker().check(address, { author }, LIST_AGE_MS_MAX);
     if (isUnconfirmed) throw new Error("the Registry has not confirmed the author's device");
     return device === "ok" ? from : undefined;

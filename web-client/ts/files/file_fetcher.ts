@@ -4,6 +4,7 @@
  * takes each new post's files from its event. Start at `#review`.
  */
 import type { RawEvent } from "../owner/raw_events.js";
+import { knownAgents } from "../rules/known_agents.js";
 import { errorFields } from "../rules/log/line.js";
 import { forEachConcurrent } from "../rules/util/for_each_concurrent.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
@@ -11,7 +12,7 @@ import { Semaphore } from "../rules/util/semaphore.js";
 import { backoffMs, HOUR_MS } from "../rules/util/time.js";
 import { LIST_PREFIX } from "../users/device_directory.js";
 import { type FileSource, listFiles, listSources } from "./citations.js";
-import { type DownloaderParts, FileDownloader, knownAgents } from "./file_downloader.js";
+import { type DownloaderParts, FileDownloader } from "./file_downloader.js";
 import { filesInJson, isWanted, type SealedFile } from "./rules/file_records.js";
 
 /** The number of files that are fetched at a time. Each is held in memory. */
@@ -74,7 +75,7 @@ export class FileFetcher {
   /** Reviews the distrusted sources whose authors are known by now. */
   async #reconsider(): Promise<void> {
     if (this.#distrusted.size === 0) return;
-    const known = await knownAgents(this.#parts.store);
+    const known = knownAgents(await this.#parts.store.call("contacts", []));
     for (const [key, source] of this.#distrusted)
       if (known.has(source.author) && this.#distrusted.delete(key)) this.#review(source);
   }

@@ -8,10 +8,11 @@ import type { LoadState } from "../../../conversations/rules/load_state.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import type { Endpoint } from "../../../endpoint/endpoint.js";
 import type { FilePart } from "../../../rules/content/read.js";
+import { knownAgents } from "../../../rules/known_agents.js";
 import type { Contact } from "../../../rules/types.js";
 import { useEndpoint } from "../../provider.js";
 import { useLive } from "../../use_live.js";
-import { picturesToAutoDownload, likelyPictures, knownAgents } from "../rules/picture_loading.js";
+import { picturesToAutoDownload, likelyPictures } from "../rules/picture_loading.js";
 
 const Files = /* @__PURE__ */ createContext<ReadonlySet<FilePart> | undefined>(undefined);
 

@@ -7,7 +7,8 @@ import type { ConversationSnapshot, Row } from "../../../conversations/rules/typ
 import { isLabelledAsPicture } from "../../../rules/content/file_metadata.js";
 import { PICTURE_MAX } from "../../../rules/content/picture.js";
 import type { FilePart } from "../../../rules/content/read.js";
-import type { AgentAddress, Contact } from "../../../rules/types.js";
+import { knownAgents } from "../../../rules/known_agents.js";
+import type { Contact } from "../../../rules/types.js";
 
 /**
  * Returns whether a file's name, type and size suggest a picture that is worth downloading. These are only the author's
@@ -19,9 +20,6 @@ export function looksLikePicture(file: Pick<FilePart, "name" | "type" | "size">)
 
 export const likelyPictures = ({ parts }: Row): FilePart[] =>
   parts.flatMap((part) => (part.kind === "file" && looksLikePicture(part.file) ? [part.file] : []));
-
-export const knownAgents = (contacts: readonly Contact[]): Set<AgentAddress> =>
-  new Set(contacts.filter(({ contactStatus }) => contactStatus === "known").map(({ agent }) => agent));
 
 /**
  * Returns the pictures that may be downloaded without a click. Each author is judged individually, because a known
