@@ -7,6 +7,7 @@ import { hasCode, invalidOptionsError } from "../rules/errors.js";
 import { readHeaderKey } from "../rules/evidence/fingerprint.js";
 import type { CertifiedRecord } from "../rules/evidence/history_lines.js";
 import { ARCHIVE_BYTES_MAX, ARCHIVE_FILES_MAX, attachmentEntry, EXPORT_ENTRY } from "../rules/export_archive.js";
+import { blobToStream } from "../rules/util/blob.js";
 import { isBlob } from "../rules/util/type_guards.js";
 import { writeZip } from "../views/zip_writer.js";
 import { checkCancelOptions } from "./devices.js";
@@ -31,7 +32,7 @@ interface Attachment {
 const FAILURES_MAX = 200;
 
 async function* readLines(text: Blob): AsyncGenerator<string, undefined> {
-  const reader = text.stream().pipeThrough(new TextDecoderStream()).getReader();
+  const reader = (blobToStream(text) as ReadableStream<BufferSource>).pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
     const lines = (rest + chunk.value).split("\n");
