@@ -180,6 +180,18 @@ pub struct GetCallerResponse {
     #[prost(bool, tag = "2")]
     pub has_users: bool,
 }
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetSealingKeyRequest {
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetSealingKeyResponse {
+    /// 32 bytes.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub key: ::prost::bytes::Bytes,
+    /// `prn_…`: the principal of the user whose key this is, as in the cards of that user's devices.
+    #[prost(string, tag = "2")]
+    pub principal_id: ::prost::alloc::string::String,
+}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LookupUserRequest {
     #[prost(oneof = "lookup_user_request::By", tags = "1, 2, 3")]
@@ -343,6 +355,15 @@ pub mod registry_service {
         const KIND: crate::RpcKind = crate::RpcKind::Unary;
         type Request = super::GetCallerRequest;
         type Response = super::GetCallerResponse;
+    }
+    /// `/conclave.registry.v1.RegistryService/GetSealingKey`
+    #[derive(Clone, Copy, Debug)]
+    pub struct GetSealingKey;
+    impl crate::Rpc for GetSealingKey {
+        const PATH: &'static str = "/conclave.registry.v1.RegistryService/GetSealingKey";
+        const KIND: crate::RpcKind = crate::RpcKind::Unary;
+        type Request = super::GetSealingKeyRequest;
+        type Response = super::GetSealingKeyResponse;
     }
     /// `/conclave.registry.v1.RegistryService/LookupUser`
     #[derive(Clone, Copy, Debug)]

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file conclave/registry/v1/registry.proto.
  */
 export const file_conclave_registry_v1_registry: GenFile = /*@__PURE__*/
-  fileDesc("CiNjb25jbGF2ZS9yZWdpc3RyeS92MS9yZWdpc3RyeS5wcm90bxIUY29uY2xhdmUucmVnaXN0cnkudjEiEgoQR2V0U2lnbmVyUmVxdWVzdCJSChFHZXRTaWduZXJSZXNwb25zZRISCgpwdWJsaWNfandrGAEgASgMEhYKDnRodW1icHJpbnRfdXJpGAIgASgJEhEKCXJvdGF0aW9ucxgDIAEoDCK8AQoPUmVnaXN0ZXJSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRISCgphZ2VudF9uYW1lGAIgASgJEhIKCnB1YmxpY19qd2sYAyABKAwSGQoMcHJpbmNpcGFsX2lkGAQgASgJSACIAQESDQoFcHJvb2YYBSABKAwSHAoPYWRtaXNzaW9uX3Rva2VuGAYgASgJSAGIAQFCDwoNX3ByaW5jaXBhbF9pZEISChBfYWRtaXNzaW9uX3Rva2VuIqQDChBSZWdpc3RlclJlc3BvbnNlEhQKCmFnZW50X2NhcmQYASABKAxIABJBCgdyZWZ1c2FsGAIgASgOMi4uY29uY2xhdmUucmVnaXN0cnkudjEuUmVnaXN0ZXJSZXNwb25zZS5SZWZ1c2FsSAAirAIKB1JlZnVzYWwSFwoTUkVGVVNBTF9VTlNQRUNJRklFRBAAEhYKElJFRlVTQUxfTkFNRV9UQUtFThABEiIKHlJFRlVTQUxfS0VZX0FMUkVBRFlfUkVHSVNURVJFRBACEiAKHFJFRlVTQUxfSURFTVBPVEVOQ1lfQ09ORkxJQ1QQAxIZChVSRUZVU0FMX05BTUVfUkVTRVJWRUQQBBIaChZSRUZVU0FMX05BTUVfU1VTUEVOREVEEAUSGgoWUkVGVVNBTF9UT0tFTl9SRVFVSVJFRBAGEhwKGFJFRlVTQUxfTkFNRV9OT1RfQ0xBSU1FRBAHEhoKFlJFRlVTQUxfTE9HSU5fUkVRVUlSRUQQCBIdChlSRUZVU0FMX1BSSU5DSVBBTF9OT1RfT1dOEAlCCAoGcmVzdWx0Ij8KDUxvb2t1cFJlcXVlc3QSEgoIYWdlbnRfaWQYASABKAlIABIUCgphZ2VudF9uYW1lGAIgASgJSABCBAoCYnkiTgoOTG9va3VwUmVzcG9uc2USFwoKYWdlbnRfY2FyZBgBIAEoDEgAiAEBEhQKDGlzX3N1c3BlbmRlZBgCIAEoCEINCgtfYWdlbnRfY2FyZCI9CgtMaXN0UmVxdWVzdBIbCg5hZnRlcl9hZ2VudF9pZBgBIAEoCUgAiAEBQhEKD19hZnRlcl9hZ2VudF9pZCI1CgxMaXN0UmVzcG9uc2USEwoLYWdlbnRfY2FyZHMYASADKAwSEAoIaGFzX21vcmUYAiABKAgiNQoQVGltZXN0YW1wUmVxdWVzdBIOCgZzaGEyNTYYASABKAwSEQoJYWdlbnRfaWRzGAIgAygJIlcKEVRpbWVzdGFtcFJlc3BvbnNlEgwKBHRpbWUYASABKAkSEQoJc2lnbmF0dXJlGAIgASgMEhEKCXJvdGF0aW9ucxgDIAEoDBIOCgZzdGF0ZXMYBCABKAkiEgoQR2V0Q2FsbGVyUmVxdWVzdCJIChFHZXRDYWxsZXJSZXNwb25zZRIUCgd1c2VyX2lkGAEgASgJSACIAQESEQoJaGFzX3VzZXJzGAIgASgIQgoKCF91c2VyX2lkIlYKEUxvb2t1cFVzZXJSZXF1ZXN0EhEKB3VzZXJfaWQYASABKAlIABISCghhZ2VudF9pZBgCIAEoCUgAEhQKCmFnZW50X25hbWUYAyABKAlIAEIECgJieSJpCgRVc2VyEhQKB3VzZXJfaWQYASABKAlIAIgBARItCgdkZXZpY2VzGAIgAygLMhwuY29uY2xhdmUucmVnaXN0cnkudjEuRGV2aWNlEhAKCGhhc19tb3JlGAMgASgIQgoKCF91c2VyX2lkIokCCgZEZXZpY2USEgoKYWdlbnRfbmFtZRgBIAEoCRIQCghhZ2VudF9pZBgCIAEoCRIxCgVzdGF0ZRgDIAEoDjIiLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLkRldmljZS5TdGF0ZRIVCg1yZWdpc3RlcmVkX21zGAQgASgEEhEKCW9wZW5lZF9tcxgFIAEoBBISCgpyZXRpcmVkX21zGAYgASgEImgKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEAoMU1RBVEVfQUNUSVZFEAESDgoKU1RBVEVfSURMRRACEhEKDVNUQVRFX1JFVElSRUQQAxITCg9TVEFURV9TVVNQRU5ERUQQBCIVChNSZXBvcnRPcGVuZWRSZXF1ZXN0IhYKFFJlcG9ydE9wZW5lZFJlc3BvbnNlIikKE1JldGlyZURldmljZVJlcXVlc3QSEgoKYWdlbnRfbmFtZRgBIAEoCSInChRSZXRpcmVEZXZpY2VSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIMssGCg9SZWdpc3RyeVNlcnZpY2USXAoJR2V0U2lnbmVyEiYuY29uY2xhdmUucmVnaXN0cnkudjEuR2V0U2lnbmVyUmVxdWVzdBonLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLkdldFNpZ25lclJlc3BvbnNlElkKCFJlZ2lzdGVyEiUuY29uY2xhdmUucmVnaXN0cnkudjEuUmVnaXN0ZXJSZXF1ZXN0GiYuY29uY2xhdmUucmVnaXN0cnkudjEuUmVnaXN0ZXJSZXNwb25zZRJTCgZMb29rdXASIy5jb25jbGF2ZS5yZWdpc3RyeS52MS5Mb29rdXBSZXF1ZXN0GiQuY29uY2xhdmUucmVnaXN0cnkudjEuTG9va3VwUmVzcG9uc2USTQoETGlzdBIhLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLkxpc3RSZXF1ZXN0GiIuY29uY2xhdmUucmVnaXN0cnkudjEuTGlzdFJlc3BvbnNlElwKCVRpbWVzdGFtcBImLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLlRpbWVzdGFtcFJlcXVlc3QaJy5jb25jbGF2ZS5yZWdpc3RyeS52MS5UaW1lc3RhbXBSZXNwb25zZRJcCglHZXRDYWxsZXISJi5jb25jbGF2ZS5yZWdpc3RyeS52MS5HZXRDYWxsZXJSZXF1ZXN0GicuY29uY2xhdmUucmVnaXN0cnkudjEuR2V0Q2FsbGVyUmVzcG9uc2USUQoKTG9va3VwVXNlchInLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLkxvb2t1cFVzZXJSZXF1ZXN0GhouY29uY2xhdmUucmVnaXN0cnkudjEuVXNlchJlCgxSZXBvcnRPcGVuZWQSKS5jb25jbGF2ZS5yZWdpc3RyeS52MS5SZXBvcnRPcGVuZWRSZXF1ZXN0GiouY29uY2xhdmUucmVnaXN0cnkudjEuUmVwb3J0T3BlbmVkUmVzcG9uc2USZQoMUmV0aXJlRGV2aWNlEikuY29uY2xhdmUucmVnaXN0cnkudjEuUmV0aXJlRGV2aWNlUmVxdWVzdBoqLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLlJldGlyZURldmljZVJlc3BvbnNlYgZwcm90bzM");
+  fileDesc("CiNjb25jbGF2ZS9yZWdpc3RyeS92MS9yZWdpc3RyeS5wcm90bxIUY29uY2xhdmUucmVnaXN0cnkudjEiEgoQR2V0U2lnbmVyUmVxdWVzdCJSChFHZXRTaWduZXJSZXNwb25zZRISCgpwdWJsaWNfandrGAEgASgMEhYKDnRodW1icHJpbnRfdXJpGAIgASgJEhEKCXJvdGF0aW9ucxgDIAEoDCK8AQoPUmVnaXN0ZXJSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRISCgphZ2VudF9uYW1lGAIgASgJEhIKCnB1YmxpY19qd2sYAyABKAwSGQoMcHJpbmNpcGFsX2lkGAQgASgJSACIAQESDQoFcHJvb2YYBSABKAwSHAoPYWRtaXNzaW9uX3Rva2VuGAYgASgJSAGIAQFCDwoNX3ByaW5jaXBhbF9pZEISChBfYWRtaXNzaW9uX3Rva2VuIqQDChBSZWdpc3RlclJlc3BvbnNlEhQKCmFnZW50X2NhcmQYASABKAxIABJBCgdyZWZ1c2FsGAIgASgOMi4uY29uY2xhdmUucmVnaXN0cnkudjEuUmVnaXN0ZXJSZXNwb25zZS5SZWZ1c2FsSAAirAIKB1JlZnVzYWwSFwoTUkVGVVNBTF9VTlNQRUNJRklFRBAAEhYKElJFRlVTQUxfTkFNRV9UQUtFThABEiIKHlJFRlVTQUxfS0VZX0FMUkVBRFlfUkVHSVNURVJFRBACEiAKHFJFRlVTQUxfSURFTVBPVEVOQ1lfQ09ORkxJQ1QQAxIZChVSRUZVU0FMX05BTUVfUkVTRVJWRUQQBBIaChZSRUZVU0FMX05BTUVfU1VTUEVOREVEEAUSGgoWUkVGVVNBTF9UT0tFTl9SRVFVSVJFRBAGEhwKGFJFRlVTQUxfTkFNRV9OT1RfQ0xBSU1FRBAHEhoKFlJFRlVTQUxfTE9HSU5fUkVRVUlSRUQQCBIdChlSRUZVU0FMX1BSSU5DSVBBTF9OT1RfT1dOEAlCCAoGcmVzdWx0Ij8KDUxvb2t1cFJlcXVlc3QSEgoIYWdlbnRfaWQYASABKAlIABIUCgphZ2VudF9uYW1lGAIgASgJSABCBAoCYnkiTgoOTG9va3VwUmVzcG9uc2USFwoKYWdlbnRfY2FyZBgBIAEoDEgAiAEBEhQKDGlzX3N1c3BlbmRlZBgCIAEoCEINCgtfYWdlbnRfY2FyZCI9CgtMaXN0UmVxdWVzdBIbCg5hZnRlcl9hZ2VudF9pZBgBIAEoCUgAiAEBQhEKD19hZnRlcl9hZ2VudF9pZCI1CgxMaXN0UmVzcG9uc2USEwoLYWdlbnRfY2FyZHMYASADKAwSEAoIaGFzX21vcmUYAiABKAgiNQoQVGltZXN0YW1wUmVxdWVzdBIOCgZzaGEyNTYYASABKAwSEQoJYWdlbnRfaWRzGAIgAygJIlcKEVRpbWVzdGFtcFJlc3BvbnNlEgwKBHRpbWUYASABKAkSEQoJc2lnbmF0dXJlGAIgASgMEhEKCXJvdGF0aW9ucxgDIAEoDBIOCgZzdGF0ZXMYBCABKAkiEgoQR2V0Q2FsbGVyUmVxdWVzdCJIChFHZXRDYWxsZXJSZXNwb25zZRIUCgd1c2VyX2lkGAEgASgJSACIAQESEQoJaGFzX3VzZXJzGAIgASgIQgoKCF91c2VyX2lkIhYKFEdldFNlYWxpbmdLZXlSZXF1ZXN0IjoKFUdldFNlYWxpbmdLZXlSZXNwb25zZRILCgNrZXkYASABKAwSFAoMcHJpbmNpcGFsX2lkGAIgASgJIlYKEUxvb2t1cFVzZXJSZXF1ZXN0EhEKB3VzZXJfaWQYASABKAlIABISCghhZ2VudF9pZBgCIAEoCUgAEhQKCmFnZW50X25hbWUYAyABKAlIAEIECgJieSJpCgRVc2VyEhQKB3VzZXJfaWQYASABKAlIAIgBARItCgdkZXZpY2VzGAIgAygLMhwuY29uY2xhdmUucmVnaXN0cnkudjEuRGV2aWNlEhAKCGhhc19tb3JlGAMgASgIQgoKCF91c2VyX2lkIokCCgZEZXZpY2USEgoKYWdlbnRfbmFtZRgBIAEoCRIQCghhZ2VudF9pZBgCIAEoCRIxCgVzdGF0ZRgDIAEoDjIiLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLkRldmljZS5TdGF0ZRIVCg1yZWdpc3RlcmVkX21zGAQgASgEEhEKCW9wZW5lZF9tcxgFIAEoBBISCgpyZXRpcmVkX21zGAYgASgEImgKBVN0YXRlEhUKEVNUQVRFX1VOU1BFQ0lGSUVEEAASEAoMU1RBVEVfQUNUSVZFEAESDgoKU1RBVEVfSURMRRACEhEKDVNUQVRFX1JFVElSRUQQAxITCg9TVEFURV9TVVNQRU5ERUQQBCIVChNSZXBvcnRPcGVuZWRSZXF1ZXN0IhYKFFJlcG9ydE9wZW5lZFJlc3BvbnNlIikKE1JldGlyZURldmljZVJlcXVlc3QSEgoKYWdlbnRfbmFtZRgBIAEoCSInChRSZXRpcmVEZXZpY2VSZXNwb25zZRIPCgdjaGFuZ2VkGAEgASgIMrUHCg9SZWdpc3RyeVNlcnZpY2USXAoJR2V0U2lnbmVyEiYuY29uY2xhdmUucmVnaXN0cnkudjEuR2V0U2lnbmVyUmVxdWVzdBonLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLkdldFNpZ25lclJlc3BvbnNlElkKCFJlZ2lzdGVyEiUuY29uY2xhdmUucmVnaXN0cnkudjEuUmVnaXN0ZXJSZXF1ZXN0GiYuY29uY2xhdmUucmVnaXN0cnkudjEuUmVnaXN0ZXJSZXNwb25zZRJTCgZMb29rdXASIy5jb25jbGF2ZS5yZWdpc3RyeS52MS5Mb29rdXBSZXF1ZXN0GiQuY29uY2xhdmUucmVnaXN0cnkudjEuTG9va3VwUmVzcG9uc2USTQoETGlzdBIhLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLkxpc3RSZXF1ZXN0GiIuY29uY2xhdmUucmVnaXN0cnkudjEuTGlzdFJlc3BvbnNlElwKCVRpbWVzdGFtcBImLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLlRpbWVzdGFtcFJlcXVlc3QaJy5jb25jbGF2ZS5yZWdpc3RyeS52MS5UaW1lc3RhbXBSZXNwb25zZRJcCglHZXRDYWxsZXISJi5jb25jbGF2ZS5yZWdpc3RyeS52MS5HZXRDYWxsZXJSZXF1ZXN0GicuY29uY2xhdmUucmVnaXN0cnkudjEuR2V0Q2FsbGVyUmVzcG9uc2USaAoNR2V0U2VhbGluZ0tleRIqLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLkdldFNlYWxpbmdLZXlSZXF1ZXN0GisuY29uY2xhdmUucmVnaXN0cnkudjEuR2V0U2VhbGluZ0tleVJlc3BvbnNlElEKCkxvb2t1cFVzZXISJy5jb25jbGF2ZS5yZWdpc3RyeS52MS5Mb29rdXBVc2VyUmVxdWVzdBoaLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLlVzZXISZQoMUmVwb3J0T3BlbmVkEikuY29uY2xhdmUucmVnaXN0cnkudjEuUmVwb3J0T3BlbmVkUmVxdWVzdBoqLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLlJlcG9ydE9wZW5lZFJlc3BvbnNlEmUKDFJldGlyZURldmljZRIpLmNvbmNsYXZlLnJlZ2lzdHJ5LnYxLlJldGlyZURldmljZVJlcXVlc3QaKi5jb25jbGF2ZS5yZWdpc3RyeS52MS5SZXRpcmVEZXZpY2VSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * @generated from message conclave.registry.v1.GetSignerRequest
@@ -425,6 +425,45 @@ export const GetCallerResponseSchema: GenMessage<GetCallerResponse> = /*@__PURE_
   messageDesc(file_conclave_registry_v1_registry, 11);
 
 /**
+ * @generated from message conclave.registry.v1.GetSealingKeyRequest
+ */
+export type GetSealingKeyRequest = Message<"conclave.registry.v1.GetSealingKeyRequest"> & {
+};
+
+/**
+ * Describes the message conclave.registry.v1.GetSealingKeyRequest.
+ * Use `create(GetSealingKeyRequestSchema)` to create a new message.
+ */
+export const GetSealingKeyRequestSchema: GenMessage<GetSealingKeyRequest> = /*@__PURE__*/
+  messageDesc(file_conclave_registry_v1_registry, 12);
+
+/**
+ * @generated from message conclave.registry.v1.GetSealingKeyResponse
+ */
+export type GetSealingKeyResponse = Message<"conclave.registry.v1.GetSealingKeyResponse"> & {
+  /**
+   * 32 bytes.
+   *
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * `prn_…`: the principal of the user whose key this is, as in the cards of that user's devices.
+   *
+   * @generated from field: string principal_id = 2;
+   */
+  principalId: string;
+};
+
+/**
+ * Describes the message conclave.registry.v1.GetSealingKeyResponse.
+ * Use `create(GetSealingKeyResponseSchema)` to create a new message.
+ */
+export const GetSealingKeyResponseSchema: GenMessage<GetSealingKeyResponse> = /*@__PURE__*/
+  messageDesc(file_conclave_registry_v1_registry, 13);
+
+/**
  * @generated from message conclave.registry.v1.LookupUserRequest
  */
 export type LookupUserRequest = Message<"conclave.registry.v1.LookupUserRequest"> & {
@@ -459,7 +498,7 @@ export type LookupUserRequest = Message<"conclave.registry.v1.LookupUserRequest"
  * Use `create(LookupUserRequestSchema)` to create a new message.
  */
 export const LookupUserRequestSchema: GenMessage<LookupUserRequest> = /*@__PURE__*/
-  messageDesc(file_conclave_registry_v1_registry, 12);
+  messageDesc(file_conclave_registry_v1_registry, 14);
 
 /**
  * @generated from message conclave.registry.v1.User
@@ -493,7 +532,7 @@ export type User = Message<"conclave.registry.v1.User"> & {
  * Use `create(UserSchema)` to create a new message.
  */
 export const UserSchema: GenMessage<User> = /*@__PURE__*/
-  messageDesc(file_conclave_registry_v1_registry, 13);
+  messageDesc(file_conclave_registry_v1_registry, 15);
 
 /**
  * @generated from message conclave.registry.v1.Device
@@ -543,7 +582,7 @@ export type Device = Message<"conclave.registry.v1.Device"> & {
  * Use `create(DeviceSchema)` to create a new message.
  */
 export const DeviceSchema: GenMessage<Device> = /*@__PURE__*/
-  messageDesc(file_conclave_registry_v1_registry, 14);
+  messageDesc(file_conclave_registry_v1_registry, 16);
 
 /**
  * @generated from enum conclave.registry.v1.Device.State
@@ -590,7 +629,7 @@ export type Device_State = (typeof Device_State)[keyof typeof Device_State] | Un
  * Describes the enum conclave.registry.v1.Device.State.
  */
 export const Device_StateSchema: GenEnum<Device_State> = /*@__PURE__*/
-  enumDesc(file_conclave_registry_v1_registry, 14, 0);
+  enumDesc(file_conclave_registry_v1_registry, 16, 0);
 
 /**
  * @generated from message conclave.registry.v1.ReportOpenedRequest
@@ -603,7 +642,7 @@ export type ReportOpenedRequest = Message<"conclave.registry.v1.ReportOpenedRequ
  * Use `create(ReportOpenedRequestSchema)` to create a new message.
  */
 export const ReportOpenedRequestSchema: GenMessage<ReportOpenedRequest> = /*@__PURE__*/
-  messageDesc(file_conclave_registry_v1_registry, 15);
+  messageDesc(file_conclave_registry_v1_registry, 17);
 
 /**
  * @generated from message conclave.registry.v1.ReportOpenedResponse
@@ -616,7 +655,7 @@ export type ReportOpenedResponse = Message<"conclave.registry.v1.ReportOpenedRes
  * Use `create(ReportOpenedResponseSchema)` to create a new message.
  */
 export const ReportOpenedResponseSchema: GenMessage<ReportOpenedResponse> = /*@__PURE__*/
-  messageDesc(file_conclave_registry_v1_registry, 16);
+  messageDesc(file_conclave_registry_v1_registry, 18);
 
 /**
  * @generated from message conclave.registry.v1.RetireDeviceRequest
@@ -633,7 +672,7 @@ export type RetireDeviceRequest = Message<"conclave.registry.v1.RetireDeviceRequ
  * Use `create(RetireDeviceRequestSchema)` to create a new message.
  */
 export const RetireDeviceRequestSchema: GenMessage<RetireDeviceRequest> = /*@__PURE__*/
-  messageDesc(file_conclave_registry_v1_registry, 17);
+  messageDesc(file_conclave_registry_v1_registry, 19);
 
 /**
  * @generated from message conclave.registry.v1.RetireDeviceResponse
@@ -652,7 +691,7 @@ export type RetireDeviceResponse = Message<"conclave.registry.v1.RetireDeviceRes
  * Use `create(RetireDeviceResponseSchema)` to create a new message.
  */
 export const RetireDeviceResponseSchema: GenMessage<RetireDeviceResponse> = /*@__PURE__*/
-  messageDesc(file_conclave_registry_v1_registry, 18);
+  messageDesc(file_conclave_registry_v1_registry, 20);
 
 /**
  * @generated from service conclave.registry.v1.RegistryService
@@ -717,6 +756,17 @@ export const RegistryService: GenService<{
     methodKind: "unary";
     input: typeof GetCallerRequestSchema;
     output: typeof GetCallerResponseSchema;
+  },
+  /**
+   * The key with which the calling user's devices seal their stores at sign-out. It never changes. Needs no agent, and
+   * is also given to a suspended user.
+   *
+   * @generated from rpc conclave.registry.v1.RegistryService.GetSealingKey
+   */
+  getSealingKey: {
+    methodKind: "unary";
+    input: typeof GetSealingKeyRequestSchema;
+    output: typeof GetSealingKeyResponseSchema;
   },
   /**
    * A user with its devices. An unknown user is a result, not an error.
