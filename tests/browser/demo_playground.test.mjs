@@ -280,6 +280,7 @@ describe("the demo's playground", () => {
     await guest.holds(texts);
     await click("leave");
     await click("enter");
+    await until("the saved draft", async () => (await guest.field.inputValue()) === "a draft");
     await guest.say("here again");
     await guest.holds([...texts, "here again"]);
     assert.equal(await byId("conversation").getAttribute("data-address"), address);

@@ -65,25 +65,23 @@ describe("attached files in the browser", () => {
     // Do not use `tabs` here: it opens an image URL, and Chromium never shows the confirmation prompt for an image.
     await page.goto(`${suite.deployment.url}/client/index.js`);
     assert.equal(await open(page, "leaver"), undefined);
-    const upload = Promise.withResolvers();
-    await page.route("**/files/*", upload.resolve);
+    // The upload never ends, so the post stays in the outbox.
+    await page.route("**/files/*", () => undefined);
     await page.evaluate(async (to) => {
       const { conversation } = await import("/client/app.js");
-      window.sent = conversation(window.endpoint, to).send("the order", { files: [new Blob(["%PDF"])] });
-      // This call stays pending after its post is stored, because it waits for the offline member.
-      window.endpoint.send(to, "hello").catch(() => undefined);
+      const file = new Blob(["%PDF"]);
+      const { promise, resolve } = Promise.withResolvers();
+      window.finishReading = resolve;
+      file.arrayBuffer = () => promise.then(() => Blob.prototype.arrayBuffer.call(file));
+      window.sent = conversation(window.endpoint, to).send("the order", { files: [file] });
     }, away.address);
-    const route = await upload.promise;
-    await page.waitForFunction(() => window.endpoint.state.posts.length === 1);
     // Browsers show the prompt only if the user has interacted with the page.
     await page.mouse.click(1, 1);
     const question = page.waitForEvent("dialog");
     await page.evaluate(() => void setTimeout(() => location.reload()));
     await (await question).dismiss();
 
-    await route.continue();
-    await page.evaluate(() => window.sent);
-    await page.waitForFunction(() => !window.endpoint.state.posts.some(({ isSigning }) => isSigning));
+    await page.evaluate(() => (window.finishReading(), window.sent));
     const questions = [];
     page.on("dialog", (dialog) => questions.push(dialog.accept()));
     await page.reload();
