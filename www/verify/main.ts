@@ -10,6 +10,7 @@ import {
   type Report,
   unpackArchive,
 } from "@conclave/client/verify";
+import { whenSignedOut } from "../../web-client/ts/endpoint/login/next_sign_out.js";
 import { byId } from "../shared/dom.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
 
@@ -194,11 +195,27 @@ byId("use-sample-key").addEventListener("click", () => {
 byId("start").removeAttribute("disabled");
 document.body.classList.toggle("saved", location.protocol === "file:");
 
+/** Shows a file that another tab has exported, until that tab's user signs out. */
+function checkFromOtherTab(url: string): void {
+  const signedOut = new AbortController();
+  void whenSignedOut().then(() => {
+    signedOut.abort();
+    reset();
+    shown = undefined;
+    byId("outcome").replaceChildren();
+    document.body.classList.remove("checked");
+    history.replaceState(null, "", location.pathname);
+    byId("error").textContent = "The report was removed from this page, because its user has signed out.";
+  });
+  fetch(url, { signal: signedOut.signal })
+    .then(async (response) => check({ file: new File([await response.blob()], "from another tab") }))
+    // Expected: the blob URL expired when the page that created it was closed, or the user has signed out.
+    .catch(
+      () =>
+        signedOut.signal.aborted || showError("the page that exported it has been closed. Choose the file instead."),
+    );
+}
+
 // Another page on this origin can pass in a file as a blob URL. The server's key is never taken from the URL, because a
 // forger could have written the link.
-if (location.hash.startsWith("#blob:")) {
-  fetch(location.hash.slice(1))
-    .then(async (response) => check({ file: new File([await response.blob()], "from another tab") }))
-    // Expected: the blob URL expired when the page that created it was closed.
-    .catch(() => showError("the page that exported it has been closed. Choose the file instead."));
-}
+if (location.hash.startsWith("#blob:")) checkFromOtherTab(location.hash.slice(1));

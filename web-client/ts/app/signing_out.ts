@@ -11,6 +11,8 @@ import { checkOpenOptions } from "../endpoint/opening/open_options.js";
 import { removeStore } from "../endpoint/opening/store_maintenance.js";
 import { drain } from "../endpoint/posts/wait_until_idle.js";
 import { cancelPushSubscriptions } from "../endpoint/push/browser_cleanup.js";
+import { listUnsealedStores, writeSealState } from "../endpoint/sealing/seal_notes.js";
+import { sealStore } from "../endpoint/sealing/seal_store.js";
 import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import type { Log } from "../rules/log/log.js";
 import { abortable } from "../rules/util/abort.js";
@@ -29,20 +31,29 @@ export interface SignOutOptions {
    *
    * If a post would be lost, the call fails once with the non-retryable `delivery-pending` of {@link retireDevice}, and
    * the user stays signed in. If the device cannot be retired for any other reason, such as being offline, the user is
-   * signed out, the device is kept, and the call rejects with that error.
+   * signed out, the device is sealed, and the call rejects with that error.
    */
   readonly deleteDevice?: boolean | undefined;
+  /**
+   * Whether to leave the device's store unencrypted. Anyone with access to this browser can then read it, but the
+   * history does not depend on the deployment or the account.
+   */
+  readonly keepReadable?: boolean | undefined;
 }
 
-const checkOptions = /* @__PURE__ */ createOptionCheck<SignOutOptions>({ deleteDevice: true });
+const checkOptions = /* @__PURE__ */ createOptionCheck<SignOutOptions>({ deleteDevice: true, keepReadable: true });
 
 /**
  * Signs the user out of every tab of this browser. The other tabs close their endpoints at once, and a frozen tab does
  * so when it resumes. This tab gives waiting posts up to 3 seconds, turns off push, removes the notifications, calls
  * the `logOut` option of `Endpoint.open`, and closes its endpoint. `Endpoint.closed` resolves with `unauthenticated`.
  *
- * It works offline. The key, history, drafts and unsent posts stay in the browser for the user's next login. An
- * endpoint that runs outside a page, such as in your own worker, reaches no other tab and is not reached.
+ * It then *seals* the user's store: the key, history, drafts and unsent posts stay in the browser as ciphertext, which
+ * only that user's next login opens. The call resolves once that is done. If the page is closed first, the next page
+ * that loads this package finishes the work.
+ *
+ * It works offline. An endpoint that runs outside a page, such as in your own worker, reaches no other tab, and its
+ * store is not sealed.
  *
  * @example
  * ```ts
@@ -52,18 +63,24 @@ const checkOptions = /* @__PURE__ */ createOptionCheck<SignOutOptions>({ deleteD
  * ```
  *
  * @param target - the user's endpoint or, if it has not opened, the options of `Endpoint.open`.
- * @throws {@link client!ConclaveError ConclaveError} `no-user` for a named agent. See also `deleteDevice`.
+ * @throws {@link client!ConclaveError ConclaveError} `no-user` for a named agent. If sealing fails, such as
+ *   with `quota-exceeded`, the user is signed out and the store remains readable. See also `deleteDevice`.
  */
 export async function signOut(target: Endpoint | OpenOptions, options: SignOutOptions = {}): Promise<void> {
   checkOptions(options);
-  const { deleteDevice = false } = options;
-  if (typeof deleteDevice !== "boolean") throw invalidOptionsError("`deleteDevice` is not a boolean");
+  const { deleteDevice = false, keepReadable = false } = options;
+  for (const [option, value] of Object.entries({ deleteDevice, keepReadable }))
+    if (typeof value !== "boolean") throw invalidOptionsError(`\`${option}\` is not a boolean`);
   if (typeof target !== "object" || target === null)
     throw invalidOptionsError("the first argument is neither an endpoint nor the options of `Endpoint.open`");
   if (!isEndpoint(target)) checkOpenOptions(target);
   if (isEndpoint(target) ? internalsOf(target).login === undefined : target.name !== undefined || target.readOnly)
     throw new ConclaveError("no-user", "a named or read-only endpoint has no login to end: call `close` instead");
-  if (!deleteDevice) return leave(target);
+  const leaveAndSeal = async (leaving: Endpoint | OpenOptions): Promise<void> => {
+    const log = isEndpoint(leaving) ? internalsOf(leaving).log : createLog(leaving.logger);
+    await Promise.all((await leave(leaving, !keepReadable)).map((store) => sealStore(store, log)));
+  };
+  if (!deleteDevice) return leaveAndSeal(target);
 
   let endpoint: Endpoint | undefined;
   try {
@@ -71,31 +88,48 @@ export async function signOut(target: Endpoint | OpenOptions, options: SignOutOp
     await retireDevice(endpoint);
   } catch (thrown) {
     const isWarning = hasCode(thrown, "delivery-pending") && !thrown.retryable;
-    if (!isWarning) await leave(endpoint ?? target);
+    if (!isWarning) await leaveAndSeal(endpoint ?? target);
     else if (endpoint !== target) await endpoint?.close();
     throw thrown;
   }
-  await leave(endpoint);
-  const { host, settings } = internalsOf(endpoint);
-  await removeStore(host, settings.store, settings.name);
+  // The store is due until it is gone, so that the next page seals it if this one is closed.
+  const stores = await leave(endpoint, !keepReadable);
+  const { host, settings, log } = internalsOf(endpoint);
+  try {
+    await removeStore(host, settings.store, settings.name);
+  } finally {
+    await Promise.all(stores.map((store) => sealStore(store, log)));
+  }
 }
 
 const isEndpoint = (target: Endpoint | OpenOptions): target is Endpoint => hasInternals(target);
 
-/** Signs out, and keeps the device. */
-async function leave(target: Endpoint | OpenOptions): Promise<void> {
+/** Signs out. If `seals` is set, marks the user's stores as due to be sealed, and returns them. */
+async function leave(target: Endpoint | OpenOptions, seals: boolean): Promise<string[]> {
   if (!isEndpoint(target)) {
     const connection = resolveConnection(target);
     const notes = await findNotes(connection, target.user);
-    return endSession(connection.url, notes, target.logOut, createLog(target.logger));
+    const stores = seals && notes ? markStoresDue(notes) : [];
+    await endSession(connection.url, notes, target.logOut, createLog(target.logger));
+    return stores;
   }
-  const { login, log } = internalsOf(target);
-  if (login === undefined) return;
+  const { login, log, sealingKey, settings } = internalsOf(target);
+  if (login === undefined) return [];
   login.dispatch({ kind: "leaving" });
+  const stores = seals ? markStoresDue(login.notes, sealingKey && settings.store) : [];
   const disablePush = async () => target.state.push && target.disablePush();
-  await endSession(login.notes.url, login.notes, login.logOut, log, () => [drain(internalsOf(target)), disablePush()]);
+  const useSession = () => [drain(internalsOf(target)), disablePush(), seals && sealingKey?.flush()];
+  await endSession(login.notes.url, login.notes, login.logOut, log, useSession);
   login.dispatch({ kind: "left" });
   await target.close();
+  return stores;
+}
+
+/** `own` is the store of the open endpoint, which has no note if the browser cannot store one. */
+function markStoresDue({ name }: LoginNoteStore, own?: string): string[] {
+  const stores = [...new Set([...listUnsealedStores(name), ...(own === undefined ? [] : [own])])];
+  for (const store of stores) writeSealState(store, "due", name);
+  return stores;
 }
 
 /**

@@ -21,6 +21,7 @@ import { OpeningGate } from "./opening/opening_gate.js";
 import { watchReconnectTriggers } from "./opening/reconnect_triggers.js";
 import { PendingSends } from "./posts/pending_sends.js";
 import { UnloadPrompt } from "./posts/unload_prompt.js";
+import type { SealingKeyKeeper } from "./sealing/sealing_key.js";
 import { UserActivityWatcher } from "./user_activity_watcher.js";
 import { UserRegistry } from "../users/user_registry.js";
 
@@ -51,6 +52,8 @@ export class EndpointInternals {
   readonly files: FileTransfers;
   /** Controls which conversations are in memory. `undefined` unless they are loaded lazily, as in a Durable Object. */
   readonly conversationCache: ConversationCache | undefined;
+  /** Keeps the sealing key in the store. Set once a page has opened a user's device. */
+  sealingKey: SealingKeyKeeper | undefined;
 
   /** The functions that cancel the running timers of `startTimer`. `undefined` once the endpoint has ended. */
   #timers: Set<() => void> | undefined = new Set();

@@ -4,7 +4,7 @@
  *
  * The table has a header row, one `FileRecord` for each file, and the numbered pieces of each file that is kept.
  */
-import type { Database, RowChange, RowKey, RowLookup, StorageHost, TableRow } from "../hosts/host.js";
+import type { Database, RowChange, RowKey, RowLookup, RowRange, StorageHost, TableRow } from "../hosts/host.js";
 import { ALL_ROWS, rowAt, rowsWithPrefix } from "../hosts/row_lookups.js";
 import { filesDatabase } from "../hosts/store_databases.js";
 import { encodeUtf8, rowText } from "../owner/key_value_row_store.js";
@@ -21,6 +21,8 @@ const ATTEMPTS_MAX = 5;
 
 const HEADER_KEY: RowKey = ["header"];
 const RECORD_SCOPE = "record";
+/** The rows of all records. A digest is ASCII. */
+export const RECORD_ROWS: RowRange = { table: TABLE, after: [RECORD_SCOPE], end: [RECORD_SCOPE, "\x80"] };
 /** The key of the row in which release 0.9.0 and earlier listed all files, as `[digest, length]` tuples. */
 const INDEX_KEY: RowKey = ["index"];
 

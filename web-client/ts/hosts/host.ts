@@ -14,6 +14,13 @@ export type RowKey = readonly (string | number)[];
 
 export type TableRow = readonly [key: RowKey, value: unknown];
 
+/** The rows of a table between two keys, both exclusive. A missing key stands for that end of the table. */
+export interface RowRange {
+  readonly table: string;
+  readonly after?: RowKey;
+  readonly end?: RowKey;
+}
+
 /**
  * A query for up to `limit` rows of a table, in key order. `at` reads the row with exactly that key, `below` the rows
  * whose keys have it as a prefix, and `after` the rows that follow it, up to but excluding `end` if given.

@@ -18,8 +18,9 @@ import type { Databases } from "../hosts/host.js";
 import { readValues } from "../hosts/keys/database_copy.js";
 import { nextTask } from "../time/yield.js";
 import { PAGE_ROWS_MAX, TABLE, type ValueEntry, type ValueRowStore } from "./key_value_row_store.js";
+import { MARKER_KEY, sealedError } from "./sealing_rows.js";
 
-const KEY = ["note-version"];
+export const VALUES_VERSION_KEY = ["note-version"];
 
 /** The stored row that records the format version of the values. Every release must be able to read `version`. */
 interface ValuesFormatVersion {
@@ -28,6 +29,8 @@ interface ValuesFormatVersion {
    * The cursor of an unfinished migration to `version`: the last key processed. Absent once the migration is complete.
    */
   readonly after?: string | undefined;
+  /** Whether the store is sealed. This comes from the marker, and is not part of the stored row. */
+  readonly isSealed?: boolean;
 }
 
 /**
@@ -37,12 +40,12 @@ interface ValuesFormatVersion {
  * @throws {@link ConclaveError} `corrupt`
  */
 export async function readValuesVersion(databases: Databases, store: string): Promise<ValuesFormatVersion | undefined> {
-  const [row] = (await readValues(databases, store, TABLE, [KEY])) ?? [];
+  const [row, marker] = (await readValues(databases, store, TABLE, [VALUES_VERSION_KEY, MARKER_KEY])) ?? [];
   if (row === undefined) return undefined;
   try {
     const { version, after } = JSON.parse(new TextDecoder().decode(row)) as ValuesFormatVersion;
     if (Number.isInteger(version) && version > 0)
-      return { version, after: after === undefined ? after : String(after) };
+      return { version, after: after === undefined ? after : String(after), ...(marker && { isSealed: true }) };
   } catch {
     // Expected: parsing a malformed row throws a SyntaxError or TypeError, which is reported as `corrupt` below.
   }
@@ -59,7 +62,7 @@ export const isCurrent = (stored: ValuesFormatVersion | undefined): boolean =>
 
 /** Why this release cannot open a store. */
 interface VersionRejection {
-  readonly code: "newer-schema" | "pre-reset";
+  readonly code: "newer-schema" | "pre-reset" | "sealed";
   readonly message: string;
 }
 
@@ -69,6 +72,7 @@ export function findVersionRejection(stored: ValuesFormatVersion | undefined): V
     const message = `a newer release wrote this store (values version ${stored.version}): update the package`;
     return { code: "newer-schema", message };
   }
+  if (stored.isSealed) return { code: "sealed", message: sealedError().message };
   const finished = fullyMigratedVersion(stored);
   if (finished < VALUES_BASELINE) {
     const message = `this store (values version ${finished}) is too old for this release: keep it, and open it with the release that wrote it`;
@@ -89,7 +93,7 @@ export async function migrateValues(
   signal: AbortSignal,
 ): Promise<void> {
   const commit = (writes: readonly ValueEntry[], reached: ValuesFormatVersion) =>
-    rows.writeBatch(writes, { key: KEY, text: JSON.stringify(reached) });
+    rows.writeBatch(writes, { key: VALUES_VERSION_KEY, text: JSON.stringify(reached) });
   if (stored === undefined) return commit([], { version: currentValuesVersion() });
 
   let version = fullyMigratedVersion(stored);

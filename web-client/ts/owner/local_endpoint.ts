@@ -43,6 +43,7 @@ import { RetirementSendGate } from "./retirement_send_gate.js";
 import { waitUntilSettled } from "./wait_until_settled.js";
 import { checkTopicsForMissedEnvelopes } from "./missed_message_sweep.js";
 import { fetchTimestamp } from "./fetch_export_timestamp.js";
+import { storeSealingKey } from "./sealing_rows.js";
 import type { EndpointSettings } from "./settings.js";
 
 /** The interval at which a closing endpoint polls for whether everything has been sent. */
@@ -198,6 +199,9 @@ export const OPERATIONS = {
     // complete afterwards.
     await push.loaded;
   }),
+  storeSealingKey: defineOperation([String, String], ({ handle }, ...key) =>
+    storeSealingKey(handle.database(), ...key),
+  ),
   pushServerKey: defineOperation([], ({ push }) => push.serverKey()),
   pushTarget: defineOperation([], ({ push }) => push.target()),
   choosePush: defineOperation([String], ({ push }, targetJson) =>
@@ -254,7 +258,8 @@ export async function openLocalEndpoint(
     signal,
   );
   const rejection = findVersionRejection(values);
-  if (rejection !== undefined) throw new ConclaveError(rejection.code, rejection.message);
+  if (rejection !== undefined)
+    throw new ConclaveError(rejection.code, rejection.message, { retryable: rejection.code === "sealed" });
   const { log } = connection;
   const events = new EventHub(host, store, onOpening, log, settings.readsEarly && isCurrent(values));
   const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;

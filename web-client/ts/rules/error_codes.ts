@@ -248,6 +248,13 @@ export type ErrorCode =
    */
   | "moved"
   /**
+   * The store was sealed at sign-out, and has not been modified. If the error is retryable, only a page can open the
+   * store, once its user has signed in. Otherwise the deployment has lost the key that sealed it. Retryable: sign in
+   * and open the store in a page. For a lost key, the operator must restore a recent backup of the Registry, or the
+   * user must delete the store and start again.
+   */
+  | "sealed"
+  /**
    * A newer release wrote this store, or has opened it in another tab or process. No data is lost. Final: reload the
    * page, or update the package.
    */

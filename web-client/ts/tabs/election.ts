@@ -6,6 +6,7 @@
  * perform. It does no I/O. Start at `ElectionPhase`.
  */
 import { ConclaveError } from "../rules/errors.js";
+import { sealedError } from "../owner/sealing_rows.js";
 import { storeDeletedError } from "./call_errors.js";
 import type { StoreOwnership } from "./store_ownership.js";
 import type { OtherVersionMessage, StoreOwnerState, TabMessage } from "./protocol.js";
@@ -122,6 +123,7 @@ export class Election {
     if (typeof message === "string") return this.#onOtherVersionMessage(message);
     // The deleting tab may be out of date, and must not evict the device that has already replaced its own.
     if (message.kind === "deleting") return message.name === this.#agentName ? this.#yield(storeDeletedError()) : [];
+    if (message.kind === "sealing") return this.#yield(sealedError());
     if (message.kind === "hello") {
       if (phase.kind !== "serving") return this.announce("opening");
       return [{ kind: "accept", tab: message.tab, ownership: phase.ownership }];

@@ -2,11 +2,11 @@
  * The messages that a store's tabs exchange in order to reach the store owner (the one tab that runs the engine), and
  * their parser.
  *
- * The store's channel carries `hello` (a tab is looking for the owner), `owner` (the owner's state) and `deleting`
- * (an agent's tabs must leave). Each tab also has a private channel to the owner, which starts with `welcome`. On that
- * channel the tab sends `call`, `abort` and `bye`, and the owner sends `response`, `failure` and `events`. These carry
- * an epoch, which identifies one term of ownership, so that stale messages can be dropped. Between a page and its own
- * worker, the same messages travel over a port; see `direct_worker_port.ts`.
+ * The store's channel carries `hello` (a tab is looking for the owner), `owner` (the owner's state), and `deleting`
+ * and `sealing` (the tabs must leave). Each tab also has a private channel to the owner, which starts with `welcome`.
+ * On that channel the tab sends `call`, `abort` and `bye`, and the owner sends `response`, `failure` and `events`.
+ * These carry an epoch, which identifies one term of ownership, so that stale messages can be dropped. Between a page
+ * and its own worker, the same messages travel over a port; see `direct_worker_port.ts`.
  */
 
 /**
@@ -14,7 +14,7 @@
  * when an operation changes, or when the format of this package's entries in `Endpoint.values` does. Otherwise a tab
  * could write the new format through a store owner that has not migrated the store.
  */
-export const PROTOCOL = 21;
+export const PROTOCOL = 22;
 
 /** The maximum number of in-flight calls per tab. Watches do not count, because each view has one. */
 export const IN_FLIGHT_MAX = 1024;
@@ -23,6 +23,7 @@ export const IN_FLIGHT_MAX = 1024;
 const FIELDS = {
   hello: { tab: "string" },
   owner: { epoch: "string", state: "string" },
+  sealing: {},
   // In these two, `name` is the name under which the agent is registered, which differs between a user's devices.
   deleting: { name: "string" },
   welcome: { epoch: "string", agent: "string", name: "string" },

@@ -65,6 +65,7 @@ describe("messages between tabs", () => {
       { kind: "response", epoch: "e", number: 1, result: "" },
       { kind: "failure", epoch: "e", number: 1, failure: { code: "closed" } },
       { kind: "events", epoch: "e", offset: 0, events: [] },
+      { kind: "sealing" },
     ]) {
       const { protocol, ...read } = parseTabMessage(withVersion(message));
       assert.equal(protocol, PROTOCOL);
@@ -109,15 +110,15 @@ describe("messages between tabs", () => {
       },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 21,
+        protocol: 22,
         values: 6,
         operations:
           `acknowledge admitAddress agents arrivals card catchUp checkRegistryKey checkSendsAllowed choose choosePush
           clearStatistics clockOffset contacts conversations createUpload doubtLogin drain findSent forget history
           holdSends invitations isRegistered listValues load markDue name next noteActivity nudge peek peekPage
           peerTopics preview principal principals pushRound pushServerKey pushTarget readValue registryKey retire
-          safetyNumber scrub send sendFromOutbox sendOnce settled signHead statistics subscribe sweep timestamp
-          unloadAll unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
+          safetyNumber scrub send sendFromOutbox sendOnce settled signHead statistics storeSealingKey subscribe sweep
+          timestamp unloadAll unsubscribe unsubscribePush userId waitingFor wake writeValue`.split(/\s+/),
         services:
           `acceptDevice addUnsent checkAuthor checkMembership conversationStatus deleteUnusedFiles deliveryPosition
           deviceOf devices fetchFile findRetired flushOutbox forgetDevice forgetRemains forgetUser judgeHeld

@@ -18,6 +18,7 @@ export type StoreInspection =
   | "pre-reset"
   | "incompatible"
   | "moved"
+  | "sealed"
   | "agent-lost";
 
 /** An invitation without its methods, so that it can be passed between tabs. */

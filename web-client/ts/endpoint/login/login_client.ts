@@ -36,6 +36,8 @@ export class LoginClient extends ClientDecorator {
     this.closed = client.closed.then((failure) => {
       // The engine stops with this code when its calls carry another user's login.
       if (failure?.code === "unauthenticated") login.dispatch({ kind: "rejected" });
+      // A `storage` event may still be on its way from the tab that is sealing the store.
+      if (failure?.code === "sealed") login.dispatch({ kind: "note" });
       login.stop();
       return login.state === "signed-out" ? signedOutError() : failure;
     });

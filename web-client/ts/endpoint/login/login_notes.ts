@@ -13,6 +13,7 @@ import {
   formatLoginNote,
   isLogoutPending,
   isNotedSince,
+  LOGIN_NOTE_PREFIX,
   type LoginNote,
   parseLoginNote,
   stateWithoutLogin,
@@ -21,7 +22,7 @@ import {
 /** How long to wait for the app's `logOut`. */
 const LOG_OUT_MS = 5_000;
 
-const prefixFor = (url: string): string => `login ${normalizeDeploymentUrl(url)} `;
+const prefixFor = (url: string): string => `${LOGIN_NOTE_PREFIX}${normalizeDeploymentUrl(url)} `;
 
 /** Returns the name of the note that names the last user, for a sign-out that cannot ask the deployment. */
 const lastUserName = (url: string): string => `${prefixFor(url)}last user`;
@@ -54,7 +55,7 @@ export class LoginNoteStore {
   }
 
   read(): LoginNote | undefined {
-    const texts = [this.#unstored ?? readNote(this.#name), readNote(`signed out ${this.#principalId}`)];
+    const texts = [this.#unstored ?? readNote(this.name), readNote(`signed out ${this.#principalId}`)];
     const [own, shared] = texts.map((text) => (text ? parseLoginNote(text) : undefined));
     return own === undefined || isNotedSince(shared, own.at + 1, Date.now()) ? shared : own;
   }
@@ -62,7 +63,7 @@ export class LoginNoteStore {
   /** Notes `state`. If the user is gone, also removes their notifications from the screen. */
   write(state: LoginNote["state"], at = Date.now()): void {
     const text = formatLoginNote({ state, at });
-    this.#unstored = writeNote(this.#name, text) ? undefined : text;
+    this.#unstored = writeNote(this.name, text) ? undefined : text;
     if (state === "signed-in") writeNote(lastUserName(this.url), this.#principalId);
     else void closeNotifications(this.url);
   }
@@ -85,7 +86,8 @@ export class LoginNoteStore {
     if (this.read()?.state === "signing-out") this.write("logout-failed");
   }
 
-  get #name(): string {
+  /** The name of the note, which identifies the user and the deployment. */
+  get name(): string {
     return prefixFor(this.url) + this.#principalId;
   }
 }

@@ -41,6 +41,12 @@ import { OpeningGate } from "./opening_gate.js";
 import { applyInvitationOptions, parseAdmissionPolicy } from "./invitations.js";
 import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
 import { internalsOf } from "../internals.js";
+import { pageWindow } from "../posts/unload_prompt.js";
+import { finishSealing, unsealStore } from "../sealing/seal_store.js";
+import { SealingKeyKeeper } from "../sealing/sealing_key.js";
+
+// The page that follows a sign-out usually shows only a sign-in form, and opens nothing. Loading must therefore suffice.
+finishSealing();
 
 /** The placeholder name that asks the Registry to generate a name for a new device. */
 const NEW_DEVICE = "u-new";
@@ -194,6 +200,16 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
     wasm,
   };
   onOpening({ phase: "waiting-for-store" });
+  const watcher = admitted && new LoginWatcher(connection, admitted, logOut, host === browser);
+  watcher?.onChange(() => attempt.abort(signedOutError({ retryable: watcher.state === "ended" })));
+  // A worker cannot read the note that says that a logout has failed, and would take the session for a sign-in.
+  const sealsFor = host === browser && pageWindow() ? admitted?.login : undefined;
+  if (watcher && sealsFor) {
+    await unsealStore(store, connection, sealsFor, watcher, signal).catch((thrown: unknown) => {
+      watcher.stop();
+      throw thrown;
+    });
+  }
   const tab = TabClient.join({
     ...inProcessTabOptions(host, settings, connection, onOpening),
     startWorker:
@@ -202,8 +218,6 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
         startWorker(engineSettingsFor(settings, isTakeover), { pagePort, log, signal })),
     waitsForRoom: host === browser,
   });
-  const watcher = admitted && new LoginWatcher(connection, admitted, logOut, host === browser);
-  watcher?.onChange(() => attempt.abort(signedOutError({ retryable: watcher.state === "ended" })));
   const client: EndpointClient = watcher ? new LoginClient(tab, watcher) : tab;
   const opened = tab.waitUntilOpen(signal);
   const createEndpoint = (registered: string, through: EndpointClient): Opened =>
@@ -227,6 +241,8 @@ async function attachOrOwnStore<Opened extends OpenedEndpoint>(
       // returns.
       await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
       await choice.recordDeployment?.();
+      const isChecked = key !== undefined || phases.has("registering");
+      if (sealsFor) internalsOf(endpoint).sealingKey = new SealingKeyKeeper(connection, sealsFor, client, isChecked);
       applyInvitationOptions(client, internalsOf(endpoint).userRegistry, options);
       // The login may have ended during a step that does not observe the signal.
       if (watcher?.isSignedOut) signal.throwIfAborted();

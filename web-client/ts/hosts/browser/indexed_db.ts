@@ -14,7 +14,7 @@ import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import { sleep } from "../../time/timer.js";
 import { storageDeniedError } from "./environment.js";
-import type { RowChange, Database, TransactionCallback, RowKey, RowLookup, TableRow } from "../host.js";
+import type { RowChange, Database, TransactionCallback, RowKey, RowLookup, RowRange, TableRow } from "../host.js";
 
 /** How long an upgrade waits for other pages to close the database. Pages running this package close it immediately. */
 const BLOCKED_WAIT_MS = 5_000;
@@ -192,6 +192,13 @@ export function remove(name: string): Promise<void> {
   }).catch((thrown: unknown) => throwStorageError(thrown, name));
 }
 
+/** Returns the change that deletes a range of rows at once. Only the databases of this file accept it. */
+export const deletingRange = ({ table, after, end }: RowRange): RowChange =>
+  (after ?? end) ? [table, keysBetween(after ?? [], end) as unknown as RowKey] : [table];
+
+/** An array sorts after every number and string, so it serves as an upper bound. */
+const keysBetween = (after: RowKey, end?: RowKey): IDBKeyRange => IDBKeyRange.bound(after, end ?? [[]], true, true);
+
 /** How much a transaction writes in one task. A `put` copies its value at once, which blocks the page. */
 const BATCH_BYTES = 1 << 20;
 
@@ -275,11 +282,7 @@ function read(
     const request = store.get(key as IDBValidKey);
     return { request, rows: () => (request.result === undefined ? [] : [[key, request.result]]) };
   }
-  // An array sorts after every number and string, so it serves as an upper bound.
-  const range =
-    kind === "below"
-      ? IDBKeyRange.bound(key, [...key, []], false, true)
-      : IDBKeyRange.bound(key, end ?? [[]], true, true);
+  const range = kind === "below" ? IDBKeyRange.bound(key, [...key, []], false, true) : keysBetween(key, end);
   const values = store.getAll(range, limit);
   const keys = store.getAllKeys(range, limit);
   const pair = (found: readonly unknown[]): TableRow[] =>

@@ -21,6 +21,13 @@ function withStorage<T>(use: (storage: Storage) => T): T | undefined {
 export const readNote = (name: string): string | null | undefined =>
   withStorage((storage) => storage.getItem(PREFIX + name));
 
+/** Returns the notes whose names start with `prefix`, each with the rest of its name. */
+export const listNotes = (prefix: string): [rest: string, text: string][] =>
+  (withStorage((storage) => Object.keys(storage)) ?? []).flatMap((key) => {
+    const text = key.startsWith(PREFIX + prefix) && readNote(key.slice(PREFIX.length));
+    return text ? [[key.slice(PREFIX.length + prefix.length), text]] : [];
+  });
+
 /** Stores a note, or deletes it if `text` is `null`. Returns whether that succeeded. */
 export function writeNote(name: string, text: string | null): boolean {
   if (readNote(name) === text) return true;

@@ -13,8 +13,8 @@ import { rowAt } from "../row_lookups.js";
 
 /** The table that holds the store's own named values; see `src/store/mod.rs`. */
 const TABLE = "local";
-const KEY = ["term"];
-const TERM = rowAt(TABLE, KEY);
+export const TERM_KEY = ["term"];
+const TERM = rowAt(TABLE, TERM_KEY);
 
 /**
  * How long a check of the lock stays valid. It must be shorter than the silence after which another tab takes the lock;
@@ -97,7 +97,7 @@ export class StoreFence {
       let isUnchanged = false;
       await database.transact(true, [TABLE], [TERM], ([stored]) => {
         isUnchanged = decodeTerm(stored) === previous;
-        return isUnchanged ? [[TABLE, KEY, new TextEncoder().encode(term)]] : [];
+        return isUnchanged ? [[TABLE, TERM_KEY, new TextEncoder().encode(term)]] : [];
       });
       if (isUnchanged) return term;
     }

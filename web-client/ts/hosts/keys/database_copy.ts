@@ -2,7 +2,7 @@
  * Reads and writes whole databases without knowing their schema. Moving an agent to another device copies its entire
  * store, but only the wasm module knows which tables the store contains.
  */
-import type { Databases, RowKey } from "../host.js";
+import type { Database, Databases, RowChange, RowKey, RowRange } from "../host.js";
 import { rowAt, rowsAfter, rowsWithPrefix } from "../row_lookups.js";
 import { readRows, withDatabase } from "../row_access.js";
 
@@ -44,21 +44,29 @@ export function readPages(
   visit: (page: TableChunk) => Promise<void>,
 ): Promise<void> {
   return withDatabase(databases.existing(name), async (database) => {
-    for (const table of database.tables) {
-      for (let after: RowKey | undefined = []; after !== undefined; ) {
-        const lookup = after.length > 0 ? rowsAfter(table, after, PAGE_ROWS) : rowsWithPrefix(table, [], PAGE_ROWS);
-        const rows = await readRows(database, lookup);
-        after = rows[PAGE_ROWS - 1]?.[0];
-        await visit({ table, keys: rows.map(([key]) => key), values: rows.map(([, value]) => value as Uint8Array) });
-      }
-    }
+    for (const table of database.tables) for await (const page of readRange(database, { table })) await visit(page);
   });
 }
 
+/** Yields the rows of a range, one page at a time. The last page may be empty. */
+export async function* readRange(database: Database, range: RowRange): AsyncGenerator<TableChunk> {
+  const { table, end } = range;
+  let { after } = range;
+  do {
+    const isFromStart = after === undefined && end === undefined;
+    const lookup = isFromStart ? rowsWithPrefix(table, [], PAGE_ROWS) : rowsAfter(table, after ?? [], PAGE_ROWS, end);
+    const rows = await readRows(database, lookup);
+    after = rows[PAGE_ROWS - 1]?.[0];
+    yield { table, keys: rows.map(([key]) => key), values: rows.map(([, value]) => value as Uint8Array) };
+  } while (after !== undefined);
+}
+
+/** Returns the changes that write a page of rows. */
+export const toChanges = ({ table, keys, values }: TableChunk): RowChange[] =>
+  keys.map((key, index) => [table, key, values[index]]);
+
 /** Atomically creates a database containing the rows in `pages`. The database must not already exist. */
 export async function createDatabase(databases: Databases, name: string, pages: readonly TableChunk[]): Promise<void> {
-  const changes = pages.flatMap(({ table, keys, values }) =>
-    keys.map((key, index) => [table, key, values[index]] as const),
-  );
+  const changes = pages.flatMap(toChanges);
   (await databases.upgrade(name, 1, [...new Set(pages.map(({ table }) => table))], () => changes))?.close();
 }

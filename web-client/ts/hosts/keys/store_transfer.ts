@@ -9,6 +9,7 @@
 import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
 import { isArrayBuffer, isBlob } from "../../rules/util/type_guards.js";
 import type { StorageHost } from "../host.js";
+import { backupDatabase } from "../store_databases.js";
 import { decryptTransferFile, encryptTransferFile } from "./transfer_file.js";
 import { createDatabase, type TableChunk, readPages, readValues } from "./database_copy.js";
 
@@ -110,7 +111,7 @@ export function unpackStore(host: StorageHost, store: string, moved: Transferred
     async () => {
       const agent = JSON.stringify({ ...moved.agent, seed: await host.vault(store).wrap(moved.agent.seed) });
       const pages = moved.pages.map((page) => withoutLocalValues(page, "agent", "moved", "arrivals"));
-      await host.remove(`${store} backup`);
+      await host.remove(backupDatabase(store));
       await host.remove(store);
       await createDatabase(host, store, [
         ...pages,

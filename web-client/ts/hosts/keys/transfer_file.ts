@@ -2,16 +2,15 @@
  * Reads and writes the file that carries a moved agent. It contains the agent's key and history, so it is encrypted
  * with a passphrase. See `docs/decisions/0025-key-storage-and-transfer.md` for the layout.
  *
- * The file is a header followed by frames, each encrypted with its index as the nonce. The first frame is empty and
- * verifies the passphrase, the last is empty and proves that the file is complete, and each frame in between holds one
- * page of rows.
+ * The file is a header followed by the frames of `frames.ts`, each after its length.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 import type { TableChunk } from "./database_copy.js";
+import { bigEndian, deriveFrameKey, EMPTY_FRAME, encodePage, frameCipher, parsePage, SALT_BYTES } from "./frames.js";
 
 const MAGIC = "conclave-move/1\n";
-const SALT_BYTES = 16;
 const LENGTH_BYTES = 4;
 const TAG_BYTES = 16;
 /**
@@ -25,7 +24,6 @@ const CHECKSUM_BYTES = 32;
  * a malicious file cannot tie up the reader.
  */
 const ITERATIONS = 600_000;
-const LINE_FEED = 10;
 
 /** Returns an encrypted file containing the pages of rows that `fill` writes. `fill` must write them one at a time. */
 export async function encryptTransferFile(
@@ -33,16 +31,14 @@ export async function encryptTransferFile(
   fill: (write: (page: TableChunk) => Promise<void>) => Promise<void>,
 ): Promise<Blob> {
   const salt = crypto.getRandomValues(new Uint8Array(SALT_BYTES));
-  const encrypt = await frameCipher("encrypt", passphrase, salt);
-  const frame = async (...parts: (string | Uint8Array)[]): Promise<Blob> => {
-    const sealed = await encrypt(await new Blob(parts as BlobPart[]).arrayBuffer());
+  const encrypt = frameCipher("encrypt", await deriveKey(passphrase, salt));
+  const frame = async (content: Bytes = EMPTY_FRAME): Promise<Blob> => {
+    const sealed = await encrypt(content);
     return new Blob([bigEndian(sealed.byteLength, LENGTH_BYTES), sealed]);
   };
   const header = await new Blob([MAGIC, salt, await frame()]).arrayBuffer();
   const parts: BlobPart[] = [header, await crypto.subtle.digest("SHA-256", header)];
-  await fill(async ({ table, keys, values }) => {
-    parts.push(await frame(`${JSON.stringify([table, keys, values.map(({ length }) => length)])}\n`, ...values));
-  });
+  await fill(async (page) => void parts.push(await frame(encodePage(page))));
   return new Blob([...parts, await frame()], { type: "application/octet-stream" });
 }
 
@@ -64,7 +60,8 @@ export async function decryptTransferFile(file: Blob, passphrase: string): Promi
     const checksum = new Uint8Array(await crypto.subtle.digest("SHA-256", header));
     if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join())
       throw new TypeError("its header is corrupt");
-    const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
+    const salt = header.slice(MAGIC.length, MAGIC.length + SALT_BYTES);
+    const decrypt = frameCipher("decrypt", await deriveKey(passphrase, salt));
     // Expected: decryption rejects with an OperationError, which gives no reason. The header's checksum has been
     // verified, so the passphrase must be wrong.
     await decrypt(header.slice(-TAG_BYTES)).catch(() => {
@@ -88,45 +85,8 @@ export async function decryptTransferFile(file: Blob, passphrase: string): Promi
   }
 }
 
-/** Parses a decrypted frame as a page of rows. Throws if it is malformed. */
-function parsePage(frame: Uint8Array): TableChunk {
-  let offset = frame.indexOf(LINE_FEED) + 1;
-  const [table, keys, lengths] = JSON.parse(new TextDecoder().decode(frame.subarray(0, offset))) as [
-    string,
-    TableChunk["keys"],
-    number[],
-  ];
-  const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
-  const areKeys = keys.every((key) => key.every((part) => typeof part === "string" || isCount(part)));
-  const areLengths = lengths.every(isCount) && lengths.reduce((sum, length) => sum + length, offset) === frame.length;
-  if (typeof table !== "string" || !areKeys || !areLengths || keys.length !== lengths.length)
-    throw new TypeError("its rows are malformed");
-  // Copy each value, because IndexedDB would store the entire buffer behind a view.
-  return { table, keys, values: lengths.map((length) => frame.slice(offset, (offset += length))) };
-}
-
-/**
- * Derives a file's key from the passphrase, and returns a function that encrypts or decrypts the file's frames. Frames
- * must be passed to it in order.
- */
-async function frameCipher(use: "encrypt" | "decrypt", passphrase: string, salt: BufferSource) {
-  const { subtle } = crypto;
+function deriveKey(passphrase: string, salt: BufferSource): Promise<CryptoKey> {
   // Normalise the passphrase, because different keyboards produce different code points for the same letter.
-  const secret = await subtle.importKey(
-    "raw",
-    new TextEncoder().encode(passphrase.normalize("NFKC")),
-    "PBKDF2",
-    false,
-    ["deriveKey"],
-  );
-  const derivation = { name: "PBKDF2", hash: "SHA-256", salt, iterations: ITERATIONS };
-  const key = await subtle.deriveKey(derivation, secret, { name: "AES-GCM", length: 256 }, false, [use]);
-  let number = 0;
-  return (frame: ArrayBuffer) => subtle[use]({ name: "AES-GCM", iv: bigEndian(number++, 12) }, key, frame);
-}
-
-function bigEndian(value: number, bytes: number): ArrayBuffer {
-  const buffer = new ArrayBuffer(bytes);
-  new DataView(buffer).setUint32(bytes - 4, value);
-  return buffer;
+  const secret = new TextEncoder().encode(passphrase.normalize("NFKC"));
+  return deriveFrameKey(secret, { name: "PBKDF2", hash: "SHA-256", salt, iterations: ITERATIONS });
 }

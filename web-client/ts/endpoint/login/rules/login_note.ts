@@ -1,5 +1,8 @@
 /** The format of the note in which a browser remembers one user's login at one deployment. Does no I/O. */
 
+/** What the name of every login note starts with. */
+export const LOGIN_NOTE_PREFIX = "login ";
+
 const VERSION = "v1";
 
 const STATES = ["signed-in", "ended", "signing-out", "logout-failed", "signed-out"] as const;

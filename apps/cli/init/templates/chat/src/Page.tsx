@@ -1,6 +1,6 @@
 import { ConclaveError } from "@conclave/client";
 import { useConnection } from "@conclave/client/react";
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { Action, errorMessage, useAction } from "./parts.tsx";
 
 /**
@@ -9,11 +9,30 @@ import { Action, errorMessage, useAction } from "./parts.tsx";
  */
 const isUnrecoverable = (error: unknown) =>
   error instanceof ConclaveError &&
-  ["key-used-elsewhere", "agent-lost", "corrupt", "registry-untrusted"].includes(error.code);
+  !error.retryable &&
+  ["key-used-elsewhere", "agent-lost", "corrupt", "registry-untrusted", "sealed"].includes(error.code);
+
+/** Signs out, which encrypts this device's history until the user's next login unless they choose otherwise. */
+function SignOut() {
+  const { signOut } = useConnection();
+  const [keepReadable, setKeepReadable] = useState(false);
+  // The sign-in form has replaced this button by the time that encrypting can fail.
+  const warn = (error: unknown) =>
+    alert(`You are signed out, but your history on this device could not be encrypted. ${errorMessage(error)}`);
+  return (
+    <>
+      <label className="quiet" title="Otherwise, signing out encrypts your history until you sign in again.">
+        <input type="checkbox" checked={keepReadable} onChange={({ target }) => setKeepReadable(target.checked)} />
+        Keep readable on this device
+      </label>
+      <Action run={() => signOut({ keepReadable }).catch(warn)}>Sign out</Action>
+    </>
+  );
+}
 
 /** The frame around the app, which shows the signed-in user and any connection problem. */
 export function Page({ name, children }: { name: string; children: ReactNode }) {
-  const { status, error, retry, deleteStoreAndReopen, signOut } = useConnection();
+  const { status, error, retry, deleteStoreAndReopen } = useConnection();
 
   // The buttons disappear while the store is being deleted, so the page holds the error.
   const startAgain = useAction(async () => {
@@ -35,7 +54,7 @@ export function Page({ name, children }: { name: string; children: ReactNode }) 
         </span>
         <div className="account">
           <span className="quiet">{name}</span>
-          <Action run={signOut}>Sign out</Action>
+          <SignOut />
         </div>
       </header>
 
