@@ -12,6 +12,7 @@ use conclave_grpc_web::{
     server::{self, RESPONSE_HTTP_STATUS},
 };
 use conclave_limits::{Evictable, EvictionLevel, Lease};
+use conclave_proto::{Rpc as _, conclave::registry::v1::registry_service::GetSealingKey};
 use conclave_topiclog::{TRANSPORT_CEILING_BYTES, UnaryResponse, platform::EncodedBody};
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -183,7 +184,10 @@ impl RpcCall {
         match parts {
             Ok(parts) => {
                 let bytes = total_bytes(&parts);
-                let fields = self.with_common_headers(&server::response_headers(encoding), instance);
+                let mut fields = self.with_common_headers(&server::response_headers(encoding), instance);
+                if self.path == GetSealingKey::PATH {
+                    fields.push(("cache-control".to_owned(), "no-store".to_owned()));
+                }
                 let mut response = self.respond(Code::Ok, fields, parts);
                 if bytes > UNCOUNTED_BYTES_MAX {
                     memory.resize(bytes as u64);

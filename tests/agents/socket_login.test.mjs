@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
-import { Code } from "../support/clients.mjs";
+import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { groupId, groupMessage } from "../support/envelopes.mjs";
 import { frame, headFrame } from "../support/raw_http.mjs";
 import { Relay } from "../support/relay.mjs";
@@ -155,4 +155,15 @@ test("a failing `authenticate` ends a stream whose calls may have used up the re
   await run("breakSession", session);
   await run("advance", 60_000);
   assert.equal(await until("the stream to end", socket.closeCode), 4_000 + Code.Unavailable);
+});
+
+test("a cookie fetches its user's sealing key, but not from a page of another origin", async () => {
+  const { registry } = connect(app.directUrl);
+  const fetchKey = async (user, headers) =>
+    (await registry.getSealingKey({}, { headers: { cookie: await logIn(user), ...headers } })).key;
+  const key = await fetchKey("gil");
+  assert.deepEqual(await fetchKey("gil", { origin: app.directUrl }), key);
+  assert.notDeepEqual(await fetchKey("hal"), key);
+  const foreign = await expectFailure(() => fetchKey("gil", { origin: "https://other.example" }));
+  assert.equal(foreign.code, Code.PermissionDenied);
 });

@@ -7,9 +7,9 @@ import { after, before, test } from "node:test";
 import { cardClaims, registerAgent } from "../support/agents.mjs";
 import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { AS_OPERATOR, OPERATOR, operate, runOperator } from "../support/operator.mjs";
+import { AS_OPERATOR, OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
 import { newKeyPair, registration } from "../support/registration.mjs";
-import { PROGRAM_KEY, WITH_USERS, loginToken } from "../support/users.mjs";
+import { PROGRAM_KEY, WITH_USERS, loginToken, sealingKey } from "../support/users.mjs";
 
 const ACTIVE = 1;
 const IDLE = 2;
@@ -30,6 +30,7 @@ before(async () => {
     ...OPERATOR,
     CONCLAVE_AUTH_AGENTS: true,
     CONCLAVE_REGISTRY_RATE: `${DEVICES_AN_HOUR}/3600`,
+    CONCLAVE_RATE_SEALING_KEY: "3/86400",
   };
   deployment = await Deployment.start({ shards: 1, variables });
   ({ registry } = connect(deployment.url));
@@ -74,6 +75,40 @@ test("getCaller() returns the user id of a valid login before any device is regi
   assert.deepEqual(await callerOf(await as("auth0|5f7c")), ["auth0|5f7c", true]);
   for (const options of [AS_PROGRAM, {}, await as("x".repeat(257))])
     assert.deepEqual(await callerOf(options), [undefined, true]);
+});
+
+test("getSealingKey() gives each user their own key, uncached, and gives other callers none", async () => {
+  let cacheControl;
+  const onHeader = (headers) => (cacheControl = headers.get("cache-control"));
+  const { key, principalId } = await registry.getSealingKey({}, { ...(await as("ivy")), onHeader });
+  assert.deepEqual([key.length, principalId, cacheControl], [32, principalOf("ivy"), "no-store"]);
+  assert.deepEqual(await sealingKey(deployment.url, "ivy"), key);
+  assert.notDeepEqual(await sealingKey(deployment.url, "Ivy"), key);
+  const device = await newDevice("ivy");
+  assert.equal((await registry.getSealingKey({}, await as("mallory", device))).principalId, principalOf("mallory"));
+  for (const options of [{}, AS_PROGRAM, AS_OPERATOR, device]) {
+    assert.equal((await expectFailure(() => registry.getSealingKey({}, options))).code, Code.Unauthenticated);
+  }
+});
+
+test("a retired device and a suspended user get their sealing key, within its rate limit", async () => {
+  const device = await newDevice("jo");
+  const options = await as("jo", device);
+  const { key } = await registry.getSealingKey({}, options);
+  await registry.retireDevice({ agentName: device.name }, options);
+  assert.deepEqual((await registry.getSealingKey({}, options)).key, key);
+
+  await postCommand(deployment.url, "suspend-caller", { caller: "user:jo" });
+  assert.equal((await expectFailure(() => registry.getCaller({}, options))).code, Code.PermissionDenied);
+  assert.deepEqual((await registry.getSealingKey({}, options)).key, key);
+  assert.match((await expectFailure(() => registry.getSealingKey({}, options))).message, /the sealing_key limit/);
+});
+
+test("a suspended caller that is no user cannot call getSealingKey()", async (context) => {
+  const caller = { caller: "api_key:PROGRAMS" };
+  await postCommand(deployment.url, "suspend-caller", caller);
+  context.after(() => postCommand(deployment.url, "resume-caller", caller));
+  assert.equal((await expectFailure(() => registry.getSealingKey({}, AS_PROGRAM))).code, Code.PermissionDenied);
 });
 
 test("a token whose user id contains a lone surrogate does not identify a user", async () => {

@@ -5,6 +5,7 @@
 //     const shop = await Endpoint.open({ url: deployment.url, name: "shop", credential: PROGRAM_KEY });
 
 import { exportSPKI } from "jose";
+import { connect } from "./clients.mjs";
 import { keyPair, now, sign } from "./issuer.mjs";
 
 const pair = await keyPair("app", "EdDSA");
@@ -34,4 +35,10 @@ export const WITH_USERS = {
  */
 export function loginToken(/** @type {string} */ user, claims = {}) {
   return sign(pair, { ...APP_CLAIMS, uid: user, sub: crypto.randomUUID(), exp: now() + 3600, ...claims });
+}
+
+/** Logs `user` in at the deployment at `url`, and returns their sealing key. */
+export async function sealingKey(/** @type {string} */ url, /** @type {string} */ user) {
+  const headers = { authorization: `Bearer ${await loginToken(user)}` };
+  return (await connect(url).registry.getSealingKey({}, { headers })).key;
 }

@@ -10,15 +10,15 @@ pub fn is_public(path: &str) -> bool {
     PUBLIC_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }
 
-/// Returns whether an endpoint may need to call this path while it has no active agent: before it registers,
-/// or when it retries the request that retires its own device. An agent's proof (a signed statement of its
-/// identity) is ignored on these paths, and a deployment that accepts only such proofs requires no credential
-/// for them.
+/// Returns whether an endpoint may need to call this path while it has no active agent: before it registers
+/// or unseals its store, or when it retries the request that retires its own device. An agent's proof (a
+/// signed statement of its identity) is ignored on these paths, and a deployment that accepts only such
+/// proofs requires no credential for them.
 #[must_use]
 pub fn is_open_to_inactive_agents(path: &str) -> bool {
     matches!(
         path.strip_prefix("/conclave.registry.v1.RegistryService/"),
-        Some("GetSigner" | "GetCaller" | "Register" | "RetireDevice")
+        Some("GetSigner" | "GetCaller" | "GetSealingKey" | "Register" | "RetireDevice")
     ) || path == "/conclave.router.v1.RouterService/GetInstance"
 }
 

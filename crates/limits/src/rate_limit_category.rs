@@ -37,6 +37,8 @@ pub enum RateLimitCategory {
     Transfer(TransferKind),
     /// Timestamps that the Registry signs. XMTP's rate limit specification (RATE) has no such category.
     Timestamp,
+    /// Requests for a user's sealing key. XMTP's rate limit specification (RATE) has no such category.
+    SealingKey,
 }
 
 /// A kind of data transfer. All kinds have the same rate limits, but each is counted separately because a
@@ -58,7 +60,7 @@ pub enum TransferKind {
 
 impl RateLimitCategory {
     /// All categories, with one entry for each distinct name.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Request,
         Self::Publish,
         Self::IdentityUpdate,
@@ -72,6 +74,7 @@ impl RateLimitCategory {
         Self::Proof,
         Self::Transfer(TransferKind::Published),
         Self::Timestamp,
+        Self::SealingKey,
     ];
 
     /// Returns the name used for this category in statuses, metrics and settings.
@@ -91,6 +94,7 @@ impl RateLimitCategory {
             Self::Proof => "proof",
             Self::Transfer(_) => "transfer",
             Self::Timestamp => "timestamp",
+            Self::SealingKey => "sealing_key",
         }
     }
 
@@ -121,6 +125,7 @@ impl RateLimitCategory {
             (Self::Proof, _) => minute(600),
             (Self::Timestamp, CallerKind::Agent) => minute(120),
             (Self::Timestamp, _) => minute(600),
+            (Self::SealingKey, _) => minute(120),
             // The rate's window is short because an unidentified caller that could send a minute's worth of
             // bytes in one burst would keep the runtime busy for that long.
             (Self::Transfer(_), CallerKind::Ip | CallerKind::ApiKey) => {

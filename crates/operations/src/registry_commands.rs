@@ -84,7 +84,12 @@ fn run_command(
             let page = BackupPage::decode(page)
                 .map_err(|error| Status::invalid_argument(format!("invalid page: {error}")))?;
             let comparison = registry.compare_with_backup(&page)?;
-            json!({ "missing": comparison.missing, "isEmpty": comparison.is_empty })
+            json!({
+                "missing": comparison.missing,
+                "isEmpty": comparison.is_empty,
+                "hasSameSecret": comparison.has_same_secret,
+                "hasKeyUnknownToSecret": comparison.has_key_unknown_to_secret,
+            })
         }
         OperatorCommand::Step(CommandStep::Keys) => json!({
             "firstKey": registry.signer().thumbprint_uri(),

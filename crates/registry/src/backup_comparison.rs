@@ -2,6 +2,8 @@
 //! replacing it would undo the revocations made since the backup.
 //!
 //! Only permanent facts are compared. Suspensions and tokens come and go, so their absence proves nothing.
+//!
+//! The comparison also tells whether replacing the Registry would discard its sealing secret.
 
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{BackupPage, SqlValue, backup_page::Rows, sql_value::Kind};
@@ -48,6 +50,28 @@ const PERMANENT_FACTS: [PermanentFact; 5] = [
     },
 ];
 
+/// A backup's sealing secret, which is found if the Registry has the same one.
+const SEALING_SECRET: PermanentFact = PermanentFact {
+    table: "sealing_secret",
+    columns: &["secret"],
+    query: "SELECT 1 FROM sealing_secret WHERE secret = ?",
+};
+
+/// The keys of a backup, which are found if the Registry had them when it derived its sealing secret. These
+/// are the conditions under which `sealing` keeps that secret for a backup that has none.
+const KEYS_BEFORE_SEALING_SECRET: [PermanentFact; 2] = [
+    PermanentFact {
+        table: "foundation",
+        columns: &["signer"],
+        query: "SELECT 1 FROM sealing_secret WHERE signer = ?",
+    },
+    PermanentFact {
+        table: "rotation",
+        columns: &["id"],
+        query: "SELECT 1 FROM sealing_secret WHERE rotation_count >= ?",
+    },
+];
+
 /// The result of comparing the Registry with one page of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BackupComparison {
@@ -55,6 +79,11 @@ pub struct BackupComparison {
     pub missing: u64,
     /// Whether nobody has registered with this Registry.
     pub is_empty: bool,
+    /// Whether the page's sealing secret is the Registry's, or `None` if the page has no secret.
+    pub has_same_secret: Option<bool>,
+    /// Whether the page has a key that the Registry did not have when it derived its sealing secret. If no
+    /// page has a secret, restoring such a backup derives one again instead of keeping the Registry's.
+    pub has_key_unknown_to_secret: bool,
 }
 
 impl<S: Sql> Registry<S> {
@@ -63,14 +92,25 @@ impl<S: Sql> Registry<S> {
     /// # Errors
     /// `INVALID_ARGUMENT` if the page's rows are malformed, and `INTERNAL` if storage fails.
     pub fn compare_with_backup(&self, page: &BackupPage) -> Result<BackupComparison, Status> {
+        let holds_secret = |rows: &Rows| rows.table == SEALING_SECRET.table && !rows.values.is_empty();
+        let has_secret = page.rows.iter().any(holds_secret);
+        let other_secrets = self.count_missing_in_page(&[SEALING_SECRET], page)?;
+        Ok(BackupComparison {
+            missing: self.count_missing_in_page(&PERMANENT_FACTS, page)?,
+            is_empty: !self.row_exists("SELECT 1 FROM agent LIMIT 1", &[])?,
+            has_same_secret: has_secret.then_some(other_secrets == 0),
+            has_key_unknown_to_secret: self.count_missing_in_page(&KEYS_BEFORE_SEALING_SECRET, page)? > 0,
+        })
+    }
+
+    fn count_missing_in_page(&self, facts: &[PermanentFact], page: &BackupPage) -> Result<u64, Failure> {
         let mut missing = 0;
         for rows in &page.rows {
-            if let Some(fact) = PERMANENT_FACTS.iter().find(|fact| fact.table == rows.table) {
+            if let Some(fact) = facts.iter().find(|fact| fact.table == rows.table) {
                 missing += self.count_missing(fact, rows)?;
             }
         }
-        let is_empty = !self.row_exists("SELECT 1 FROM agent LIMIT 1", &[])?;
-        Ok(BackupComparison { missing, is_empty })
+        Ok(missing)
     }
 
     fn count_missing(&self, fact: &PermanentFact, rows: &Rows) -> Result<u64, Failure> {

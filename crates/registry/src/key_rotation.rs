@@ -90,6 +90,11 @@ impl RegistrySigningKeys {
         })
     }
 
+    /// Returns the newest key, even if it does not sign yet.
+    pub(crate) const fn newest(&self) -> &AgentKey {
+        &self.newest
+    }
+
     /// Returns the key that currently signs new agent cards.
     pub(crate) fn signing_key(&self) -> &AgentKey {
         self.retiring.as_ref().map_or(&self.newest, |(key, _)| key)

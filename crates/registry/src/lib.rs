@@ -18,6 +18,7 @@
 //! | `name_registration_token`, `registration_rate_limit` | one-time tokens, and each caller's rate limit |
 //! | `suspension`, `caller_suspension` | suspend names and callers |
 //! | `key_rotation` | rotates the key that signs agent cards |
+//! | `sealing` | derives the keys with which users' devices seal their stores |
 //! | `directory` | looks up and lists agent cards |
 //! | `timestamp` | signs a hash together with the current time and the states of agents |
 //! | `agent_states` | tells the Dispatcher which agents are retired or suspended |
@@ -42,6 +43,7 @@ mod name_registration_token;
 mod registration;
 mod registration_rate_limit;
 mod request;
+mod sealing;
 mod storage;
 mod suspension;
 mod timestamp;
@@ -53,7 +55,8 @@ use conclave_proto::{
     conclave::registry::v1::{
         GetSignerResponse, RegisterResponse, ReportOpenedResponse, RetireDeviceResponse,
         registry_service::{
-            GetSigner, List, Lookup, LookupUser, Register, ReportOpened, RetireDevice, Timestamp,
+            GetSealingKey, GetSigner, List, Lookup, LookupUser, Register, ReportOpened, RetireDevice,
+            Timestamp,
         },
     },
 };
@@ -175,8 +178,8 @@ impl<S: Sql> Registry<S> {
     ///
     /// - `UNIMPLEMENTED` for an unknown path, or an unknown field in one of those wrappers.
     /// - `INVALID_ARGUMENT` for a malformed request.
-    /// - `UNAUTHENTICATED` for a registration without a valid proof or admission token, or a change to a
-    ///   device without a logged-in user.
+    /// - `UNAUTHENTICATED` for a registration without a valid proof or admission token, and for a change to
+    ///   a device or a request for a sealing key without a logged-in user.
     /// - `NOT_FOUND` for a change to a device that does not belong to that user.
     /// - `RESOURCE_EXHAUSTED` if the registration rate limit is exceeded.
     /// - `INTERNAL` if storage fails.
@@ -217,6 +220,9 @@ impl<S: Sql> Registry<S> {
             let name = request::parse_field("agent_name", &request.agent_name)?;
             let changed = self.retire_device(&name, Some(sender.require_user()?), now_ns)?;
             Ok(RetireDeviceResponse { changed }.encode_to_vec())
+        } else if path == GetSealingKey::PATH {
+            let (_, sender) = request::parse_user_call::<GetSealingKey>(request)?;
+            Ok(self.sealing_key(sender.require_user()?)?.encode_to_vec())
         } else if path == IS_RETIRED_METHOD {
             Ok(vec![self.is_retired(request::parse_agent_id(request)?)?.into()])
         } else if path == AGENT_STATES_METHOD {

@@ -14,7 +14,7 @@ use conclave_sql::{MigrationError, Row, Schema, Sql, SqlError, Value};
 pub const SCHEMA: Schema = Schema {
     baseline: 3,
     tables: TABLES,
-    migrations: &[crate::erased_data::ADD_TABLE],
+    migrations: &[crate::erased_data::ADD_TABLE, crate::sealing::ADD_TABLE],
 };
 
 /// The statements that create the Registry's tables. `foundation` has a single row. A `seed` column is NULL
@@ -180,7 +180,10 @@ pub(crate) fn open<S: Sql>(
                 pinned: pinned.to_owned(),
             });
         }
-        RegistrySigningKeys::load(sql, &first_thumbprint, configuration)
+        let signers = RegistrySigningKeys::load(sql, &first_thumbprint, configuration)?;
+        // Store the secret now rather than on first use, because a rotation could come first.
+        crate::sealing::ensure_secret(sql, &signers)?;
+        Ok(signers)
     })
 }
 

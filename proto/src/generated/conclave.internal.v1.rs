@@ -907,7 +907,7 @@ pub mod register_call {
         ApiKey(::prost::alloc::string::String),
     }
 }
-/// The request of LookupUser, ReportOpened or RetireDevice as the object receives it.
+/// The request of GetSealingKey, LookupUser, ReportOpened or RetireDevice as the object receives it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct UserCall {
     /// The client's request.

@@ -8,7 +8,7 @@ use conclave_registry::{Erased, RegistryConfiguration};
 use conclave_sql::{Row, Sql, Value};
 
 /// Returns a page with every row of every table, in the format of a backup.
-fn back_up(sql: &impl Sql) -> BackupPage {
+pub(crate) fn back_up(sql: &impl Sql) -> BackupPage {
     let names = |statement: &str| {
         let rows = sql.query(statement, &[]).unwrap();
         Vec::from_iter(rows.iter().map(|row| row.text(0).unwrap().to_owned()))

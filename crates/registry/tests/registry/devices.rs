@@ -69,7 +69,7 @@ pub(crate) fn call_method(
     registry.handle(method, request, now_ns, &mut SeededRandomness::new(1))
 }
 
-fn call_as<R: Rpc>(
+pub(crate) fn call_as<R: Rpc>(
     registry: &TestRegistry,
     (user, card): (Option<&str>, Option<&AgentCard>),
     request: &R::Request,

@@ -157,7 +157,11 @@ fn erased_topics_and_files_are_listed_once_each_in_pages() {
 fn a_registry_without_the_table_of_erased_data_gains_it_and_keeps_its_devices() {
     let file = File::new("before-erased-data");
     let device = new_device(&file.open_with(default_configuration()), DANA, 1);
-    for statement in ["DROP TABLE erased", "DELETE FROM migration WHERE version > 3"] {
+    for statement in [
+        "DROP TABLE erased",
+        "DROP TABLE sealing_secret",
+        "DELETE FROM migration WHERE version > 3",
+    ] {
         file.database().execute(statement, &[]).unwrap();
     }
     let registry = file.open_with(default_configuration());

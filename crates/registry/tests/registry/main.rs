@@ -12,5 +12,6 @@ mod readmission;
 mod registration;
 mod rejected_requests;
 mod rotation;
+mod sealing;
 mod support;
 mod timestamps;

@@ -7,7 +7,7 @@ use conclave_proto::conclave::registry::v1::{GetSignerRequest, registry_service:
 use conclave_registry::{RegistryConfiguration, RegistryOpenError, RotationResult};
 use conclave_sql::Sql;
 
-fn rotate(registry: &TestRegistry, notice_seconds: u32) -> Result<RotationResult, Code> {
+pub(crate) fn rotate(registry: &TestRegistry, notice_seconds: u32) -> Result<RotationResult, Code> {
     let mut randomness = SeededRandomness::new(1_000 + registry.keys().keys().len() as u64);
     registry
         .rotate_key(notice_seconds, NOW_NS, &mut randomness)

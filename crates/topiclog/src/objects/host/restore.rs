@@ -139,7 +139,7 @@ impl<P: ObjectPlatform> ObjectProgramHost<P> {
             },
             &|| {
                 if page.number == 0 {
-                    schema_introspection::set_aside_erased(sql)?;
+                    schema_introspection::set_aside_registry_tables(sql)?;
                 }
                 backup_pages::write(sql, &page)?;
                 if let Some((id, location, name)) = &segment {

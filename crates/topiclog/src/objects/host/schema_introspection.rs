@@ -8,7 +8,7 @@ use sha2::{Digest as _, Sha256};
 /// shard or the Registry). The excluded names belong to SQLite, the runtime and the host's backup, restore
 /// and reshard code.
 const PROGRAM_SCHEMA_FILTER: &str = "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' \
-     AND name NOT GLOB 'maintenance*' AND name != 'replaced_erased'";
+     AND name NOT GLOB 'maintenance*' AND name NOT GLOB 'replaced_*'";
 
 /// The tables that track callers' usage. Their rows reveal IP addresses and who writes where, so a backup
 /// includes these tables without their rows, and a restore resets every caller's budget.
@@ -84,13 +84,16 @@ pub(super) fn drop_all(sql: &impl Sql) -> Result<(), SqlError> {
     names(sql)?.iter().try_for_each(drop)
 }
 
-/// Renames the Registry's table of erased topics and files, if the object has one, so that [`drop_all`] keeps
-/// it. The restored Registry merges it into its own. If an interrupted restore has already set one aside,
-/// the current table is only that restore's partial copy.
-pub(super) fn set_aside_erased(sql: &impl Sql) -> Result<(), SqlError> {
-    let tables = "SELECT name FROM sqlite_master WHERE name IN ('erased', 'replaced_erased')";
-    if query_strings(sql, tables)? == ["erased"] {
-        sql.execute("ALTER TABLE erased RENAME TO replaced_erased", &[])?;
+/// Renames the Registry's tables of erased data and of the sealing secret, if the object has them, so that
+/// [`drop_all`] keeps them. The restored Registry merges them into its own. If an interrupted restore has
+/// already set a table aside, the current one is only that restore's partial copy.
+pub(super) fn set_aside_registry_tables(sql: &impl Sql) -> Result<(), SqlError> {
+    for table in ["erased", "sealing_secret"] {
+        let existing =
+            format!("SELECT name FROM sqlite_master WHERE name IN ('{table}', 'replaced_{table}')");
+        if query_strings(sql, &existing)? == [table] {
+            sql.execute(&format!("ALTER TABLE {table} RENAME TO replaced_{table}"), &[])?;
+        }
     }
     Ok(())
 }

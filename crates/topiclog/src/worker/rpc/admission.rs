@@ -63,13 +63,18 @@ impl<P: Platform> Backend<P> {
             }
         }
         let meter = self.caller_meter(caller);
-        let category = match routes::find(path) {
+        let route = routes::find(path);
+        let category = match route {
             Some(Route::Publish) => RateLimitCategory::PublishRequest,
             _ => RateLimitCategory::Request,
         };
         // Charge before checking for suspension, so that suspended callers are rate-limited too.
         meter.spend(category, 1)?;
-        meter.check_not_suspended()?;
+        // A suspended user may still open and export the history on their device, which takes their key.
+        let is_own_sealing_key = route == Some(Route::GetSealingKey) && caller.login().user().is_some();
+        if !is_own_sealing_key {
+            meter.check_not_suspended()?;
+        }
         if category == RateLimitCategory::PublishRequest {
             self.check_data_not_lost().await?;
         }

@@ -308,6 +308,7 @@ impl<P: Platform> Backend<P> {
             Some(Route::GetStatus) => self.call_sequencer("status", context).boxed_local(),
             Some(Route::GetSigner) => self.get_signer(message, context).boxed_local(),
             Some(Route::GetCaller) => return registry::get_caller(message, &context.caller),
+            Some(Route::GetSealingKey) => self.get_sealing_key(message, context).boxed_local(),
             Some(Route::Registry) => self
                 .call_registry(path, message, context)
                 .map_ok(Vec::from)

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_limits::{Caller, CallerId, LoginStatus};
+use conclave_limits::{Caller, CallerId, LoginStatus, RateLimitCategory};
 use conclave_proto::{
     Rpc as _,
     conclave::{
@@ -13,7 +13,7 @@ use conclave_proto::{
         },
         registry::v1::{
             GetCallerRequest, GetCallerResponse, RetireDeviceResponse,
-            registry_service::{GetSigner, LookupUser, Register, ReportOpened, RetireDevice},
+            registry_service::{GetSealingKey, GetSigner, LookupUser, Register, ReportOpened, RetireDevice},
         },
     },
 };
@@ -45,6 +45,21 @@ impl<P: Platform> Backend<P> {
             self.refresh_access_list().await;
         }
         Ok(response.into())
+    }
+
+    /// Fetches the calling user's sealing key. The call has its own rate limit, because a suspension does not
+    /// stop it from reaching the Registry.
+    pub(super) async fn get_sealing_key(
+        &self,
+        request: Bytes,
+        context: &CallContext,
+    ) -> Result<Vec<u8>, Status> {
+        self.caller_meter(&context.caller)
+            .spend(RateLimitCategory::SealingKey, 1)?;
+        Ok(self
+            .call_registry(GetSealingKey::PATH, request, context)
+            .await?
+            .into())
     }
 
     pub(super) async fn get_signer(&self, request: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
@@ -85,7 +100,7 @@ pub(super) fn get_caller(request: Bytes, caller: &Caller) -> Result<Vec<u8>, Sta
 fn wrap_with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
     match path {
         Register::PATH => build_register_call(request, caller).encode_to_vec(),
-        LookupUser::PATH | ReportOpened::PATH | RetireDevice::PATH => UserCall {
+        GetSealingKey::PATH | LookupUser::PATH | ReportOpened::PATH | RetireDevice::PATH => UserCall {
             request,
             user_id: caller.login().user().map(ToString::to_string),
             agent_id: caller.agent().map(|agent| agent.to_string()),

@@ -35,6 +35,7 @@ pub(super) enum Route {
     GetStatus,
     GetSigner,
     GetCaller,
+    GetSealingKey,
     Registry,
     RetireDevice,
     Timestamp,
@@ -54,7 +55,7 @@ const fn route_entry<R: Rpc>(route: Route) -> RouteEntry {
     }
 }
 
-const ROUTES: [RouteEntry; 28] = [
+const ROUTES: [RouteEntry; 29] = [
     route_entry::<publish_service::Publish>(Route::Publish),
     route_entry::<query_service::Query>(Route::Query),
     route_entry::<query_service::QueryNewest>(Route::QueryNewest),
@@ -80,6 +81,7 @@ const ROUTES: [RouteEntry; 28] = [
     route_entry::<registry_service::List>(Route::Registry),
     route_entry::<registry_service::Timestamp>(Route::Timestamp),
     route_entry::<registry_service::GetCaller>(Route::GetCaller),
+    route_entry::<registry_service::GetSealingKey>(Route::GetSealingKey),
     route_entry::<registry_service::LookupUser>(Route::Registry),
     route_entry::<registry_service::ReportOpened>(Route::Registry),
     route_entry::<registry_service::RetireDevice>(Route::RetireDevice),
@@ -107,7 +109,11 @@ pub(super) fn kind(path: &str) -> Option<RpcKind> {
 pub(super) fn request_bytes_limit(path: &str) -> Option<u64> {
     match find(path)? {
         Route::HealthCheck | Route::HealthList | Route::HealthWatch => Some(64),
-        Route::GetConfiguration | Route::GetInstance | Route::GetStatus | Route::GetCaller => Some(1_024),
+        Route::GetConfiguration
+        | Route::GetInstance
+        | Route::GetStatus
+        | Route::GetCaller
+        | Route::GetSealingKey => Some(1_024),
         Route::GetSigner | Route::Registry | Route::RetireDevice | Route::Timestamp => Some(4_096),
         Route::Push(PushRpc::GetKey) => Some(1_024),
         Route::Push(PushRpc::RegisterWeb) => Some(32_768),
