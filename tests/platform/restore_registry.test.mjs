@@ -1,8 +1,12 @@
-// Tests when `restore` keeps the Registry, and that it never brings back erased topics.
+// Tests when `restore` keeps the Registry, that it never brings back erased topics, and that sealing keys last.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
 import path from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { after, before, test } from "node:test";
+import { brotliDecompressSync } from "node:zlib";
 import { summarizeManifest } from "../../apps/cli/operate/backup.mjs";
 import { BackupArchive } from "../../apps/cli/operate/backup_archive.mjs";
 import { DeploymentClient } from "../../apps/cli/operate/deployment_client.mjs";
@@ -12,6 +16,7 @@ import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
 import { BACKUP_KEY, OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
+import { WITH_USERS, sealingKey } from "../support/users.mjs";
 
 const folder = temporaryFolder();
 const older = path.join(folder.path, "older");
@@ -89,4 +94,75 @@ test("restore replaces a Registry with another key only while nobody has registe
   // The erased topics are part of the Registry's backup.
   await operate(empty.url, "restore", older);
   assert.deepEqual(await envelopeCounts(empty), [0, 1]);
+});
+
+test("a user's sealing key survives a rotation, a reshard, a redeploy and a restore, also elsewhere", async (context) => {
+  const place = (name) => path.join(folder.path, `sealing-${name}`);
+  const variables = { ...OPERATOR, ...WITH_USERS };
+  const startSite = (added) =>
+    Deployment.start({ shards: 1, state: place("state"), variables: { ...variables, ...added } });
+  let [site, fresh] = await Promise.all([startSite(), Deployment.start({ shards: 1, variables })]);
+  context.after(() => Promise.all([site.stop(), fresh.stop()]));
+  const expected = await sealingKey(site.url, "dana");
+  const assertSameKey = async ({ url }) => assert.deepEqual(await sealingKey(url, "dana"), expected);
+
+  await postCommand(site.url, "rotate-key", { now: true });
+  await assertSameKey(site);
+  await operate(site.url, "reshard", "2");
+  await assertSameKey(site);
+  await site.stop();
+  site = await startSite({ CONCLAVE_AUTH_API_KEY_PROGRAMS: "another-api-key-for-the-programs-of-a-test" });
+  await assertSameKey(site);
+  await operate(site.url, "backup", place("backup"));
+  const restored = await operate(site.url, "restore", place("backup"), "--replace-registry");
+  assert.equal(restored.mayDiscardSealingSecret, false);
+  await assertSameKey(site);
+
+  const own = await sealingKey(fresh.url, "dana");
+  assert.notDeepEqual(own, expected);
+  const { stderr } = await runOperator(fresh.url, ["restore", place("backup"), "--replace-registry"]);
+  assert.match(stderr, /needs confirmation[^]*DISCARDS the Registry's sealing secret/);
+  assert.deepEqual(await sealingKey(fresh.url, "dana"), own);
+  assert.equal((await operate(fresh.url, "restore", place("backup"))).mayDiscardSealingSecret, true);
+  await assertSameKey(fresh);
+});
+
+test("a backup without a sealing secret derives the same one everywhere, or keeps the Registry's", async (context) => {
+  const fixture = fs.readFileSync(new URL("../fixtures/releases/0.8.0.tar.br", import.meta.url));
+  execFileSync("tar", ["-xf", "-", "starter/backup"], { cwd: folder.path, input: brotliDecompressSync(fixture) });
+  const place = path.join(folder.path, "starter/backup");
+  const archive = new BackupArchive(place);
+  const manifest = await archive.readManifest();
+  const variables = { ...OPERATOR, ...WITH_USERS, CONCLAVE_IDENTIFIER: manifest.identifier };
+  const state = path.join(folder.path, "upgraded");
+  const startSite = () => Deployment.start({ shards: 1, state, variables });
+  let [site, other] = await Promise.all([startSite(), Deployment.start({ shards: 1, variables })]);
+  context.after(() => Promise.all([site.stop(), other.stop()]));
+  await Promise.all([site, other].map(({ url }) => operate(url, "restore", place)));
+  const derived = await sealingKey(site.url, "dana");
+  assert.deepEqual(await sealingKey(other.url, "dana"), derived);
+
+  // Give the Registry a secret that the backup cannot derive, as a rotation before the upgrade would have.
+  await site.stop();
+  for (const file of fs.globSync(path.join(state, "objects/*Registry/*.sqlite"))) {
+    const database = new DatabaseSync(file);
+    if (database.prepare("SELECT 1 FROM sqlite_master WHERE name = 'sealing_secret'").get()) {
+      database.exec("UPDATE sealing_secret SET secret = randomblob(32), rotation_count = 1");
+    }
+    database.close();
+  }
+  site = await startSite();
+  const live = await sealingKey(site.url, "dana");
+  assert.notDeepEqual(live, derived);
+  assert.equal((await operate(site.url, "restore", place, "--replace-registry")).mayDiscardSealingSecret, false);
+  assert.deepEqual(await sealingKey(site.url, "dana"), live);
+
+  // The secret also outlasts a restore that is interrupted after it has dropped the Registry's tables.
+  const link = linkTo(site);
+  const { restore } = await link.call("restore-begin", summarizeManifest(manifest));
+  const [sha256] = manifest.pages.registry;
+  const page = await archive.readPage("registry", 0, sha256);
+  await link.callWithData("restore-page", { restore, object: "registry", sha256 }, page);
+  await operate(site.url, "restore", place);
+  assert.deepEqual(await sealingKey(site.url, "dana"), live);
 });

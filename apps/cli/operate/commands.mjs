@@ -219,6 +219,7 @@ It serves no data until the restore finishes. If the restore is interrupted, run
 The Registry, which holds the names, devices and suspensions, is kept if it has every registration and retirement in
 the backup. The topics and files that it remembers as erased are then deleted again. An empty Registry is replaced, and
 the command says which revocations to repeat. In any other case, choose --keep-registry or --replace-registry.
+The confirmation says if that discards the sealing secret, which signed-out users need to open their histories.
 
 Exits with 3 if your agent is unreachable or not working, or did not receive its orders. If the agent has lost its key,
 the command prints the steps for replacing it with a successor.`,

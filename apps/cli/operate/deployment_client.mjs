@@ -66,7 +66,7 @@ export const REGISTRY_LOST_MESSAGE = "waiting for a restore";
  *   "backup-begin": Snapshot,
  *   "backup-page": { sha256: string, cursor: string | null },
  *   "backup-end": unknown,
- *   "compare-registry": { missing: number, isEmpty: boolean },
+ *   "compare-registry": import("./restore_registry.mjs").PageComparison,
  *   "restore-begin": { restore: string },
  *   "restore-piece": unknown,
  *   "restore-page": unknown,

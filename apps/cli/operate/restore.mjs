@@ -12,7 +12,7 @@ import { buildCommandResult } from "./command_result.mjs";
 import { CommandRejection } from "./deployment_client.mjs";
 import { deleteErasedAgain } from "./erased_data.mjs";
 import { RestorePageSender } from "./restore_page_sender.mjs";
-import { REGISTRY_KEPT, revocationsToRepeat, shouldKeepRegistry } from "./restore_registry.mjs";
+import { REGISTRY_KEPT, compareRegistry, planRegistry, revocationsToRepeat } from "./restore_registry.mjs";
 
 /** Runs the `restore` command. */
 export async function restore(/** @type {Context} */ context) {
@@ -21,13 +21,15 @@ export async function restore(/** @type {Context} */ context) {
   const archive = new BackupArchive(argument);
   const manifest = await archive.readManifest();
   const sender = await RestorePageSender.createByProbing(deployment, await verifyPages(archive, manifest));
-  const keepRegistry =
-    context.keepRegistry || (!context.replaceRegistry && (await shouldKeepRegistry(before, archive, manifest, sender)));
+  const { keepRegistry, secretWarning } = context.keepRegistry
+    ? { keepRegistry: true }
+    : planRegistry(await compareRegistry(before, archive, manifest, sender), context);
   const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
   const replaced = keepRegistry ? stored : `${stored}, names, retirements and suspensions`;
   const warning = `This replaces ${replaced} at ${deployment.url} with ${describeBackup(manifest)}.`;
   // Say this beforehand too, because a run that repeats an interrupted one may find the Registry intact.
   const registryNotes = keepRegistry ? [] : revocationsToRepeat(manifest);
+  if (secretWarning) registryNotes.push(secretWarning);
   await confirm(
     [[warning, ...shardCountWarning(before, manifest)].join(" "), ...registryNotes].join("\n"),
     before.identifier,
@@ -44,7 +46,13 @@ export async function restore(/** @type {Context} */ context) {
     ...(keepRegistry ? [REGISTRY_KEPT] : ["The Registry was replaced.", ...registryNotes]),
   ];
   return buildCommandResult(
-    { ...summarizeManifest(manifest), routerInstance, isRegistryKept: keepRegistry, restoredOrders: orders.counts },
+    {
+      ...summarizeManifest(manifest),
+      routerInstance,
+      isRegistryKept: keepRegistry,
+      mayDiscardSealingSecret: secretWarning !== undefined,
+      restoredOrders: orders.counts,
+    },
     lines,
     [...orders.warnings, ...agentWarnings(await checkAgent(agent))],
   );
