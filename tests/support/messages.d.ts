@@ -63,6 +63,7 @@ export type Clients = {
       { time: string; signature: Uint8Array; rotations: Uint8Array; states: string }
     >;
     lookup: Unary<{ by: Case<"agentName", string> }, { agentCard: Uint8Array }>;
+    getSealingKey: Unary<Fields, { key: Uint8Array; principalId: string }>;
   };
   operator: { getStatus: Unary<Fields, { closedAllocationBoundary?: bigint; lastAllocatedSequenceId: bigint }> };
 };
