@@ -9,6 +9,7 @@ import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../support/deployment.mjs";
 import { startChromium } from "../support/engines/puppeteer.mjs";
 import { eventually } from "../support/engines/suite.mjs";
+import { findInOrigin } from "../support/origin_storage.mjs";
 import { makeProject } from "../support/project.mjs";
 import { serveReactApp } from "../support/react_app.mjs";
 import { loginToken, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
@@ -136,6 +137,7 @@ test("signOut() sends the last post, and closes every tab, including a frozen on
     const waiting = shop.state.posts.map(({ content }) => content[0].text);
     return [...waiting, ...(await receivedFrom(address))].includes("goodbye");
   });
+  assert.deepEqual(await findInOrigin(leaving, ["secret", "goodbye", "user:ann"]), []);
   await store(leaving, { offline: "yes" });
   await frozen.setFrozen(false);
   for (const tab of [owner, frozen, leaving]) {
@@ -146,8 +148,15 @@ test("signOut() sends the last post, and closes every tab, including a frozen on
 
 test("an offline sign-out survives a reload with the session still valid, and then ends that session", async () => {
   const { tab, openTab } = await signIn("ben");
+  await tab.evaluate(() => {
+    document.querySelector("textarea").focus();
+    document.execCommand("insertText", false, "secret draft");
+    document.activeElement.blur();
+  });
+  await eventually("the saved draft", async () => (await findInOrigin(tab, ["secret draft"])).length > 0);
   await store(tab, { offline: "yes" });
   await signOut(tab);
+  assert.deepEqual(await findInOrigin(tab, ["secret", "user:ben"]), []);
   await tab.reload();
   await assertHidden(tab);
   assert.notEqual(await tab.evaluate(() => localStorage.token), undefined);
@@ -159,6 +168,7 @@ test("an offline sign-out survives a reload with the session still valid, and th
   await store(tab, { token: await loginToken("ben") });
   await openTab();
   await shows(tab, "secret order");
+  await shows(tab, "secret draft");
 });
 
 test("without `logOut`, no tab reopens while the app's own logout is on its way", async () => {

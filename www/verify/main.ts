@@ -210,10 +210,9 @@ function checkFromOtherTab(url: string): void {
   fetch(url, { signal: signedOut.signal })
     .then(async (response) => check({ file: new File([await response.blob()], "from another tab") }))
     // Expected: the blob URL expired when the page that created it was closed, or the user has signed out.
-    .catch(
-      () =>
-        signedOut.signal.aborted || showError("the page that exported it has been closed. Choose the file instead."),
-    );
+    .catch(() => {
+      if (!signedOut.signal.aborted) showError("the page that exported it has been closed. Choose the file instead.");
+    });
 }
 
 // Another page on this origin can pass in a file as a blob URL. The server's key is never taken from the URL, because a

@@ -39,6 +39,13 @@ export async function parseLogin(user: unknown): Promise<Login> {
 /** Returns whether an error from {@link fetchLogin} is an answer that the user is not logged in. */
 export const isNoLogin = (thrown: unknown): boolean => hasCode(thrown, "unauthenticated", "no-user");
 
+/** Converts the failure of a call that needs a login, so that {@link isNoLogin} recognises it. */
+export function toLoginError(connection: Connection, thrown: unknown): ConclaveError {
+  const error = toOpenError(connection, thrown);
+  if (!meansNoLogin(statusFromThrown(thrown))) return error;
+  return new ConclaveError("unauthenticated", error.message, { cause: thrown, retryable: error.retryable });
+}
+
 /**
  * Asks the deployment which user is logged in.
  *
@@ -49,9 +56,7 @@ export async function fetchLogin(connection: Connection, expected?: UserAddress,
   connection.treatCredentialAsLogin();
   const { userId, hasUsers } = await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
     signal?.throwIfAborted();
-    const error = toOpenError(connection, thrown);
-    if (!meansNoLogin(statusFromThrown(thrown))) throw error;
-    throw new ConclaveError("unauthenticated", error.message, { cause: thrown, retryable: error.retryable });
+    throw toLoginError(connection, thrown);
   });
   if (userId === undefined) {
     const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";

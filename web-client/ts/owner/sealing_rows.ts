@@ -11,8 +11,9 @@ export const MARKER_KEY: RowKey = ["sealed"];
 /** The key of the row that holds a `StoredSealingKey`. Sealing removes it with the other rows. */
 export const SEALING_KEY_KEY: RowKey = ["sealing-key"];
 
-export const sealedError = (): ConclaveError =>
+export const sealedError = (cause?: unknown): ConclaveError =>
   new ConclaveError("sealed", "this store's user has signed out: sign in as that user, and open the store in a page", {
+    cause,
     retryable: true,
   });
 

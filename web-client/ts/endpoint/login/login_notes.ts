@@ -5,6 +5,7 @@
  */
 import { normalizeDeploymentUrl } from "../../deployment/deployment.js";
 import type { Login } from "../../deployment/login.js";
+import { onResume } from "../../hosts/browser/page_lifecycle.js";
 import { onNoteChange, readNote, writeNote } from "../../hosts/browser/shared_notes.js";
 import type { Log } from "../../rules/log/log.js";
 import { sleep } from "../../time/timer.js";
@@ -13,6 +14,7 @@ import {
   formatLoginNote,
   isLogoutPending,
   isNotedSince,
+  isSignOutNoted,
   LOGIN_NOTE_PREFIX,
   type LoginNote,
   parseLoginNote,
@@ -66,6 +68,17 @@ export class LoginNoteStore {
     this.#unstored = writeNote(this.name, text) ? undefined : text;
     if (state === "signed-in") writeNote(lastUserName(this.url), this.#principalId);
     else void closeNotifications(this.url);
+  }
+
+  /** Calls `listener` when any tab signs this user out from now on. Returns a function that unregisters it. */
+  onSignOut(listener: () => void): () => void {
+    const since = Date.now();
+    const check = (): void => {
+      const note = this.read();
+      if (isSignOutNoted(note) && isNotedSince(note, since, Date.now())) listener();
+    };
+    const stops = [onLoginNoteChange(this.url, check), onResume(check)];
+    return () => stops.forEach((stop) => stop());
   }
 
   /** Notes that a call has shown no login, or another user's. */

@@ -45,7 +45,7 @@ import { pageWindow } from "../posts/unload_prompt.js";
 import { finishSealing, unsealStore } from "../sealing/seal_store.js";
 import { SealingKeyKeeper } from "../sealing/sealing_key.js";
 
-// The page that follows a sign-out usually shows only a sign-in form, and opens nothing. Loading must therefore suffice.
+// This runs on loading, because the page that follows a sign-out usually shows a sign-in form and opens nothing.
 finishSealing();
 
 /** The placeholder name that asks the Registry to generate a name for a new device. */
@@ -78,8 +78,8 @@ export async function openEndpoint<Opened extends OpenedEndpoint>(
   if (typeof readOnly !== "boolean") throw invalidOptionsError("`readOnly` is not a boolean");
   if (readOnly)
     return attachOrOwnStoreAndCleanUp(
-      { ...(await readOnlyOptions(options, resolveConnection(options).url)), readOnly },
-      (host, settings, client, connection) => create(host, settings, new ReadOnlyClient(client), connection),
+      { ...(await readOnlyOptions(options, resolveConnection(options))), readOnly },
+      (host, settings, client, connection) => create(host, settings, new ReadOnlyClient(client, settings), connection),
     );
   if (typeof credential !== "function") return attachOrOwnStoreAndCleanUp(options, create);
   // Capture the error thrown by `credential`. Otherwise it would reach the caller only as text, after passing through

@@ -69,9 +69,10 @@ export interface SetupOptions extends InvitationOptions {
    */
   readonly logOut?: (() => unknown) | undefined;
   /**
-   * Opens a read-only snapshot of an existing store, for a user who has signed out or whose device is retired or
-   * suspended. Requires `user` or `name`. **The login is not checked,** so offer this only where everyone who uses the
-   * browser is allowed to read that user's history.
+   * Opens a read-only snapshot of an existing store, for example of a user who is suspended. Requires `user` or `name`.
+   * A store that was sealed at sign-out opens only in a page where its user is logged in, and otherwise fails with
+   * `sealed`. **For any other store the login is not checked,** so offer this only where everyone who uses the browser
+   * is allowed to read that user's history. The endpoint closes if its user signs out.
    *
    * Conversations and cached files can be read, and `export` produces a bare history (one without a signed ending). The
    * endpoint stays offline, signs nothing and never modifies the store. Calls that would do so fail with

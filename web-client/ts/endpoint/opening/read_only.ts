@@ -5,7 +5,8 @@
  * The engine runs as usual, but on an in-memory snapshot of the store and with a `fetch` that sends nothing, so nothing
  * that it writes or signs can escape. `ReadOnlyClient` rejects the app's calls that would need to write or sign.
  */
-import { ConclaveError, invalidOptionsError } from "../../rules/errors.js";
+import type { Connection } from "../../backend/transport/connection.js";
+import { ConclaveError, invalidOptionsError, signedOutError } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import { parseLogin } from "../../deployment/login.js";
 import type { OpeningOptions } from "./open_options.js";
@@ -17,6 +18,9 @@ import { withDatabase } from "../../hosts/row_access.js";
 import { HOST, PASSED_STORE, selectHost } from "../../hosts/select_host.js";
 import type { Operation } from "../../services/operations.js";
 import { ClientDecorator, type EndpointClient } from "../../tabs/endpoint_client.js";
+import type { EndpointSettings } from "../../owner/settings.js";
+import { LoginNoteStore } from "../login/login_notes.js";
+import { unsealSnapshot } from "../sealing/seal_store.js";
 
 const REASON = "the endpoint is read-only";
 
@@ -61,24 +65,27 @@ const readOnlyError = (): ConclaveError =>
   new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);
 
 /**
- * Returns the options for opening a snapshot of the selected store. The login is not consulted, so the caller must
- * identify the store with `user` or `name`.
+ * Returns the options for opening a snapshot of the selected store. Only a sealed store needs a login, so the caller
+ * must identify the store with `user` or `name`.
  *
- * @throws `not-found` if the store does not exist.
+ * @throws `not-found` if the store does not exist, or `sealed`.
  */
 export async function readOnlyOptions<Opened>(
   options: OpeningOptions<Opened>,
-  url: string,
+  connection: Connection,
 ): Promise<OpeningOptions<Opened>> {
   const { name, user } = options;
+  const { url } = connection;
   if (name === undefined && user === undefined) throw invalidOptionsError("`readOnly` needs `user` or `name`");
-  const owner = name ?? (await parseLogin(user)).principalId;
+  const login = name === undefined ? await parseLogin(user) : undefined;
+  const owner = name ?? login?.principalId;
   const [host, named] = selectHost(options);
   const store = named ?? (await host.defaultStore((await host.loadIdentifier(url)) ?? "", url, String(owner)));
   const snapshot = await withDatabase(host.existing(store), async (original) =>
     original.tables.length > 0 ? MemoryDatabase.copyOf(original) : undefined,
   );
   if (snapshot === undefined) throw new ConclaveError("not-found", `no store found for ${user ?? name}`);
+  if (login !== undefined) await unsealSnapshot(snapshot, connection, login, options.signal);
   const { registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm } = options;
   const kept = { name, user, registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm };
   const fetch = () => Promise.reject(readOnlyError());
@@ -142,6 +149,20 @@ export class ReadOnlyClient extends ClientDecorator {
     nextAttemptAt: null,
     reason: "read-only",
   };
+
+  override readonly closed: EndpointClient["closed"];
+
+  constructor(client: EndpointClient, { url, principalId }: EndpointSettings) {
+    super(client);
+    let failure: ConclaveError | undefined;
+    const close = (): void => {
+      failure = signedOutError();
+      client.close().catch(client.log.failureHandler("closing the endpoint"));
+    };
+    const stopWatching =
+      principalId === undefined ? undefined : new LoginNoteStore(url, { principalId }).onSignOut(close);
+    this.closed = client.closed.then((other) => (stopWatching?.(), failure ?? other));
+  }
 
   override readonly call: EndpointClient["call"] = (operation, args, signal) =>
     READS.includes(operation) ? this.inner.call(operation, args, signal) : Promise.reject(readOnlyError());

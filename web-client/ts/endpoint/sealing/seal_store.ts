@@ -3,15 +3,17 @@
  * the store from its tabs and follows the notes, and `sealed_rows.ts` does the work. Start at `sealStore`.
  */
 import type { Connection } from "../../backend/transport/connection.js";
-import type { Login } from "../../deployment/login.js";
+import { isNoLogin, type Login } from "../../deployment/login.js";
 import { browser } from "../../hosts/browser/browser.js";
 import { onSuspend } from "../../hosts/browser/page_lifecycle.js";
 import type { Database } from "../../hosts/host.js";
 import { readValues } from "../../hosts/keys/database_copy.js";
 import { storeLockedError } from "../../hosts/locked_error.js";
+import { readRows } from "../../hosts/row_access.js";
+import { rowAt } from "../../hosts/row_lookups.js";
 import { backupDatabase, filesDatabase } from "../../hosts/store_databases.js";
 import { TABLE } from "../../owner/key_value_row_store.js";
-import { MARKER_KEY, SEALING_KEY_KEY } from "../../owner/sealing_rows.js";
+import { MARKER_KEY, SEALING_KEY_KEY, sealedError } from "../../owner/sealing_rows.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Log } from "../../rules/log/log.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
@@ -19,7 +21,10 @@ import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { withVersion } from "../../tabs/protocol.js";
 import { sleep, sleepOrThrow } from "../../time/timer.js";
 import { createLog } from "../log.js";
+import { LoginNoteStore } from "../login/login_notes.js";
 import type { LoginWatcher } from "../login/login_watcher.js";
+import { isLogoutPending } from "../login/rules/login_note.js";
+import { pageWindow } from "../posts/unload_prompt.js";
 import { deleteSealState, listDueStores, readSealState, writeSealState } from "./seal_notes.js";
 import { sealRows, type StoreDatabases, unsealRows } from "./sealed_rows.js";
 import { fetchSealingKey } from "./sealing_key.js";
@@ -87,6 +92,26 @@ export async function unsealStore(
     throwIfSignedOut();
     return unsealRows(databases, key, login.principalId);
   });
+}
+
+/**
+ * Unseals the in-memory snapshot of a store for `readOnly`, which is how a suspended user reads their history. The
+ * store itself stays sealed.
+ *
+ * @throws {@link ConclaveError} `sealed` unless this is a page in which `login` is signed in.
+ */
+export async function unsealSnapshot(
+  snapshot: Database,
+  connection: Connection,
+  login: Login,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (!snapshot.tables.includes(TABLE) || (await readRows(snapshot, rowAt(TABLE, MARKER_KEY))).length === 0) return;
+  if (!pageWindow() || isLogoutPending(new LoginNoteStore(connection.url, login).read())) throw sealedError();
+  const key = await fetchSealingKey(connection, login, signal).catch((cause: unknown) => {
+    throw isNoLogin(cause) ? sealedError(cause) : cause;
+  });
+  await unsealRows({ store: snapshot, confirmOwnership: () => undefined }, key, login.principalId);
 }
 
 /** Ends the endpoints that cannot read the notes, such as a service worker's. */

@@ -31,8 +31,8 @@ import type { Bytes } from "../../rules/util/bytes.js";
 export interface StoreDatabases {
   readonly store: Database;
   /** The backup that precedes a migration. */
-  readonly backup: Database | undefined;
-  readonly files: Database | undefined;
+  readonly backup?: Database | undefined;
+  readonly files?: Database | undefined;
   /** Rejects if another tab has taken the store. Only the transactions of `store` check that by themselves. */
   confirmOwnership(): Promise<void> | undefined;
 }
@@ -50,6 +50,8 @@ interface Marker {
 
 const MARKER_VERSION = 1;
 const KEY_CONTEXT = "conclave/v1/sealed-store";
+/** How many bytes of a table's frames are collected for one transaction, because each one waits for the disk. */
+const BATCH_BYTES = 1 << 20;
 
 const frameKey = (number: number): RowKey => [...MARKER_KEY, number];
 /** Sorts after every frame, because numbers sort before strings. */
@@ -112,8 +114,8 @@ export async function sealRows(databases: StoreDatabases): Promise<void> {
 /**
  * Restores the rows of a sealed store with the key of the user who is logged in.
  *
- * @throws {@link ConclaveError} `wrong-store`, `sealed` or `newer-schema`, in which case nothing has changed; `corrupt`;
- *   or a database error.
+ * @throws {@link ConclaveError} `wrong-store`, `sealed` or `newer-schema` before anything has changed, or else
+ *   `corrupt` or a database error.
  */
 export async function unsealRows(databases: StoreDatabases, sealingKey: Bytes, principalId: string): Promise<void> {
   const { store } = databases;
@@ -122,7 +124,9 @@ export async function unsealRows(databases: StoreDatabases, sealingKey: Bytes, p
   if (marker.version !== MARKER_VERSION)
     throw new ConclaveError("newer-schema", "a newer release sealed this store: update the package");
   if (marker.principalId !== principalId) throw new ConclaveError("wrong-store", "this store belongs to another user");
+  let pages = 0;
   for await (const [part, page] of readFrames(store, await deriveKey(sealingKey, marker))) {
+    pages += 1;
     const database = databases[part];
     // Somebody has deleted the backup or the files, so there is nothing left for these rows to describe.
     if (!database?.tables.includes(page.table)) continue;
@@ -134,7 +138,9 @@ export async function unsealRows(databases: StoreDatabases, sealingKey: Bytes, p
       toChanges(page).filter(([, key]) => !isTerm(key)),
     );
   }
-  await write(store, [deletingRange(FRAMES), [TABLE, MARKER_KEY]]);
+  // Name each frame, because a snapshot in memory cannot delete a range. The first and the last hold no page.
+  const frames = Array.from({ length: pages + 2 }, (_, number): RowChange => [TABLE, frameKey(number)]);
+  await write(store, [...frames, [TABLE, MARKER_KEY]]);
 }
 
 /** Copies the rows into frames and reads those back. Returns their marker, or `undefined` if the store has no key. */
@@ -164,17 +170,28 @@ async function writeVerifiedFrames(databases: StoreDatabases): Promise<Marker | 
 async function writeFrames(databases: StoreDatabases, key: CryptoKey): Promise<void> {
   const encrypt = frameCipher("encrypt", key);
   let number = 0;
-  const append = async (content: Bytes): Promise<void> =>
-    write(databases.store, [[TABLE, frameKey(number++), new Uint8Array(await encrypt(content))]]);
+  let batch: RowChange[] = [];
+  let batchBytes = 0;
+  const flush = async (): Promise<void> => {
+    if (batch.length > 0) await write(databases.store, batch);
+    [batch, batchBytes] = [[], 0];
+  };
+  const append = async (content: Bytes): Promise<void> => {
+    if (batchBytes >= BATCH_BYTES) await flush();
+    batch.push([TABLE, frameKey(number++), new Uint8Array(await encrypt(content))]);
+    batchBytes += content.length;
+  };
   await append(EMPTY_FRAME);
   for (const part of ["store", "backup", "files"] as const) {
     const database = databases[part];
     for (const range of database ? sealedRanges(part, database) : []) {
       for await (const page of readRange(database as Database, range))
         if (page.keys.length > 0) await append(encodePage({ ...page, table: `${part} ${page.table}` }));
+      await flush();
     }
   }
   await append(EMPTY_FRAME);
+  await flush();
 }
 
 /** Decrypts the frames, and yields each page of rows with the database that it came from. */

@@ -39,10 +39,14 @@ export const isNotedAsGone = (note: LoginNote | undefined): boolean => note !== 
 export const isLogoutPending = (note: LoginNote | undefined): boolean =>
   note?.state === "signing-out" || note?.state === "logout-failed";
 
+/** Returns whether the user has called for a sign-out, as opposed to their session having ended by itself. */
+export const isSignOutNoted = (note: LoginNote | undefined): boolean =>
+  isLogoutPending(note) || note?.state === "signed-out";
+
 /** Returns whether `note` was written at or after `time`. A time after `now` means that the clock was set back. */
 export const isNotedSince = (note: LoginNote | undefined, time: number, now: number): boolean =>
   note !== undefined && time <= note.at && note.at <= now;
 
 /** Returns the note's next state after a call has shown no login, or another user's. */
 export const stateWithoutLogin = (note: LoginNote | undefined): LoginNote["state"] =>
-  isLogoutPending(note) || note?.state === "signed-out" ? "signed-out" : "ended";
+  isSignOutNoted(note) ? "signed-out" : "ended";

@@ -4,7 +4,7 @@
  * name. Does no I/O.
  */
 import { backoffMs } from "../../../rules/util/time.js";
-import { isNotedAsGone, isNotedSince, type LoginNote } from "./login_note.js";
+import { isNotedAsGone, isNotedSince, isSignOutNoted, type LoginNote } from "./login_note.js";
 
 /** A pause that is long enough for another person to have taken over the browser. */
 const PAUSE_MS = 2_000;
@@ -170,7 +170,7 @@ function followNote(before: LoginState, { note, now }: LoginFacts): LoginState {
   const state = { ...before, note };
   const isChanged = note?.state !== before.note?.state || note?.at !== before.note?.at;
   if (!isChanged || state.status === "leaving" || state.status === "signed-out") return state;
-  if (isNotedAsGone(note) && note?.state !== "ended") return signOut(state);
+  if (isSignOutNoted(note)) return signOut(state);
   // The other tab may have another credential, so ask the deployment whether this tab's login has changed too.
   return isNotedAsGone(note) === (state.status === "ended") ? state : doubt(state, "note", now);
 }
