@@ -9,6 +9,7 @@ import { measureFiles } from "./browser/files.mjs";
 import { measureFirstVisit } from "./browser/first_visit.mjs";
 import { measureMissedPosts } from "./browser/missed.mjs";
 import { measureCallCounts, measureHumanPace, measureBurst, measureRowCount } from "./browser/post.mjs";
+import { measureSealing } from "./browser/sealing.mjs";
 import { compareStarts, measureLargeStart, measureStart } from "./browser/start.mjs";
 import { measureHostileTexts } from "./browser/texts.mjs";
 import { isComparison } from "./support/builds.mjs";
@@ -28,6 +29,7 @@ const WITH_LOGIN = {
     silence: measureAfterSilence,
     texts: measureHostileTexts,
     files: measureFiles,
+    sealing: measureSealing,
   }),
 };
 const WITH_FILES = { CONCLAVE_FILES_ENABLED: "true", CONCLAVE_FILES_BUDGET_MIB: 1_024 };

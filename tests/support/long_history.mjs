@@ -11,6 +11,7 @@ import { createHash, createPrivateKey, randomBytes, sign } from "node:crypto";
  * The fields of a conversation's state row that this module uses. The row's other fields are preserved.
  * @typedef {{ conversation_id: string, head_record_hash: string, head_ordinal: number }} State
  */
+/** @typedef {{ reader: string, writers: string }} Credentials A user's login token, and an API key for the writers. */
 
 /** The 100-byte text that every generated post contains. */
 export const POST_TEXT = "A post of ordinary length, as people write them. ".repeat(3).slice(0, 100);
@@ -60,8 +61,9 @@ function makeSigner({ payload, signatures: [header] }, keys) {
 }
 
 /**
- * Returns a function that builds a conversation's next row and advances the head in `state` to it. `last` is the export
- * line that corresponds to `lastRow`. Object spread preserves key order, so the JSON stays canonical.
+ * Returns a function that builds a conversation's next row, with its post's hash, and advances the head in `state` to
+ * it. `last` is the export line that corresponds to `lastRow`. Object spread preserves key order, so the JSON stays
+ * canonical.
  * @param {{ last: string, lastRow: string, state: State }} conversation @param {Map<string, KeyObject>} keys
  */
 function makeRowBuilder({ last, lastRow, state }, keys) {
@@ -87,7 +89,7 @@ function makeRowBuilder({ last, lastRow, state }, keys) {
     row.set(Buffer.concat([postId, idToBytes(previousRecordHash)]), POST_ID_AT);
     const signatures = [...signers.map((one) => one({ actionHash })), ...voters.map((one) => one({ recordHash }))];
     for (const [index, signature] of signatures.entries()) row.set(signature, row.length - SIGNATURES_FROM_END[index]);
-    return row.toString("base64");
+    return { row: row.toString("base64"), postIntentHash };
   };
 }
 
@@ -128,12 +130,13 @@ async function readStores({ reader, writers, ids }) {
 }
 
 /**
- * Appends `rows` to a conversation in the store `reader`. The last row must be the head of `state`. Runs in a page.
- * @param {{ reader: string, rows: string[], state: State, deliveries: object }} options
+ * Appends `rows` to a conversation in the store `reader`, and stores the current time under each key in `arrivals`. The
+ * last row must be the head of `state`. Runs in a page.
+ * @param {{ reader: string, rows: string[], arrivals: string[][], state: State, deliveries: object }} options
  */
-const appendRows = ({ reader, rows, state, deliveries }) =>
+const appendRows = ({ reader, rows, arrivals, state, deliveries }) =>
   new Promise((resolve, reject) => {
-    /** @param {object} value */
+    /** @param {unknown} value */
     const bytes = (value) => new TextEncoder().encode(JSON.stringify(value));
     const opening = indexedDB.open(reader);
     opening.onerror = () => reject(opening.error);
@@ -144,6 +147,7 @@ const appendRows = ({ reader, rows, state, deliveries }) =>
         transaction
           .objectStore("certified_records")
           .put(Uint8Array.fromBase64(row), [state.conversation_id, first + index]);
+      for (const key of arrivals) transaction.objectStore("local").put(bytes(Date.now()), key);
       transaction.objectStore("conversation_state").put(bytes(state), [state.conversation_id]);
       transaction.objectStore("sequences").put(bytes(deliveries), ["delivery"]);
       transaction.oncomplete = () => resolve(undefined);
@@ -155,18 +159,20 @@ const appendRows = ({ reader, rows, state, deliveries }) =>
 /**
  * Creates the agents, has each writer send its first posts to the reader, and acknowledges them. Returns the export
  * line of each conversation's last post. Runs in a page.
- * @param {{ url: string, reader: string, writers: string[], texts: string[] }} options
+ * @param {{ url: string, reader: string, writers: string[], texts: string[], credentials?: Credentials }} options
  */
-async function startConversations({ url, reader, writers, texts }) {
+async function startConversations({ url, reader, writers, texts, credentials }) {
   const { Endpoint, withContext } = await import("/client/index.js");
   const WRITERS_AT_ONCE = 10;
-  const endpoint = await Endpoint.open({ url, name: reader, storageName: reader });
+  const identity = credentials ? { credential: credentials.reader } : { name: reader };
+  const endpoint = await Endpoint.open({ url, ...identity, storageName: reader });
   const messages = endpoint.messages()[Symbol.asyncIterator]();
 
   /** @param {string} writer */
   async function write(writer) {
     // Run the writers without workers, because each worker would compile the wasm module again.
-    const author = await Endpoint.open({ url, name: writer, storageName: writer, worker: false });
+    const options = { url, name: writer, storageName: writer, worker: false };
+    const author = await Endpoint.open({ ...options, ...(credentials && { credential: credentials.writers }) });
     await endpoint.accept(author.address);
     for (const text of texts)
       await author.send(endpoint.address, withContext(text, { at: await author.checkedNow(), after: null }));
@@ -196,17 +202,22 @@ async function startConversations({ url, reader, writers, texts }) {
  *
  * The copied posts are missing from the writers' stores, so those agents must not be opened again. The origin of `page`
  * must serve the client under `/client/`.
+ *
+ * With `credentials`, the reader is a device of that user, and `reader` names only its store. With `hasArrivalTimes`,
+ * each copied post also gets the row in which an endpoint notes when a post arrived.
  * @param {Page} page @param {string} reader @param {number} posts
+ * @param {{ conversations?: number, url?: string, credentials?: Credentials, hasArrivalTimes?: boolean }} options
  */
 export async function writeLongHistory(
   page,
   reader,
   posts,
-  { conversations = 1, url = new URL(page.url()).origin } = {},
+  { conversations = 1, url = new URL(page.url()).origin, credentials, hasArrivalTimes = false } = {},
 ) {
   const writers = Array.from({ length: conversations }, (_, index) => `${reader}-writer-${index}`);
+  const addresses = writers.map((writer) => `agent:${writer}`);
   const texts = Array(POSTS_SENT).fill(POST_TEXT);
-  const lastLines = await page.evaluate(startConversations, { url, reader, writers, texts });
+  const lastLines = await page.evaluate(startConversations, { url, reader, writers, texts, credentials });
   const ids = lastLines.map((line) => JSON.parse(line).actionCertifiedRecord.recordCore.action.conversationId);
   const { agents, ends, deliveries } = await page.evaluate(readStores, { reader, writers, ids });
   /** @param {string} seed */
@@ -218,9 +229,12 @@ export async function writeLongHistory(
     // thread.
     const nextRow = makeRowBuilder({ last: lastLines[index], lastRow, state }, keys);
     for (let left = posts - POSTS_SENT; left > 0; left -= POSTS_A_TRANSACTION) {
-      const rows = Array.from({ length: Math.min(left, POSTS_A_TRANSACTION) }, () => nextRow(deliveries.next++));
-      await page.evaluate(appendRows, { reader, rows, state, deliveries });
+      const built = Array.from({ length: Math.min(left, POSTS_A_TRANSACTION) }, () => nextRow(deliveries.next++));
+      const rows = built.map(({ row }) => row);
+      // The key is defined in `endpoint/arrival_times.rs`.
+      const arrivals = hasArrivalTimes ? built.map((one) => ["arrival", addresses[index], one.postIntentHash]) : [];
+      await page.evaluate(appendRows, { reader, rows, arrivals, state, deliveries });
     }
   }
-  return writers.map((writer) => `agent:${writer}`);
+  return addresses;
 }

@@ -48,14 +48,18 @@ export class ReadersBrowser {
 
   /**
    * Creates an agent with `conversations` conversations and a total of `posts` posts. Returns the conversations'
-   * addresses.
+   * addresses. The other `options` are passed to `writeLongHistory`.
    */
-  async writeHistory(name, { posts, conversations }) {
+  async writeHistory(name, { posts, ...options }) {
+    await using page = await this.newEmptyPage();
+    return await writeLongHistory(page, name, posts / options.conversations, { ...options, url: this.#url });
+  }
+
+  /** Opens a page without scripts, which can import the unbundled client from `/client/`. */
+  async newEmptyPage() {
     const page = await this.#context.newPage();
     await page.goto(`${this.#site.url}/empty.html`);
-    const addresses = await writeLongHistory(page, name, posts / conversations, { conversations, url: this.#url });
-    await page.close();
-    return addresses;
+    return page;
   }
 
   get siteUrl() {
@@ -80,10 +84,24 @@ export class ReadersBrowser {
       const before = await this.#processes();
       const result = await work();
       const processes = await this.#cpuUsedSince(before);
-      const [page] = processes.filter(({ type }) => type === "renderer").sort((one, other) => other.ms - one.ms);
-      const [, peakKib] = /VmHWM:\s*(\d+)/.exec(fs.readFileSync(`/proc/${page.id}/status`, "latin1"));
-      return { ...result, processes, cpuMs: totalCpuMs(processes), peakMib: peakKib / 1_024 };
+      return { ...result, processes, cpuMs: totalCpuMs(processes), peakMib: peakMib(busiestPage(processes).id) };
     });
+  }
+
+  /**
+   * Waits until the browser is idle, then runs `work`. Returns its result, the CPU time of all processes, and the peak
+   * memory that it added to the page's process and to the browser's main process, which runs IndexedDB.
+   */
+  async measureAddedMemory(work) {
+    await waitUntilQuiet();
+    const before = await this.#processes();
+    const usedMib = new Map(before.map(({ id }) => [id, resetPeakMib(id)]));
+    const result = await work();
+    const addedMib = new Map(before.map(({ id }) => [id, peakMib(id) - usedMib.get(id)]));
+    const processes = await this.#cpuUsedSince(before);
+    const main = before.find(({ type }) => type === "browser");
+    const pageMib = addedMib.get(busiestPage(processes).id);
+    return { ...result, cpuMs: totalCpuMs(processes), pageMib, browserMib: addedMib.get(main.id) };
   }
 
   /** Runs `work` and returns the number of elements that the browser restyled while it ran. */
@@ -112,3 +130,19 @@ export class ReadersBrowser {
 }
 
 const totalCpuMs = (processes) => processes.reduce((sum, { ms }) => sum + ms, 0);
+
+const busiestPage = (processes) =>
+  processes.filter(({ type }) => type === "renderer").sort((one, other) => other.ms - one.ms)[0];
+
+/** Returns the peak resident memory of a process, or `NaN` if it has ended. */
+function peakMib(pid) {
+  const file = `/proc/${pid}/status`;
+  return /VmHWM:\s*(\d+)/.exec(fs.existsSync(file) ? fs.readFileSync(file, "latin1") : "")?.[1] / 1_024;
+}
+
+/** Resets the peak of a process to its current resident memory, and returns that. */
+function resetPeakMib(pid) {
+  const file = `/proc/${pid}/clear_refs`;
+  if (fs.existsSync(file)) fs.writeFileSync(file, "5");
+  return peakMib(pid);
+}
