@@ -16,6 +16,7 @@ import { launch } from "../support/browser.mjs";
 import { exportTo, press, send, waitForCertified } from "../support/chat_page.mjs";
 import { Code, connect, expectFailure } from "../support/clients.mjs";
 import { NotifiedDevice } from "../support/notified_device.mjs";
+import { findInOrigin } from "../support/origin_storage.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { request } from "../support/raw_http.mjs";
 import { Relay } from "../support/relay.mjs";
@@ -203,6 +204,37 @@ describe("the quick start", () => {
     assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "verified");
     fs.writeFileSync(file, user.read("history.jsonl").replaceAll("is on me", "is on us"));
     await user.run(1, "verify", file);
+  });
+
+  test("Sign out seals the history and clears the Check it tab without the backend, unless told to keep it readable", async () => {
+    await using device = await app.newDevice();
+    let page = await app.signIn(device, "lee@example.org");
+    const field = () => page.getByRole("textbox", { name: "Message" });
+    await press(page, "Chat with the assistant");
+    await send(page, "My secret plan");
+    await waitForCertified(page, "your 3 words");
+    await field().fill("A secret draft");
+    await exportTo(page, user.file("lee.jsonl"));
+    const [report] = await Promise.all([device.waitForEvent("page"), press(page, "Check it")]);
+    await report.getByText("My secret plan").first().waitFor();
+
+    await device.route("**/conclave/**", (route) => route.abort());
+    await press(page, "Sign out");
+    await page.getByRole("button", { name: "Sign in" }).waitFor();
+    await report.getByText("its user has signed out").waitFor();
+    assert.doesNotMatch(await report.evaluate(() => document.querySelector("main").textContent), /secret plan|lee@/);
+    await until("the sealed store", async () => (await findInOrigin(page, ["secret", "lee@"])).length === 0);
+    await device.unrouteAll();
+
+    await page.close();
+    page = await app.signIn(device, "lee@example.org");
+    await page.locator(".conclave-summary").click();
+    await waitForCertified(page, "My secret plan");
+    await until("the draft", async () => (await field().inputValue()) === "A secret draft");
+    await page.getByLabel("Keep readable on this device").check();
+    await Promise.all([page.waitForResponse("**/api/logout"), press(page, "Sign out")]);
+    await page.getByRole("button", { name: "Sign in" }).waitFor();
+    assert.notDeepEqual(await findInOrigin(page, ["My secret plan"]), []);
   });
 
   test("a non-member who opens a conversation's link sees a warning and cannot post", async () => {
