@@ -22,6 +22,14 @@ const GET_KEY = "**/GetSealingKey";
 const isFrame = (line) => line.includes('| local | ["sealed",');
 const isMarker = (line) => line.includes('| local | ["sealed"] |');
 
+async function answerWithOtherKey(route) {
+  const response = await route.fetch();
+  const body = await response.body();
+  // The key follows the frame's header and the field's tag and length.
+  body[7] ^= 1;
+  await route.fulfill({ response, body });
+}
+
 describe("sealing a store at sign-out", () => {
   const suite = inBrowser(settings);
   const openShop = () =>
@@ -204,13 +212,7 @@ describe("sealing a store at sign-out", () => {
     );
 
     const misled = await visit(context, "cat");
-    await misled.route(GET_KEY, async (route) => {
-      const response = await route.fetch();
-      const body = await response.body();
-      // The key follows the frame's header and the field's tag and length.
-      body[7] ^= 1;
-      await route.fulfill({ response, body });
-    });
+    await misled.route(GET_KEY, answerWithOtherKey);
     assert.equal(await open(misled, { storageName }), "sealed");
     assert.deepEqual(await storeRows(page), rows);
     assert.equal(await open(await visit(context, "cat"), { storageName }), "ok");
@@ -228,12 +230,16 @@ describe("sealing a store at sign-out", () => {
     assert.equal(await inspect(page, "eve"), "reopen");
   });
 
-  test("signOut() fetches the key if the start could not", async () => {
-    const page = await visit(await suite.browser.newContext(), "gus");
-    await page.route(GET_KEY, (route) => route.abort(), { times: 1 });
-    assert.equal(await open(page), "ok");
-    assert.equal(await signOut(page), "ok");
-    assert.equal(await inspect(page, "gus"), "sealed");
+  test("signOut() fetches the key again, whether the start got none or one that has been replaced", async () => {
+    for (const answer of [(route) => route.abort(), answerWithOtherKey]) {
+      const page = await visit(await suite.browser.newContext(), "gus");
+      await page.route(GET_KEY, answer, { times: 1 });
+      assert.equal(await open(page), "ok");
+      if (answer === answerWithOtherKey) await until("the sealing key", () => hasKey(page));
+      assert.equal(await signOut(page), "ok");
+      assert.equal(await inspect(page, "gus"), "sealed");
+      assert.equal(await open(await load(page, "gus")), "ok");
+    }
   });
 
   test("a page that dies at any write of sealing loses nothing, and the next page to load finishes", async () => {
@@ -328,7 +334,7 @@ describe("sealing a store at sign-out", () => {
     await Promise.all([assertOpens(context, "lea", address), assertOpens(context, "lea", address)]);
   });
 
-  test("`keepReadable` seals nothing, and a `logOut` that clears the notes does not prevent sealing", async () => {
+  test("`keepReadable` seals nothing, and clearing the notes does not prevent sealing", async () => {
     const { context, page } = await signIn("max");
     assert.equal(await signOut(page, { keepReadable: "yes" }), "invalid-options");
     assert.equal(await signOut(page, { keepReadable: true }), "ok");
@@ -340,6 +346,9 @@ describe("sealing a store at sign-out", () => {
     await back.evaluate(() => (window.options.logOut = () => localStorage.clear()));
     assert.equal(await open(back), "ok");
     assert.equal(await signOut(back), "ok");
+    assert.deepEqual(await findInOrigin(back, ["secret"]), []);
+    assert.equal(await open(back), "ok");
+    await back.evaluate(() => (localStorage.clear(), window.signOut(window.options)));
     assert.deepEqual(await findInOrigin(back, ["secret"]), []);
   });
 
@@ -362,8 +371,11 @@ describe("sealing a store at sign-out", () => {
     const exported = await back.evaluate(async () => (await window.endpoint.export("agent:shop")).text());
     assert.match(exported, /secret order/);
     assert.deepEqual(await findInOrigin(back, ["secret"]), []);
+    await back.evaluate(() => (window.view = window.conversation(window.endpoint, "agent:shop")).load().then(String));
+    assert.equal(await back.evaluate(() => window.view.get().rows.length), 1);
     await page.evaluate(() => window.signOut({ ...window.options, user: "user:oli" }));
     assert.equal(await back.evaluate(async () => (await window.endpoint.closed).code), "unauthenticated");
+    assert.equal(await back.evaluate(() => window.view.get().rows.length), 0);
   });
 
   test("a sealed store opens after a rotation, a reshard, a restore and a redeploy", async () => {

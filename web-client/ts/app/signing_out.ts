@@ -9,10 +9,13 @@ import { LoginNoteStore } from "../endpoint/login/login_notes.js";
 import { resolveConnection } from "../endpoint/opening/open_endpoint.js";
 import { checkOpenOptions } from "../endpoint/opening/open_options.js";
 import { removeStore } from "../endpoint/opening/store_maintenance.js";
+import { pageWindow } from "../endpoint/posts/unload_prompt.js";
 import { drain } from "../endpoint/posts/wait_until_idle.js";
 import { cancelPushSubscriptions } from "../endpoint/push/browser_cleanup.js";
-import { listUnsealedStores, writeSealState } from "../endpoint/sealing/seal_notes.js";
+import { listUnsealedStores, readSealState, writeSealState } from "../endpoint/sealing/seal_notes.js";
 import { sealStore } from "../endpoint/sealing/seal_store.js";
+import { browser } from "../hosts/browser/browser.js";
+import { findStoreOffline } from "../hosts/select_host.js";
 import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import type { Log } from "../rules/log/log.js";
 import { abortable } from "../rules/util/abort.js";
@@ -50,7 +53,7 @@ const checkOptions = /* @__PURE__ */ createOptionCheck<SignOutOptions>({ deleteD
  *
  * It then *seals* the user's store: the key, history, drafts and unsent posts stay in the browser as ciphertext, which
  * only that user's next login opens. The call resolves once that is done. If the page is closed first, the next page
- * that loads this package finishes the work.
+ * that loads `Endpoint` finishes the work.
  *
  * It works offline. An endpoint that runs outside a page, such as in your own worker, reaches no other tab, and its
  * store is not sealed.
@@ -106,30 +109,38 @@ const isEndpoint = (target: Endpoint | OpenOptions): target is Endpoint => hasIn
 
 /** Signs out. If `seals` is set, marks the user's stores as due to be sealed, and returns them. */
 async function leave(target: Endpoint | OpenOptions, seals: boolean): Promise<string[]> {
-  if (!isEndpoint(target)) {
-    const connection = resolveConnection(target);
-    const notes = await findNotes(connection, target.user);
-    const stores = seals && notes ? markStoresDue(notes) : [];
-    await endSession(connection.url, notes, target.logOut, createLog(target.logger));
-    return stores;
-  }
-  const { login, log, sealingKey, settings } = internalsOf(target);
-  if (login === undefined) return [];
+  const notes = isEndpoint(target)
+    ? internalsOf(target).login?.notes
+    : await findNotes(resolveConnection(target), target.user);
+  if (!seals || notes === undefined || !pageWindow()) return endLogin(target, notes, false).then(() => []);
+  const stores = new Set(listUnsealedStores(notes.name));
+  for (const store of stores) writeSealState(store, "due", notes.name);
+  await endLogin(target, notes, true);
+  // The app may have cleared the notes, before this call or in `logOut`.
+  const [host, own] = isEndpoint(target)
+    ? [internalsOf(target).host, internalsOf(target).settings.store]
+    : await findStoreOffline(target, notes.url, notes.principalId);
+  if (host === browser) stores.add(own);
+  for (const store of stores) if (readSealState(store) === undefined) writeSealState(store, "due", notes.name);
+  return [...stores];
+}
+
+/** Ends the app's session, and closes the endpoint if there is one. */
+async function endLogin(
+  target: Endpoint | OpenOptions,
+  notes: LoginNoteStore | undefined,
+  seals: boolean,
+): Promise<void> {
+  if (!isEndpoint(target))
+    return endSession(resolveConnection(target).url, notes, target.logOut, createLog(target.logger));
+  const { login, log, sealingKey } = internalsOf(target);
+  if (login === undefined) return;
   login.dispatch({ kind: "leaving" });
-  const stores = seals ? markStoresDue(login.notes, sealingKey && settings.store) : [];
   const disablePush = async () => target.state.push && target.disablePush();
-  const useSession = () => [drain(internalsOf(target)), disablePush(), seals && sealingKey?.flush()];
+  const useSession = () => [drain(internalsOf(target)), disablePush(), seals && sealingKey?.refresh()];
   await endSession(login.notes.url, login.notes, login.logOut, log, useSession);
   login.dispatch({ kind: "left" });
   await target.close();
-  return stores;
-}
-
-/** `own` is the store of the open endpoint, which has no note if the browser cannot store one. */
-function markStoresDue({ name }: LoginNoteStore, own?: string): string[] {
-  const stores = [...new Set([...listUnsealedStores(name), ...(own === undefined ? [] : [own])])];
-  for (const store of stores) writeSealState(store, "due", name);
-  return stores;
 }
 
 /**

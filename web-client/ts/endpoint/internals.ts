@@ -6,7 +6,7 @@ import type { Connection } from "../backend/transport/connection.js";
 import type { StorageHost } from "../hosts/host.js";
 import { isPlatformHost } from "../hosts/select_host.js";
 import type { EndpointSettings } from "../owner/settings.js";
-import { invalidOptionsError } from "../rules/errors.js";
+import { type ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import type { Log } from "../rules/log/log.js";
 import type { AgentAddress } from "../rules/types.js";
 import { LIMITS } from "../rules/view_limits.js";
@@ -57,6 +57,7 @@ export class EndpointInternals {
 
   /** The functions that cancel the running timers of `startTimer`. `undefined` once the endpoint has ended. */
   #timers: Set<() => void> | undefined = new Set();
+  #failure: ConclaveError | undefined;
 
   constructor(
     host: StorageHost,
@@ -70,6 +71,7 @@ export class EndpointInternals {
     this.settings = settings;
     this.client = client;
     this.login = login;
+    void client.closed.then((failure) => (this.#failure = failure));
     this.log = client.log;
     this.early = client instanceof OpeningGate ? client : undefined;
     this.opened = this.early?.opened ?? Promise.resolve();
@@ -90,6 +92,12 @@ export class EndpointInternals {
       this.#timers = undefined;
     });
     if (isPlatformHost(host)) watchReconnectTriggers(client);
+  }
+
+  /** Whether the user's content must be hidden. An endpoint may learn of a sign-out only from the error that ends it. */
+  get isSignedOut(): boolean {
+    const wasEnded = this.settings.user !== undefined && hasCode(this.#failure, "unauthenticated", "sealed");
+    return wasEnded || this.login?.isSignedOut === true;
   }
 
   /**

@@ -7,7 +7,7 @@
 import type { Database, RowChange, RowKey, RowLookup, RowRange, StorageHost, TableRow } from "../hosts/host.js";
 import { ALL_ROWS, rowAt, rowsWithPrefix } from "../hosts/row_lookups.js";
 import { filesDatabase } from "../hosts/store_databases.js";
-import { encodeUtf8, rowText } from "../owner/key_value_row_store.js";
+import { encodeUtf8, parseRow } from "../owner/key_value_row_store.js";
 import { hasCode } from "../rules/errors.js";
 import type { Bytes } from "../rules/util/bytes.js";
 import { whenSettled } from "../rules/util/when_settled.js";
@@ -33,7 +33,6 @@ interface Header {
 
 type FoundRows = readonly (readonly TableRow[])[];
 
-const parseRow = <T>(row: TableRow | undefined): T | undefined => row && (JSON.parse(rowText(row)) as T);
 const jsonRow = (key: RowKey, value: Header | FileRecord): RowChange => [TABLE, key, encodeUtf8(JSON.stringify(value))];
 const recordKey = ({ digest, length }: SealedFile): RowKey => [RECORD_SCOPE, digest, length];
 const recordRow = (record: FileRecord): RowChange => jsonRow(recordKey(record), record);

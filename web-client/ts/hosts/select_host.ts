@@ -51,6 +51,19 @@ const selectNamedStore = (
   typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
 
 /**
+ * Returns the host and the store that the options select for `owner`, an agent's name or the hash of a user's id. It
+ * assumes that `url` still belongs to the deployment that last responded there.
+ */
+export async function findStoreOffline(
+  options: Parameters<typeof selectHost>[0],
+  url: string,
+  owner: string,
+): Promise<[StorageHost, string]> {
+  const [host, named] = selectHost(options);
+  return [host, named ?? (await host.defaultStore((await host.loadIdentifier(url)) ?? "", url, owner))];
+}
+
+/**
  * Returns the host that the options select, together with the store if the options specify one.
  *
  * @throws `invalid-options`, or another error if the platform cannot store agents.

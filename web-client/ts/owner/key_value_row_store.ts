@@ -67,6 +67,9 @@ type FoundRows = readonly (readonly TableRow[])[];
 export const rowText = (row: TableRow | undefined): string =>
   new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
 
+/** Parses a row's value as JSON, without checking its type. */
+export const parseRow = <T>(row: TableRow | undefined): T | undefined => row && (JSON.parse(rowText(row)) as T);
+
 export const encodeUtf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 const rowJson = (row: TableRow | undefined): ValueJson => rowText(row) || null;

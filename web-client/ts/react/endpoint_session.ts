@@ -147,8 +147,10 @@ export class EndpointSession {
   /** Signs the user out of every tab, whatever the state of the endpoint. */
   readonly signOut = async (options?: SignOutOptions): Promise<void> => {
     const { endpoint } = this.#state;
+    const startedAt = this.#startedAt;
     await this.#opener.signOut(endpoint, options);
-    if (this.#cancel !== undefined && this.#state.status === "opening")
+    // The user may have signed in again while the store was being sealed.
+    if (this.#cancel !== undefined && this.#state.status === "opening" && this.#startedAt === startedAt)
       this.#setState({ status: "failed", error: signedOutError() });
   };
 

@@ -155,7 +155,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   }
 
   get #isSignedOut(): boolean {
-    return internalsOf(this.#endpoint).login?.isSignedOut === true;
+    return internalsOf(this.#endpoint).isSignedOut;
   }
 
   get #empty(): T {

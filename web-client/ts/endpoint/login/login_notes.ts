@@ -42,12 +42,12 @@ export const onLoginNoteChange = (url: string, listener: () => void): (() => voi
 export class LoginNoteStore {
   /** The deployment's URL. */
   readonly url: string;
-  readonly #principalId: string;
+  readonly principalId: string;
   #unstored: string | undefined;
 
   constructor(url: string, { principalId }: Pick<Login, "principalId">) {
     this.url = url;
-    this.#principalId = principalId;
+    this.principalId = principalId;
   }
 
   /** Returns the store of the user who was last logged in, if there was one other than `except`. */
@@ -57,7 +57,7 @@ export class LoginNoteStore {
   }
 
   read(): LoginNote | undefined {
-    const texts = [this.#unstored ?? readNote(this.name), readNote(`signed out ${this.#principalId}`)];
+    const texts = [this.#unstored ?? readNote(this.name), readNote(`signed out ${this.principalId}`)];
     const [own, shared] = texts.map((text) => (text ? parseLoginNote(text) : undefined));
     return own === undefined || isNotedSince(shared, own.at + 1, Date.now()) ? shared : own;
   }
@@ -66,17 +66,20 @@ export class LoginNoteStore {
   write(state: LoginNote["state"], at = Date.now()): void {
     const text = formatLoginNote({ state, at });
     this.#unstored = writeNote(this.name, text) ? undefined : text;
-    if (state === "signed-in") writeNote(lastUserName(this.url), this.#principalId);
+    if (state === "signed-in") writeNote(lastUserName(this.url), this.principalId);
     else void closeNotifications(this.url);
   }
 
-  /** Calls `listener` when any tab signs this user out from now on. Returns a function that unregisters it. */
-  onSignOut(listener: () => void): () => void {
-    const since = Date.now();
+  /**
+   * Calls `listener` when any tab has signed this user out at or after the time `since`. Returns a function that
+   * unregisters it.
+   */
+  onSignOut(since: number, listener: () => void): () => void {
     const check = (): void => {
       const note = this.read();
       if (isSignOutNoted(note) && isNotedSince(note, since, Date.now())) listener();
     };
+    queueMicrotask(check);
     const stops = [onLoginNoteChange(this.url, check), onResume(check)];
     return () => stops.forEach((stop) => stop());
   }
@@ -101,6 +104,6 @@ export class LoginNoteStore {
 
   /** The name of the note, which identifies the user and the deployment. */
   get name(): string {
-    return prefixFor(this.url) + this.#principalId;
+    return prefixFor(this.url) + this.principalId;
   }
 }

@@ -76,10 +76,12 @@ export async function openEndpoint<Opened extends OpenedEndpoint>(
   if (typeof options !== "object" || options === null) throw invalidOptionsError("an options object is required");
   const { credential, readOnly = false } = options;
   if (typeof readOnly !== "boolean") throw invalidOptionsError("`readOnly` is not a boolean");
+  const askedAt = Date.now();
   if (readOnly)
     return attachOrOwnStoreAndCleanUp(
       { ...(await readOnlyOptions(options, resolveConnection(options))), readOnly },
-      (host, settings, client, connection) => create(host, settings, new ReadOnlyClient(client, settings), connection),
+      (host, settings, client, connection) =>
+        create(host, settings, new ReadOnlyClient(client, settings, askedAt), connection),
     );
   if (typeof credential !== "function") return attachOrOwnStoreAndCleanUp(options, create);
   // Capture the error thrown by `credential`. Otherwise it would reach the caller only as text, after passing through

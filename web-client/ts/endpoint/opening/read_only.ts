@@ -15,7 +15,7 @@ import type { Database, StorageHost } from "../../hosts/host.js";
 import { MemoryDatabase } from "../../hosts/memory_database.js";
 import { NO_PEERS } from "../../hosts/noop_peers.js";
 import { withDatabase } from "../../hosts/row_access.js";
-import { HOST, PASSED_STORE, selectHost } from "../../hosts/select_host.js";
+import { HOST, PASSED_STORE, findStoreOffline } from "../../hosts/select_host.js";
 import type { Operation } from "../../services/operations.js";
 import { ClientDecorator, type EndpointClient } from "../../tabs/endpoint_client.js";
 import type { EndpointSettings } from "../../owner/settings.js";
@@ -79,8 +79,7 @@ export async function readOnlyOptions<Opened>(
   if (name === undefined && user === undefined) throw invalidOptionsError("`readOnly` needs `user` or `name`");
   const login = name === undefined ? await parseLogin(user) : undefined;
   const owner = name ?? login?.principalId;
-  const [host, named] = selectHost(options);
-  const store = named ?? (await host.defaultStore((await host.loadIdentifier(url)) ?? "", url, String(owner)));
+  const [host, store] = await findStoreOffline(options, url, String(owner));
   const snapshot = await withDatabase(host.existing(store), async (original) =>
     original.tables.length > 0 ? MemoryDatabase.copyOf(original) : undefined,
   );
@@ -152,7 +151,8 @@ export class ReadOnlyClient extends ClientDecorator {
 
   override readonly closed: EndpointClient["closed"];
 
-  constructor(client: EndpointClient, { url, principalId }: EndpointSettings) {
+  /** `askedAt` is when the opening began. The client closes if its user has signed out since. */
+  constructor(client: EndpointClient, { url, principalId }: EndpointSettings, askedAt: number) {
     super(client);
     let failure: ConclaveError | undefined;
     const close = (): void => {
@@ -160,7 +160,7 @@ export class ReadOnlyClient extends ClientDecorator {
       client.close().catch(client.log.failureHandler("closing the endpoint"));
     };
     const stopWatching =
-      principalId === undefined ? undefined : new LoginNoteStore(url, { principalId }).onSignOut(close);
+      principalId === undefined ? undefined : new LoginNoteStore(url, { principalId }).onSignOut(askedAt, close);
     this.closed = client.closed.then((other) => (stopWatching?.(), failure ?? other));
   }
 

@@ -31,8 +31,18 @@ import { fetchSealingKey } from "./sealing_key.js";
 
 /** How often a page that waits for the store checks whether another one has done its work. */
 const POLL_MS = 200;
-/** How long a page waits for the store. Another one may be sealing it, or an endpoint may refuse to share it. */
-const WAIT_MS = 60_000;
+/**
+ * How long sealing waits for the store, because an endpoint may refuse to share it. Unsealing has no limit, because no
+ * engine can hold a sealed store.
+ */
+const SEAL_WAIT_MS = 60_000;
+
+/** For how long a page wants to own the store. */
+interface Need {
+  readonly isNeeded: () => boolean | Promise<boolean>;
+  readonly waitMs: number;
+  readonly signal?: AbortSignal;
+}
 
 const NOT_NEEDED = Symbol("another page has done the work");
 
@@ -47,7 +57,7 @@ export async function sealStore(store: string, log: Log): Promise<void> {
   const rows = await readValues(browser, store, TABLE, [MARKER_KEY, SEALING_KEY_KEY]);
   if (rows?.some(Boolean)) {
     if (isNeeded()) askTabsToLeave(store);
-    await withOwnership(store, undefined, isNeeded, sealRows);
+    await withOwnership(store, { isNeeded, waitMs: SEAL_WAIT_MS }, sealRows);
   } else if (rows !== undefined) log.warn("not sealing the store", { reason: "its key has not been fetched yet" });
   if (readSealState(store) === "due") deleteSealState(store);
 }
@@ -88,7 +98,7 @@ export async function unsealStore(
     (await readValues(browser, store, TABLE, [MARKER_KEY]))?.[0] !== undefined;
   if (!(await isSealed())) return;
   const key = await fetchSealingKey(connection, login, signal);
-  await withOwnership(store, signal, isSealed, (databases) => {
+  await withOwnership(store, { isNeeded: isSealed, waitMs: Infinity, signal }, (databases) => {
     throwIfSignedOut();
     return unsealRows(databases, key, login.principalId);
   });
@@ -127,10 +137,10 @@ function askTabsToLeave(store: string): void {
  */
 async function withOwnership(
   store: string,
-  signal: AbortSignal | undefined,
-  isNeeded: () => boolean | Promise<boolean>,
+  need: Need,
   work: (databases: StoreDatabases) => Promise<void>,
 ): Promise<void> {
+  const { isNeeded, signal } = need;
   const restarts = new RestartLimit();
   for (;;) {
     const attempt = linkedController(signal);
@@ -139,7 +149,9 @@ async function withOwnership(
     let release: (() => void) | undefined;
     let delayMs: number | undefined;
     try {
-      release = await acquireWhileNeeded(store, attempt.signal, isNeeded, () => interrupt("another tab took over"));
+      release = await acquireWhileNeeded(store, { ...need, signal: attempt.signal }, () =>
+        interrupt("another tab took over"),
+      );
       if (release === undefined) return;
       browser.peers(store).onFault?.(attempt.signal, (reason) => (interrupt(reason), true));
       if (await isNeeded()) await withDatabases(store, attempt.signal, work);
@@ -164,13 +176,12 @@ async function withOwnership(
  */
 async function acquireWhileNeeded(
   store: string,
-  signal: AbortSignal,
-  isNeeded: () => boolean | Promise<boolean>,
+  { isNeeded, waitMs, signal }: Need,
   onLost: () => void,
 ): Promise<(() => void) | undefined> {
   const queued = linkedController(signal);
   const poll = async (): Promise<unknown> => {
-    for (let waitedMs = 0; waitedMs < WAIT_MS; waitedMs += POLL_MS) {
+    for (let waitedMs = 0; waitedMs < waitMs; waitedMs += POLL_MS) {
       await sleep(POLL_MS, queued.signal);
       if (queued.signal.aborted || !(await isNeeded())) return NOT_NEEDED;
     }

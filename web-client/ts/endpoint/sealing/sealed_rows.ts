@@ -8,7 +8,7 @@
 import { RECORD_ROWS } from "../../files/file_store.js";
 import { deletingRange } from "../../hosts/browser/indexed_db.js";
 import { TERM_KEY } from "../../hosts/browser/store_fence.js";
-import type { Database, RowChange, RowKey, RowRange, TableRow } from "../../hosts/host.js";
+import type { Database, RowChange, RowKey, RowRange } from "../../hosts/host.js";
 import { readRange, type TableChunk, toChanges } from "../../hosts/keys/database_copy.js";
 import {
   deriveFrameKey,
@@ -20,7 +20,7 @@ import {
 } from "../../hosts/keys/frames.js";
 import { readRows } from "../../hosts/row_access.js";
 import { rowAt } from "../../hosts/row_lookups.js";
-import { encodeUtf8, rowText, TABLE } from "../../owner/key_value_row_store.js";
+import { encodeUtf8, parseRow, TABLE } from "../../owner/key_value_row_store.js";
 import { VALUES_VERSION_KEY } from "../../owner/key_value_schema_version.js";
 import { MARKER_KEY, SEALING_KEY_KEY, type StoredSealingKey } from "../../owner/sealing_rows.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -77,9 +77,8 @@ function sealedRanges(part: Part, { tables }: Database): RowRange[] {
   );
 }
 
-const parseRow = <T>([row]: readonly TableRow[]): T | undefined => row && (JSON.parse(rowText(row)) as T);
 const readJson = async <T>(store: Database, key: RowKey): Promise<T | undefined> =>
-  parseRow<T>(await readRows(store, rowAt(TABLE, key)));
+  parseRow<T>((await readRows(store, rowAt(TABLE, key)))[0]);
 
 const write = (database: Database, changes: readonly RowChange[]): Promise<void> =>
   database.transact(true, database.tables, [], () => changes);

@@ -37,8 +37,6 @@ export class SealingKeyKeeper {
   readonly #login: Login;
   readonly #client: EndpointClient;
   readonly #closed = new AbortController();
-  /** The latest attempt, which resolves with whether the key is stored. */
-  #attempt: Promise<boolean>;
 
   /** `isChecked` is whether the deployment has just shown the Registry key that the store trusts. */
   constructor(connection: Connection, login: Login, client: EndpointClient, isChecked: boolean) {
@@ -46,34 +44,34 @@ export class SealingKeyKeeper {
     this.#login = login;
     this.#client = client;
     void client.closed.then(() => this.#closed.abort());
-    this.#attempt = this.#store(isChecked);
-    void this.#retry();
+    void this.#storeEventually(isChecked);
   }
 
-  /** Resolves once the key is stored, or one more attempt has failed. Call it before the login ends. */
-  async flush(): Promise<void> {
-    if (!(await this.#attempt)) await this.#store(false);
+  /**
+   * Makes one more attempt, even if a key is stored, because a restore may have replaced it since. Call it before the
+   * login ends.
+   */
+  async refresh(): Promise<void> {
+    await this.#store(false);
   }
 
-  async #retry(): Promise<void> {
+  async #storeEventually(isChecked: boolean): Promise<void> {
     const { signal } = this.#closed;
-    for (let failures = 1; !(await this.#attempt); failures += 1) {
-      await sleep(backoffMs(RETRY_MS, failures), signal);
-      if (signal.aborted) return;
-      this.#attempt = this.#store(false);
-    }
+    for (let failures = 0; !signal.aborted && !(await this.#store(isChecked && failures === 0)); )
+      await sleep(backoffMs(RETRY_MS, ++failures), signal);
   }
 
+  /** Resolves with whether the key is stored. */
   async #store(isChecked: boolean): Promise<boolean> {
     const { signal } = this.#closed;
     try {
+      const [key, registryKey] = await Promise.all([
+        fetchSealingKey(this.#connection, this.#login, signal),
+        isChecked ? undefined : fetchRegistryKey(this.#connection),
+      ]);
       // Another deployment at the same address has another key, which must not replace the one that this store needs.
-      if (!isChecked) {
-        const registryKey = await fetchRegistryKey(this.#connection);
-        if (registryKey === undefined) return false;
-        await this.#client.call("checkRegistryKey", [registryKey]);
-      }
-      const key = await fetchSealingKey(this.#connection, this.#login, signal);
+      if (registryKey !== undefined) await this.#client.call("checkRegistryKey", [registryKey]);
+      else if (!isChecked) return false;
       await this.#client.call("storeSealingKey", [toBase64url(key), this.#login.principalId]);
       return true;
     } catch (thrown) {

@@ -14,6 +14,8 @@ export function errorMessage(error: unknown, advice = "Try again later."): strin
     return `The service is currently unavailable. ${advice}`;
   if (error instanceof ConclaveError && ["unauthenticated", "device-retired"].includes(error.code))
     return CHAT_LABELS.error(error);
+  if (error instanceof ConclaveError && error.code === "sealed" && !error.retryable)
+    return "The service has lost the key to your history on this device. Ask its operator to restore it before you delete anything.";
   return error instanceof Error ? error.message : String(error);
 }
 
