@@ -11,6 +11,7 @@ import { CONVERSATIONS } from "./start.mjs";
 
 const SMALL = isQuick ? { posts: 500, turns: 1 } : { posts: 10_000, turns: 3 };
 const LARGE = { posts: 10 * SMALL.posts, turns: 1 };
+const STEPS = ["seal", "unseal"];
 const SMALL_GOAL_MS = 2_000;
 /** The goal for the large store's times, relative to the small store's. */
 const TIME_RATIO_GOAL = 10;
@@ -181,13 +182,14 @@ async function measureStore(machine, { posts, turns }) {
 }
 
 export async function measureSealing(machine) {
-  const small = await measureStore(machine, SMALL);
-  const large = await measureStore(machine, LARGE);
   const [few, many] = [SMALL, LARGE].map(({ posts }) => `${posts.toLocaleString("en")} posts`);
+  const small = await measureStore(machine, SMALL);
+  for (const step of STEPS) reportValue(`time to ${step} a store: ${few}`, small(step, "ms"), "ms", SMALL_GOAL_MS);
+  console.error(`preparing a store with ${many}`);
+  const large = await measureStore(machine, LARGE);
   const compare = (what, step, field, unit, goal) =>
     reportTurns(`${what}: ${many} (baseline: ${few})`, [[small(step, field), large(step, field)]], unit, goal);
-  for (const step of ["seal", "unseal"]) {
-    reportValue(`time to ${step} a store: ${few}`, small(step, "ms"), "ms", SMALL_GOAL_MS);
+  for (const step of STEPS) {
     compare(`time to ${step} a store`, step, "ms", "ms", TIME_RATIO_GOAL);
     compare(`CPU time to ${step} a store`, step, "cpuMs", "ms of CPU");
     compare(`memory that the page's process adds to ${step} a store`, step, "pageMib", "MiB", MEMORY_RATIO_GOAL);
