@@ -171,7 +171,7 @@ async function startConversations({ url, reader, writers, texts, credentials }) 
   /** @param {string} writer */
   async function write(writer) {
     // Run the writers without workers, because each worker would compile the wasm module again.
-    const options = { url, name: writer, storageName: writer, worker: false };
+    const options = { url, name: writer, storageName: writer, worker: /** @type {const} */ (false) };
     const author = await Endpoint.open({ ...options, ...(credentials && { credential: credentials.writers }) });
     await endpoint.accept(author.address);
     for (const text of texts)

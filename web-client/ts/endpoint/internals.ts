@@ -94,7 +94,7 @@ export class EndpointInternals {
     if (isPlatformHost(host)) watchReconnectTriggers(client);
   }
 
-  /** Whether the user's content must be hidden. An endpoint may learn of a sign-out only from the error that ends it. */
+  /** Whether the user's content must be hidden. An endpoint may learn of a sign-out only from its final error. */
   get isSignedOut(): boolean {
     const wasEnded = this.settings.user !== undefined && hasCode(this.#failure, "unauthenticated", "sealed");
     return wasEnded || this.login?.isSignedOut === true;
