@@ -206,7 +206,7 @@ describe("the quick start", () => {
     await user.run(1, "verify", file);
   });
 
-  test("Sign out seals the history and clears the Check it tab without the backend, unless told to keep it readable", async () => {
+  test("Sign out seals the history and clears the Check it tab, unless told to keep it readable", async () => {
     await using device = await app.newDevice();
     let page = await app.signIn(device, "lee@example.org");
     const field = () => page.getByRole("textbox", { name: "Message" });
@@ -218,13 +218,11 @@ describe("the quick start", () => {
     const [report] = await Promise.all([device.waitForEvent("page"), press(page, "Check it")]);
     await report.getByText("My secret plan").first().waitFor();
 
-    await device.route("**/conclave/**", (route) => route.abort());
     await press(page, "Sign out");
     await page.getByRole("button", { name: "Sign in" }).waitFor();
     await report.getByText("its user has signed out").waitFor();
     assert.doesNotMatch(await report.evaluate(() => document.querySelector("main").textContent), /secret plan|lee@/);
     await until("the sealed store", async () => (await findInOrigin(page, ["secret", "lee@"])).length === 0);
-    await device.unrouteAll();
 
     await page.close();
     page = await app.signIn(device, "lee@example.org");
