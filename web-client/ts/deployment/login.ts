@@ -2,7 +2,7 @@
  * Determines which user is logged in, for an endpoint that is opened without a name (decision 0065). Several users can
  * share one browser, and each needs a separate store.
  */
-import { callOnce, defineRpc } from "../backend/calls.js";
+import { callOnce, defineRpc, type Rpc } from "../backend/calls.js";
 import { ConclaveError, hasCode, invalidOptionsError } from "../rules/errors.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { meansNoLogin } from "../backend/transport/credential.js";
@@ -39,11 +39,22 @@ export async function parseLogin(user: unknown): Promise<Login> {
 /** Returns whether an error from {@link fetchLogin} is an answer that the user is not logged in. */
 export const isNoLogin = (thrown: unknown): boolean => hasCode(thrown, "unauthenticated", "no-user");
 
-/** Converts the failure of a call that needs a login, so that {@link isNoLogin} recognises it. */
-export function toLoginError(connection: Connection, thrown: unknown): ConclaveError {
-  const error = toOpenError(connection, thrown);
-  if (!meansNoLogin(statusFromThrown(thrown))) return error;
-  return new ConclaveError("unauthenticated", error.message, { cause: thrown, retryable: error.retryable });
+/**
+ * Makes a call that needs a login and takes no arguments. If nobody is logged in, it fails with an error that
+ * {@link isNoLogin} recognises.
+ */
+export function callAsUser<Response>(
+  connection: Connection,
+  rpc: Rpc<Record<string, never>, Response>,
+  signal?: AbortSignal,
+): Promise<Response> {
+  connection.treatCredentialAsLogin();
+  return callOnce(connection, rpc, {}, { signal }).catch((thrown: unknown) => {
+    signal?.throwIfAborted();
+    const error = toOpenError(connection, thrown);
+    if (!meansNoLogin(statusFromThrown(thrown))) throw error;
+    throw new ConclaveError("unauthenticated", error.message, { cause: thrown, retryable: error.retryable });
+  });
 }
 
 /**
@@ -53,11 +64,7 @@ export function toLoginError(connection: Connection, thrown: unknown): ConclaveE
  *   other error, or the signal's reason, means that there was no answer.
  */
 export async function fetchLogin(connection: Connection, expected?: UserAddress, signal?: AbortSignal): Promise<Login> {
-  connection.treatCredentialAsLogin();
-  const { userId, hasUsers } = await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
-    signal?.throwIfAborted();
-    throw toLoginError(connection, thrown);
-  });
+  const { userId, hasUsers } = await callAsUser(connection, GET_CALLER, signal);
   if (userId === undefined) {
     const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
     throw new ConclaveError("no-user", `no \`name\` was given, and ${reason}`);

@@ -1,5 +1,6 @@
 /** The rows of a store's `local` table that concern sealing, which encrypts the store at sign-out (decision 0097). */
-import type { Database, RowKey } from "../hosts/host.js";
+import type { Database, Databases, RowKey } from "../hosts/host.js";
+import { readValues } from "../hosts/keys/database_copy.js";
 import { readRows } from "../hosts/row_access.js";
 import { rowAt } from "../hosts/row_lookups.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -10,6 +11,11 @@ export const MARKER_KEY: RowKey = ["sealed"];
 
 /** The key of the row that holds a `StoredSealingKey`. Sealing removes it with the other rows. */
 export const SEALING_KEY_KEY: RowKey = ["sealing-key"];
+
+export async function isSealed(databases: Databases, store: string): Promise<boolean> {
+  const [marker] = (await readValues(databases, store, TABLE, [MARKER_KEY])) ?? [];
+  return marker !== undefined;
+}
 
 export const sealedError = (cause?: unknown): ConclaveError =>
   new ConclaveError("sealed", "this store's user has signed out: sign in as that user, and open the store in a page", {

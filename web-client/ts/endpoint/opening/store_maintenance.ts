@@ -12,7 +12,7 @@ import { selectHost } from "../../hosts/select_host.js";
 import { loadStoreCore } from "../../hosts/load_core.js";
 import { storeDatabases } from "../../hosts/store_databases.js";
 import { readValuesVersion, findVersionRejection } from "../../owner/key_value_schema_version.js";
-import { MARKER_KEY, sealedError } from "../../owner/sealing_rows.js";
+import { isSealed, sealedError } from "../../owner/sealing_rows.js";
 import { normalizeBaseUrl } from "../../backend/transport/base_url.js";
 import type { Credential } from "../../backend/transport/credential.js";
 import type { HttpOptions } from "../../backend/transport/http_options.js";
@@ -94,8 +94,7 @@ export class SelectedStore implements StoreMaintenance {
     const [host, name] = await this.#locateStore(resolveIdentifier);
     const module = await loadStoreCore(host, this.#options.wasm);
     await host.withLock(name, async () => {
-      const [marker] = (await readValues(host, name, "local", [MARKER_KEY])) ?? [];
-      if (marker !== undefined) throw sealedError();
+      if (await isSealed(host, name)) throw sealedError();
       await module.rollBackMigration(name).catch(throwDeserialized);
     });
   }

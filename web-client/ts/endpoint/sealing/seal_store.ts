@@ -13,7 +13,7 @@ import { readRows } from "../../hosts/row_access.js";
 import { rowAt } from "../../hosts/row_lookups.js";
 import { backupDatabase, filesDatabase } from "../../hosts/store_databases.js";
 import { TABLE } from "../../owner/key_value_row_store.js";
-import { MARKER_KEY, SEALING_KEY_KEY, sealedError } from "../../owner/sealing_rows.js";
+import { isSealed, MARKER_KEY, SEALING_KEY_KEY, sealedError } from "../../owner/sealing_rows.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Log } from "../../rules/log/log.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
@@ -94,11 +94,10 @@ export async function unsealStore(
     await abortable(sealStore(store, log).catch(log.failureHandler("sealing the store")), signal);
   throwIfSignedOut();
   writeSealState(store, "readable", watcher.notes.name);
-  const isSealed = async (): Promise<boolean> =>
-    (await readValues(browser, store, TABLE, [MARKER_KEY]))?.[0] !== undefined;
-  if (!(await isSealed())) return;
+  const isNeeded = (): Promise<boolean> => isSealed(browser, store);
+  if (!(await isNeeded())) return;
   const key = await fetchSealingKey(connection, login, signal);
-  await withOwnership(store, { isNeeded: isSealed, waitMs: Infinity, signal }, (databases) => {
+  await withOwnership(store, { isNeeded, waitMs: Infinity, signal }, (databases) => {
     throwIfSignedOut();
     return unsealRows(databases, key, login.principalId);
   });

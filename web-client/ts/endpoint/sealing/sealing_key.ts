@@ -1,9 +1,9 @@
 /** Fetches a user's *sealing key* from the deployment, and keeps it in the store for the next sign-out. */
-import { callOnce, defineRpc } from "../../backend/calls.js";
+import { defineRpc } from "../../backend/calls.js";
 import type { Connection } from "../../backend/transport/connection.js";
 import { RegistryService } from "../../backend/transport/protobuf.js";
 import { fetchRegistryKey } from "../../deployment/deployment.js";
-import { isNoLogin, type Login, toLoginError } from "../../deployment/login.js";
+import { callAsUser, isNoLogin, type Login } from "../../deployment/login.js";
 import { ConclaveError, signedOutError } from "../../rules/errors.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import type { Bytes } from "../../rules/util/bytes.js";
@@ -21,11 +21,7 @@ const RETRY_MS = { first: 2_000, longest: 60_000 };
  * @throws {@link ConclaveError} `unauthenticated` if somebody else is logged in, or the failure of the call.
  */
 export async function fetchSealingKey(connection: Connection, login: Login, signal?: AbortSignal): Promise<Bytes> {
-  connection.treatCredentialAsLogin();
-  const { key, principalId } = await callOnce(connection, GET_SEALING_KEY, {}, { signal }).catch((thrown: unknown) => {
-    signal?.throwIfAborted();
-    throw toLoginError(connection, thrown);
-  });
+  const { key, principalId } = await callAsUser(connection, GET_SEALING_KEY, signal);
   if (principalId !== login.principalId) throw signedOutError();
   if (key.length !== KEY_BYTES) throw new ConclaveError("unknown", "the deployment's sealing key is malformed");
   return key as Bytes;
