@@ -213,6 +213,25 @@ test("in a group of four, a reply gets a warning if the announced offer is never
   assert.deepEqual(outcome, { ...warned("missing"), view: ["overtaking"] });
 });
 
+test("in a group of four, a reply has no warning once an abandoned offer is set aside", async (t) => {
+  const { group, ben, ann, others } = await meet(t, "cem", "dora");
+  const announced = await ben.announce(group, [post(OFFER)]);
+  await ann.read(OFFER, "sent");
+  await ann.view.setAside(await ann.row(OFFER, "sent"));
+  await ann.reopen();
+  const { rows, unread } = await ann.view.load();
+  assert.deepEqual([rows.map(({ text }) => text), unread], [["Hello"], 0]);
+  await ann.view.send(YES);
+  const outcome = await ann.outcome(others.map(({ endpoint }) => endpoint.address));
+  // Ben is offline, so he cannot confirm the end of the history.
+  assert.deepEqual([outcome.report, outcome.view], [[], []]);
+  assert.notEqual(outcome.verdict, "has-warnings");
+
+  await ben.certify(group, announced);
+  assert.equal((await ann.row(OFFER, "certified")).isUnread, true);
+  assert.deepEqual([await ann.outcome(), ...ann.everMarked], [GREEN]);
+});
+
 test("in a group of four, a reply is marked if an offer announced during typing is never certified", async (t) => {
   const { group, ben, ann } = await meet(t, "cem", "dora");
   await ben.endpoint.send(group, post(LOWER_OFFER));

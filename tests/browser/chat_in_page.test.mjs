@@ -6,9 +6,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { compile } from "tailwindcss";
-import { Endpoint, FILE_BYTES_MAX } from "../../target/client-package/dist/node.js";
+import { Endpoint, FILE_BYTES_MAX, readContent } from "../../target/client-package/dist/node.js";
 import { collectErrors } from "../support/browser.mjs";
 import { press, send, waitForCertified } from "../support/chat_page.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { Liar } from "../support/liar.mjs";
 import { LOCATED } from "../support/located_pictures.mjs";
 import { PICTURES } from "../support/pictures.mjs";
 import { makeProject } from "../support/project.mjs";
@@ -118,11 +120,11 @@ describe("a chat embedded in an app's page", () => {
 
   /** Defines a test that starts with the default props and an empty draft, and fails if the page reports an error. */
   const check = (name, run) =>
-    test(name, async () => {
+    test(name, async (t) => {
       await draw();
       await field.fill("");
       while ((await attached()).length > 0) await page.getByRole("button", { name: "Remove" }).first().press("Enter");
-      await run();
+      await run(t);
       assert.deepEqual(said.splice(0), []);
     });
 
@@ -480,5 +482,27 @@ describe("a chat embedded in an app's page", () => {
     await draw({ address: "group:ben,cem" });
     await notice("groupMuted").getByRole("button", { name: "Unmute" }).click();
     await notice("groupMuted").waitFor({ state: "detached" });
+  });
+
+  check("a group of four offers to set aside abandoned posts, and a reply then cites none of them", async (t) => {
+    const { url } = suite.deployment;
+    const folder = temporaryFolder();
+    const eve = await Liar.open(t, { url, name: "eve", store: path.join(folder.path, "eve.db") });
+    t.after(() => folder.remove());
+    await using fay = await Endpoint.open({ url, name: "fay", store: ":memory:" });
+    const group = "group:ann,ben,eve,fay";
+    await ben.send(group, "Any offers?");
+    await draw({ address: group });
+    await waitForCertified(page, "Any offers?");
+    await eve.announce(group, ["I offer 7 million", "Do you accept?"]);
+
+    const notice = page.locator(".conclave-notice[data-kind=postsUncertified]", { hasText: "2 posts from eve" });
+    await notice.getByRole("button", { name: "Set aside" }).click();
+    await page.locator(".conclave-post", { hasText: "I offer 7 million" }).waitFor({ state: "detached" });
+    assert.deepEqual([await page.locator(".conclave-post").count(), await notice.count()], [1, 0]);
+    await send(page, "None from me");
+    const reply = await until("the reply", async () => (await fay.history(group)).entries[1]);
+    const { announced, meanwhile, otherPosts } = readContent(reply.content).context;
+    assert.deepEqual([announced, meanwhile, otherPosts], [undefined, undefined, undefined]);
   });
 });

@@ -24,6 +24,7 @@ import { findUnloadedUnread } from "./rules/post_row_gaps.js";
 import { appendPending, type PostFacts, rowKey, type ServedPost, uncertifiedPosts } from "./rules/post_rows.js";
 import type { ConversationQuery, ConversationStatus, ServedConversation } from "./rules/served.js";
 import { unreadHashes, withoutUnacceptedAuthors } from "./rules/unread.js";
+import { SetAsidePosts } from "./set_aside_posts.js";
 import { type UnackedDelivery, UnreadTracker } from "./unread_tracker.js";
 
 /** What the store owner knows about unsent posts and about files. */
@@ -33,7 +34,7 @@ export interface LoaderParts {
 }
 
 /** A window of a conversation's posts, and its read state, at one point in time. */
-export interface LoadedPosts extends Pick<ServedConversation, "posts" | "hasPending"> {
+export interface LoadedPosts extends Pick<ServedConversation, "posts" | "setAside" | "hasPending"> {
   readonly window: HistoryWindow;
   /** The hashes of the unread posts, whether or not they are in the window. */
   readonly unread: ReadonlySet<string>;
@@ -46,7 +47,14 @@ const UNSETTLED_POSTS = 4;
 
 const CHANGING_FACTS = ["receivedAt", "isUnread", "check", "outbox", "refusal"] as const;
 
-const NO_POSTS = { posts: [], hasPending: false, unread: 0, hasReadDeliveries: false, unloaded: undefined } as const;
+const NO_POSTS = {
+  posts: [],
+  setAside: [],
+  hasPending: false,
+  unread: 0,
+  hasReadDeliveries: false,
+  unloaded: undefined,
+} as const;
 
 /**
  * Returns the leading posts of an earlier load, up to position `end`, that cannot have changed. They need not be read
@@ -65,6 +73,7 @@ export class ConversationLoader {
   readonly catalog: Catalog;
   readonly cache: PostCache;
   readonly unread: UnreadTracker;
+  readonly setAside: SetAsidePosts;
   readonly outbox: LoaderParts["outbox"];
   /** Why the endpoint's last publish did not succeed, if it did not. */
   refusal: Refusal | undefined;
@@ -91,6 +100,7 @@ export class ConversationLoader {
     this.catalog = new Catalog(store, onChange);
     this.cache = new PostCache(store.unverified);
     this.unread = new UnreadTracker(store, onChange);
+    this.setAside = new SetAsidePosts(store, onChange);
   }
 
   /** Copies the posts that `early` verified before the engine started, except those that can still gain signatures. */
@@ -134,7 +144,7 @@ export class ConversationLoader {
     // A hidden group gets no posts, so that none can be recorded as shown or marked as read.
     if (status.isHidden) return { ...status, ...NO_POSTS, window: undefined, newerDevices: [], unsavedFiles: {} };
     const { members } = status;
-    const { window, posts, hasPending, unread, deliveries } = await this.loadPosts(query, members);
+    const { window, posts, setAside, hasPending, unread, deliveries } = await this.loadPosts(query, members);
     const entries = posts.slice(window.start - window.from);
     const loaded = { entries, hasOlder: window.start > 0, members, unread, allDeliveries: deliveries };
     let first = findUnloadedUnread(loaded);
@@ -151,6 +161,7 @@ export class ConversationLoader {
       total: window.total,
       window,
       posts,
+      setAside,
       hasPending,
       unread: unread.size,
       hasReadDeliveries: withoutUnacceptedAuthors(deliveries, members).some(({ hash }) => !unread.has(hash)),
@@ -163,12 +174,16 @@ export class ConversationLoader {
   async loadPosts(query: Omit<ConversationQuery, "kind">, members: readonly StoredMemberInfo[]): Promise<LoadedPosts> {
     const store = this.#store;
     const { address } = query;
-    if (this.isVerified) await Promise.all([this.unread.load(), this.outbox.load()]);
+    const [asideHashes] = this.isVerified
+      ? await Promise.all([this.setAside.load(address), this.unread.load(), this.outbox.load()])
+      : [];
 
     // Take the length of the history, the uncertified posts, the outbox and the inbox without awaiting in between, so
     // that no post can move from one to another.
     const total = this.catalog.posts.get(address) ?? 0;
-    const { pending, preview } = uncertifiedPosts(this.isVerified ? store.state : { posts: [], previews: [] }, address);
+    const state = this.isVerified ? store.state : { posts: [], previews: [] };
+    const { pending: allPending, preview } = uncertifiedPosts(state, address);
+    const pending = allPending.filter(({ hash }) => !asideHashes?.has(hash));
     const unsent = this.#unsentPosts(address, pending, members.length, total === 0);
     const uncertified = [...pending, ...unsent.keys(), ...preview];
     // Being offline explains itself.
@@ -209,6 +224,7 @@ export class ConversationLoader {
     const loaded = {
       window,
       posts: settled.concat(posts.map(serve)),
+      setAside: allPending.filter(({ hash }) => asideHashes?.has(hash)).map(({ author, hash }) => ({ author, hash })),
       hasPending: pending.length > 0,
       unread,
       deliveries,

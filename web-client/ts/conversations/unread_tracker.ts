@@ -119,6 +119,14 @@ export class UnreadTracker {
     await Promise.all([this.#markSeen(address, see), this.#writes.run(address, () => this.#acknowledge(acknowledge))]);
   }
 
+  /** Makes an uncertified post unread again. */
+  async markUnread(address: Address, hash: string): Promise<void> {
+    const key = conversationValueKey(SEEN_PREFIX, address);
+    await this.#writes.run(address, async () => {
+      await this.#store.values.update<string[]>(key, (seen) => seen?.filter((other) => other !== hash));
+    });
+  }
+
   /** Returns the position of a delivery's post in its history, or `undefined` if it has been acknowledged. */
   async findPosition(id: string): Promise<number | undefined> {
     // A Durable Object raises the sequence numbers of deliveries that it loads late.

@@ -58,6 +58,7 @@ function bindActions(
     removeUnsent: async (row) => open().removeUnsent(row),
     removeFiles: async (...mistaken) => open().removeFiles(...mistaken),
     markRead: async (shown) => view?.markRead(rowsToMark(shown, rows)),
+    setAside: async (row) => open().setAside(row),
     loadOlder: async () => view?.loadOlder(),
     loadNewer: async () => view?.loadNewer(),
     openAt: async (key) => open().openAt(key),

@@ -9,6 +9,8 @@ import type { AgentAddress } from "./types.js";
 export const SEEN_PREFIX = "conversations/seen/";
 /** The key prefix for the entries of a `ShownPostLog`, which records the uncertified posts that a view has shown. */
 export const SHOWN_LOG_PREFIX = "conversations/shown/";
+/** The key prefix for the hashes of the uncertified posts that the user has set aside. */
+export const SET_ASIDE_PREFIX = "conversations/aside/";
 /** The key prefix for a conversation's position in the conversation list, stored as a `SortPosition`. */
 export const SORT_POSITION_PREFIX = "conversations/latest/";
 /** The key prefix for the unsent text in the chat's message field, stored as a `SavedDraft`. */
@@ -19,7 +21,7 @@ export const OUTBOX_PREFIX = "conversations/outbox/";
 export const GROUP_CHOICE_PREFIX = "conversations/group/";
 
 /** The prefixes under which a direct conversation can have a value. */
-const PREFIXES = [SEEN_PREFIX, SHOWN_LOG_PREFIX, SORT_POSITION_PREFIX, DRAFT_PREFIX] as const;
+const PREFIXES = [SEEN_PREFIX, SHOWN_LOG_PREFIX, SET_ASIDE_PREFIX, SORT_POSITION_PREFIX, DRAFT_PREFIX] as const;
 export type KeyPrefix = (typeof PREFIXES)[number] | typeof GROUP_CHOICE_PREFIX | typeof OUTBOX_PREFIX;
 
 /**

@@ -104,6 +104,12 @@ export const SERVICE_OPERATIONS = {
     const { loader } = await views().verified;
     await loader.unread.markRead(address, hashes, await views().members.membersOf(address));
   }),
+  setAside: define([toAddress, String], async ({ views }, address, hash) => {
+    const { loader } = await views().verified;
+    await loader.setAside.add(address, hash);
+    // If the post is certified after all, a reply must not count it as seen until the user has seen it again.
+    await loader.unread.markUnread(address, hash);
+  }),
   deliveryPosition: define([String], async ({ views }, id) => {
     const { unread } = (await views().verified).loader;
     await unread.load();

@@ -90,7 +90,10 @@ async function storeFiles(
  * The information that a view needs, in addition to its rows, to write a post's context (the record of which posts its
  * author had been shown).
  */
-export type ShownPostState = Pick<PostContextInputs, "changed" | "absent" | "awaitsFirstPost" | "lastRead">;
+export type ShownPostState = Pick<
+  PostContextInputs,
+  "changed" | "absent" | "setAside" | "awaitsFirstPost" | "lastRead"
+>;
 
 /** The state and callbacks that `sendPost` needs from the view. */
 interface SendDependencies {
@@ -146,6 +149,7 @@ export function sendPost(
       // Take a place in the conversation's queue now, so that a later post without files cannot be stored earlier.
       const steps = [loadShownState(lastShown), turn.waitIn(address, signal), prepareToPost(), storing] as const;
       const [recalled] = await abortable(Promise.all(steps), signal);
+      if (replyTo && recalled.setAside.has(replyTo.hash)) throw invalidOptionsError("`replyTo` has been set aside");
       const context = buildPostContext({ ...rows, reachedUpTo: options.reachedUpTo, ...recalled });
       const at = await endpoint.checkedNow();
       signal?.throwIfAborted();

@@ -88,7 +88,7 @@ class Profile {
       const total = history.length;
       const window = { from: total - entries.length, end: Infinity };
       store.handleEvent({ kind: "missed" });
-      await store.recordShown({ isVerified: true, rows, posts: [...entries, ...pending], total, window });
+      await store.recordShown({ isVerified: true, rows, posts: [...entries, ...pending], total, window, setAside: [] });
       return store.current.changedRowKeys;
     };
   }

@@ -93,6 +93,7 @@ export class ShownPostLogStore {
     const before = this.#stored;
     const entries = await this.readStored();
     if (!this.#isWriting && this.#stored === before) this.#mergeStored(entries, before);
+    this.#current = this.#current.setAside(loaded.setAside);
     // Each certified post is compared only once, so this loop costs less than the engine has already spent on those
     // posts.
     for (let { start } = this.#current; start < loaded.total; { start } = this.#current) {
@@ -103,7 +104,7 @@ export class ShownPostLogStore {
     if (this.#current.awaitsFirstPost) await this.#reconcileWithFirstPost(loaded);
     const tail = toUncertifiedTail(loaded, this.#endpoint.address);
     const remembered = new Set(this.#current.uncertifiedHashes);
-    this.#current = this.#current.recordShown(tail);
+    this.#current = this.#current.recordShown(tail).setAside(loaded.setAside);
     // Persist the record immediately if it now includes a post that is only announced, because the page may close at
     // any moment. The write can wait for a post that is already proposed, because this member's engine has locked that
     // proposal.

@@ -44,7 +44,7 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
    * `Endpoint.download`.
    */
   readonly location?: LocationChoice | undefined;
-  /** The row that this post replies to. It must have left the outbox. */
+  /** The row that this post replies to. It must have left the outbox, and must not have been set aside. */
   readonly replyTo?: Row | undefined;
   /**
    * The rows that the author was shown. Defaults to all rows of the latest snapshot from `get`, `load` or `subscribe`,
@@ -129,6 +129,17 @@ export interface ConversationActions {
    *   event. An event is ignored, so that the method can be a click handler.
    */
   markRead(shown?: readonly Row[]): Promise<void>;
+  /**
+   * Sets aside another member's uncertified post, in every tab of this device. It then has no row, is not unread, and
+   * is not cited by the user's later posts, which would have a warning in exports for as long as it stays uncertified.
+   * If it is certified after all, it returns as an unread row. A different text under the same id is a new post.
+   *
+   * **Call it only when the user asks,** because a "yes" to a post that is set aside appears to answer an earlier one.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `invalid-options` for a post by this device, and `not-found` if
+   *   the post is certified, has been replaced, or is below a `loading` gap.
+   */
+  setAside(row: Row): Promise<void>;
   /** Loads up to 50 older rows, if `hasOlder` is set. */
   loadOlder(): Promise<void>;
   /** Loads up to 50 newer rows, if `hasNewer` is set. */

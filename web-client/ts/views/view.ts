@@ -222,6 +222,15 @@ export class LiveConversationView implements ConversationView {
     await Promise.all(this.#pendingMarkReads.add(marking)).finally(() => this.#pendingMarkReads.delete(marking));
   }
 
+  async setAside(row: Row): Promise<void> {
+    if (typeof row?.hash !== "string") throw invalidOptionsError("expected a row");
+    if (row.author === this.#endpoint.address) throw invalidOptionsError("you cannot set aside your own post");
+    await this.#internals.client.call("setAside", [this.address, row.hash]);
+    await this.#load();
+    // The load has removed the post from the log, which would report its replacement if the page closed now.
+    await this.#shownLog.trySave();
+  }
+
   async loadOlder(): Promise<void> {
     await this.#load("older");
   }
@@ -329,6 +338,7 @@ export class LiveConversationView implements ConversationView {
     const isFirstShown = shown.some(({ hash }) => hash === first?.hash);
     return {
       ...current.discrepanciesWith(isFirstShown ? rows : rows.filter((row) => row !== first)),
+      setAside: new Set(loaded?.setAside.map(({ hash }) => hash)),
       awaitsFirstPost: current.awaitsFirstPost,
       lastRead: loaded && (await this.#lastReadBeforeWindow(loaded)),
     };

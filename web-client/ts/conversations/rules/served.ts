@@ -2,7 +2,7 @@
  * The messages with which the store owner serves a tab's views. The tab sends a `ViewQuery`, and receives the view's
  * state followed by each change to it.
  */
-import type { Address, AgentAddress } from "../../rules/types.js";
+import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import type { Patch } from "../../rules/util/patch.js";
 import type { HistoryWindow, WindowMove } from "./history_window.js";
@@ -74,6 +74,8 @@ export interface ServedConversation extends ConversationStatus {
   readonly window: HistoryWindow | undefined;
   /** The posts from `window.from` to its end, followed by the uncertified ones if it includes the newest post. */
   readonly posts: readonly ServedPost[];
+  /** The uncertified posts that the user has set aside. All other fields ignore them. */
+  readonly setAside: readonly Pick<Post, "author" | "hash">[];
   /** Whether the conversation has uncertified posts, even if `posts` omits them. */
   readonly hasPending: boolean;
   readonly unread: number;

@@ -366,6 +366,13 @@ export interface ChatLabels {
    * user's next post.
    */
   readonly postsChanged: string;
+  /**
+   * Returns the banner shown when a number of `posts` by the named member stay uncertified, and a reply could be
+   * certified without them. It must tell the user not to set aside a post that they are answering.
+   */
+  readonly postsUncertified: (name: string, posts: number) => string;
+  /** The label of the button that hides those posts until they are certified. */
+  readonly setAside: string;
   /** The banner shown when older pages contain unread posts that the chat does not load automatically. */
   readonly olderUnreadPosts: string;
   /** The banner shown when the user has skipped past unread posts that were never on screen. */
@@ -426,6 +433,11 @@ function waitingText(names: string, since: string | undefined, enough: number | 
   if (enough === undefined) return wait;
   // The members that have already signed must still vote, so they need to be online too.
   return `${wait} Only ${enough === 1 ? "one of them needs" : `${enough} of them need`} to come back, as long as everyone else is online.`;
+}
+
+function uncertifiedText(name: string, posts: number): string {
+  const [subject, them] = posts === 1 ? [`A post from ${name} is`, "it"] : [`${posts} posts from ${name} are`, "them"];
+  return `${subject} still not certified. A reply will refer to ${them}, and will carry a warning in exports until that changes. If you are not answering ${them}, you can set ${them} aside, which hides ${them} until then.`;
 }
 
 function postMarkText(mark: PostMark, name: string | undefined): string {
@@ -636,6 +648,8 @@ export const CHAT_LABELS: ChatLabels = {
   showNewest: "Show newest posts",
   postsChanged:
     "Some posts above have changed, so read them again. Your next post will carry a warning, because you may be replying to posts that are no longer shown.",
+  postsUncertified: uncertifiedText,
+  setAside: "Set aside",
   olderUnreadPosts:
     "There are older posts that you have not seen. If you post now, others will see that you had not read them.",
   skippedUnreadPosts:

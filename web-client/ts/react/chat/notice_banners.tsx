@@ -28,6 +28,8 @@ function noticeText(notice: Notice, presenter: ChatPresenter): string | undefine
         notice.since === undefined ? undefined : presenter.formatTime(notice.since),
         notice.enough,
       );
+    case "postsUncertified":
+      return labels.postsUncertified(presenter.formatName(notice.from), notice.rows.length);
     case "comeBackOnline":
       return undefined;
     case "changedKey":
@@ -96,6 +98,13 @@ function noticeButtons(
         notice.kind === "olderUnreadPosts" ? actions.loadOlder : actions.goToMissed,
       ];
       return notice.canDismiss ? [goTo, [labels.markRead, actions.dismissMissed]] : [goTo];
+    }
+    case "postsUncertified": {
+      // The banner stays for as long as the first post does, so that one goes last.
+      const setAside = async (): Promise<void> => {
+        for (const row of notice.rows.toReversed()) await actions.setAside(row);
+      };
+      return [[labels.setAside, setAside]];
     }
     case "newerPostsExist":
       return [[labels.showNewest, () => actions.openAt()]];

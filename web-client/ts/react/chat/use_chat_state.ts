@@ -10,11 +10,12 @@ import { LiveValue, watchEvents } from "../../views/live_value.js";
 import { toConversationAddresses } from "../../conversations/rules/address.js";
 import type { LoadState } from "../../conversations/rules/load_state.js";
 import { postsNeedingAuthor } from "../../conversations/rules/posts_needing_author.js";
-import type { ConversationSnapshot } from "../../conversations/rules/types.js";
+import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import { useConnection, useEndpoint } from "../provider.js";
 import { useLive } from "../use_live.js";
 import { useIsOverdue } from "./post/post_status.js";
 import { type ChatState, type ConversationWarnings, conversationWarnings } from "./rules/notice_banners.js";
+import { findStalledPosts, stalledInMs } from "./rules/stalled_posts.js";
 import { useIsUnchangedFor } from "./use_is_unchanged_for.js";
 
 /**
@@ -59,6 +60,17 @@ export function useDebouncedGap({ gap }: Pick<ConversationSnapshot, "gap">): Con
   return useIsUnchangedFor(gap, gap === "loading" ? GAP_DELAY_MS : 0) ? gap : undefined;
 }
 
+/** Returns the posts to offer to set aside, once the first of them has been stalled for long enough. */
+function useStalledPosts({ rows, members }: ConversationSnapshot, own: AgentAddress | undefined): readonly Row[] {
+  const endpoint = useEndpoint();
+  const stalled = useMemo(() => findStalledPosts({ rows, members }, own), [rows, members, own]);
+  const first = endpoint && stalled[0];
+  // Estimate: `now()` may only approximate the server's clock, which is acceptable because it only affects what is
+  // displayed.
+  const delayMs = first ? stalledInMs(endpoint.now(), first.receivedAt) : Infinity;
+  return useIsUnchangedFor(first?.hash, delayMs) ? stalled : [];
+}
+
 /**
  * Logs advice for the developer if the chat's address is invalid. The user is told only that the link is wrong, but the
  * fault may be the app's.
@@ -87,6 +99,7 @@ export function useChatState(
     view: { ...view, gap: useDebouncedGap(view) },
     connection: useConnection(),
     warnings: useWarnings(address),
+    stalledPosts: useStalledPosts(view, own),
     postsNeedingYou: isOverdue ? postsNeedingAuthor(own, view.rows, view.members).length : 0,
   };
 }

@@ -10,7 +10,7 @@ import type { StoredMemberInfo } from "../../conversations/rules/membership.js";
 /**
  * How long a post may wait before a view shows who it is waiting for. Online members certify a post within this time.
  */
-const GRACE_MS = 5_000;
+export const GRACE_MS = 5_000;
 
 /**
  * The period before a view shows that a conversation is waiting for members. It restarts with each certified post, so

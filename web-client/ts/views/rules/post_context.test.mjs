@@ -40,8 +40,8 @@ const certified = (posts) =>
     durabilitySigners: [],
   }));
 const rowsOf = (posts, facts, cache = new RowCache()) => [...cache.buildRows(posts, { ...FACTS, ...facts })].flat();
-const contextBelow = (rows, facts) =>
-  buildPostContext({ own: ANN, reached: rows, present: rows, earlier: [], changed: [], absent: [], ...facts });
+const NO_FACTS = { own: ANN, earlier: [], changed: [], absent: [], setAside: new Set() };
+const contextBelow = (rows, facts) => buildPostContext({ ...NO_FACTS, reached: rows, present: rows, ...facts });
 const yesTo = (rows, facts) => post(ANN, "yes", contextBelow(rows, facts));
 const yesBelow = (history, pending) => yesTo(rowsOf([...certified(history), ...announced(pending)]));
 const kindsOf = (yes, shown) => shown.find(({ hash }) => hash === yes.hash).marks.map(({ kind }) => kind);
@@ -56,6 +56,7 @@ function marksOf(yes, history) {
     signaturesValid: true,
     fromFirstPost: true,
     completeness: [],
+    coverage: [],
     states: [],
     members: [],
     posts,
@@ -114,6 +115,15 @@ test("the post that a reply quotes counts as seen, but the posts around it do no
     assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, marks);
     assert.deepEqual(marksOf(yes, [...history, yes]), unseen ? ["crossed"] : []);
   }
+});
+
+test("a post that is set aside is not listed, and gives the reply a note if it is certified ahead of it", () => {
+  const rows = rowsOf([...certified([HELLO]), ...announced([FIVE, THREE])]);
+  const setAside = new Set([FIVE.hash]);
+  const yes = yesTo(rows, { setAside });
+  assert.deepEqual(marksOf(yes, [HELLO, THREE, yes]), []);
+  assert.deepEqual(marksOf(yes, [HELLO, FIVE, THREE, yes]), ["crossed"]);
+  assert.deepEqual(contextBelow(rows, { setAside, reached: [], absent: [FIVE.hash] }).meanwhile, [THREE.hash]);
 });
 
 test("a restored draft's `after` ignores posts certified since typing began, whichever page is loaded", () => {

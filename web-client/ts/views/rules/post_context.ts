@@ -1,7 +1,7 @@
 /**
  * Computes the fields of a new post's *context* from a view's rows. The context must list every uncertified post that
- * the author was shown, or another member could change such a post unnoticed. `rules/display/post_order_warnings.ts`
- * checks contexts (decision 0090). Does no I/O.
+ * the author was shown and has not set aside, or another member could change such a post unnoticed.
+ * `rules/display/post_order_warnings.ts` checks contexts (decision 0090). Does no I/O.
  */
 import { LISTED_POSTS_MAX, type PostContext } from "../../rules/content/read.js";
 import { readContentCached } from "../../rules/display/display.js";
@@ -34,6 +34,8 @@ export interface PostContextInputs extends ShownPostDiscrepancies {
   readonly reachedUpTo?: PostRef | undefined;
   /** All rows at the moment of sending. */
   readonly present: readonly Row[];
+  /** The hashes of the posts that the author has set aside. `reached` and `absent` may date from before that. */
+  readonly setAside: ReadonlySet<string>;
   /** The posts just before the first row that the view has read from the store but does not display. */
   readonly earlier: readonly HistoryEntry[];
   /** Whether an invitation has previewed a post that has not arrived yet, and therefore has no hash to list. */
@@ -47,12 +49,13 @@ export function buildPostContext(facts: PostContextInputs): Omit<PostContext, "a
   const shown = facts.reachedUpTo ? truncateContextInputs(facts.reachedUpTo, facts) : facts;
   const { own, reached, present, absent, changed, awaitsFirstPost } = shown;
   const after = lastSeenCertifiedHash(shown);
-  const announced = othersUncertifiedHashes(reached, own);
+  const isCited = (hash: string): boolean => !facts.setAside.has(hash);
+  const announced = othersUncertifiedHashes(reached, own).filter(isCited);
   // List every uncertified post that was shown, even one that arrived after the author started typing. Otherwise it
   // could be withdrawn, and a "yes" to it would appear to accept an older offer, with no warning. A certified post that
   // arrived that late need not be listed, because it precedes the new post in the history, so readers see a note about
   // it anyway.
-  const listed = new Set([...announced, ...othersUncertifiedHashes(present, own), ...absent]);
+  const listed = new Set([...announced, ...othersUncertifiedHashes(present, own), ...absent].filter(isCited));
   // If a post was replaced after it was shown, the author may be replying to either version. List neither, because a
   // dishonest member could get the listed version certified. A post that cannot be listed needs the same warning.
   if (changed.length > 0 || awaitsFirstPost || listed.size > LISTED_POSTS_MAX) return { after, otherPosts: true };

@@ -32,7 +32,7 @@ function show(before, screen) {
 /** Returns the `ShownPostLog` that results from showing each screen in a separate visit, with a reload after each. */
 const visit = (...screens) => screens.reduce((before, screen) => reloaded(show(before, screen)), new ShownPostLog());
 const discrepanciesOn = (screen, shownLog) => shownLog.discrepanciesWith(postsOf(screen.replaceAll("|", " ")));
-const NO_ROWS = { own: "a", reached: [], present: [], earlier: [] };
+const NO_ROWS = { own: "a", reached: [], present: [], earlier: [], setAside: new Set() };
 
 /**
  * Returns the context fields that the `ShownPostLog` contributes to a post sent after one visit to each of `screens`.
@@ -85,6 +85,15 @@ test("clearReported() removes only the discrepancies that a sent post has report
   const reported = discrepanciesOn("b1' | c1", before);
   assert.deepEqual(before.clearReported(reported).entries, visit("b1' | c1").entries);
   assert.deepEqual(show(before, "b1' c1'").clearReported(reported).changedRowKeys, ["c c1"]);
+});
+
+test("a post that is set aside may vanish or return, but its author's other posts are still checked", () => {
+  const log = reloaded(visit("| b1 b2 c1").setAside(postsOf("b1")));
+  const changedOn = (screen) => show(log, screen).changedRowKeys;
+  assert.deepEqual(discrepanciesOn("| b2 c1", log), { changed: [], absent: [] });
+  assert.deepEqual(["b2 c1", "b1 b2 c1", "b2 b1 c1"].flatMap(changedOn), []);
+  assert.deepEqual(["b1' b2", "b9 b2", "c1'"].flatMap(changedOn), ["b b1", "b b9", "c c1"]);
+  assert.deepEqual(visit("| b1").setAside(postsOf("b1")).entries, []);
 });
 
 test("a flood of posts triggers a warning and does not grow the log beyond its limit", () => {

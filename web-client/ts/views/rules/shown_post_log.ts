@@ -43,6 +43,8 @@ interface ShownPostSequence {
   /** The first history position that has not yet been compared with this sequence. */
   readonly start: number;
   readonly posts: readonly Omit<PostIdentity, "author">[];
+  /** The hashes of the author's posts that the user had set aside, which may be certified anywhere among `posts`. */
+  readonly setAside?: readonly string[];
 }
 
 /** One fact about what a view has shown. Each entry is valid on its own, so entries from several tabs can be merged. */
@@ -91,8 +93,10 @@ const hashesOf = ({ posts }: ShownPostSequence): string[] => posts.map(({ hash }
  */
 function reconcileSequence(sequence: ShownPostSequence, posts: readonly PostIdentity[]): ShownPostLogEntry[] {
   const shown = new Map(sequence.posts.map(({ postId, hash }) => [postId, hash]));
+  const setAside = new Set(sequence.setAside);
   const authored = posts.filter(
-    ({ author, postId }) => author === sequence.author && (sequence.kind === "pending" || shown.has(postId)),
+    ({ author, postId, hash }) =>
+      author === sequence.author && !setAside.has(hash) && (sequence.kind === "pending" || shown.has(postId)),
   );
   const misplaced = authored.slice(0, shown.size).find(({ hash }, index) => hash !== sequence.posts[index]?.hash);
   if (misplaced === undefined)
@@ -217,6 +221,22 @@ export class ShownPostLog {
       ...groupByAuthor("pending", tail.total, tail.pending),
       ...groupByAuthor("preview", tail.total, tail.preview),
     ]);
+  }
+
+  /**
+   * Forgets that the `posts`, which the user has set aside, were shown, and lets them reappear among their authors'
+   * other posts. Changes that have already been detected stay, because the user may be answering the other version.
+   */
+  setAside(posts: readonly Pick<Post, "author" | "hash">[]): ShownPostLog {
+    if (posts.length === 0) return this;
+    const withoutPosts = (sequence: ShownPostSequence): ShownPostLogEntry[] => {
+      const hashes = new Set(posts.filter(({ author }) => author === sequence.author).map(({ hash }) => hash));
+      if (hashes.size === 0) return [sequence];
+      const kept = sequence.posts.filter(({ hash }) => !hashes.has(hash));
+      const setAside = [...new Set([...(sequence.setAside ?? []), ...hashes])];
+      return kept.length > 0 ? [{ ...sequence, posts: kept, setAside }] : [];
+    };
+    return new ShownPostLog(this.entries.flatMap((entry) => (isSequence(entry) ? withoutPosts(entry) : entry)));
   }
 
   /**

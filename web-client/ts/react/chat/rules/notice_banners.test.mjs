@@ -25,6 +25,7 @@ function factsOf({
   isEndedByApp = false,
   isLoadingUnread = false,
   postsNeedingYou = 0,
+  stalledPosts = [],
   ...view
 }) {
   return {
@@ -35,6 +36,7 @@ function factsOf({
     isEndedByApp,
     isLoadingUnread,
     postsNeedingYou,
+    stalledPosts,
   };
 }
 
@@ -159,6 +161,18 @@ test("warnings about a gap or changed posts are shown only if the user can write
     [{ gap: "loading" }, "postsNotShown", "open"],
     [{ ...AWAITED, changedRows: ["a key"] }, "postsChanged waitingForMembers", "open"],
     [{ gap: "loading", changedRows: ["a key"], isBlocked: true }, "blocked", "closed"],
+  ]);
+});
+
+test("stalled posts are reported only if the user can write a post that could be certified", () => {
+  const stalledPosts = [{ from: "user:ben" }];
+  const unsigned = { author: "agent:u-ann", progress: { stage: "proposed", signedBy: [] } };
+  assertStates([
+    [{ stalledPosts, ...AWAITED }, "postsUncertified waitingForMembers", "open"],
+    [{ stalledPosts, changedRows: ["a key"] }, "postsChanged postsUncertified", "open"],
+    [{ stalledPosts, isEndedByApp: true }, "ended", "closed"],
+    [{ stalledPosts, hasNewer: true }, "newerPostsExist", "closed"],
+    [{ stalledPosts, rows: [unsigned], members: [ann({ device: "retired" })] }, "", "open"],
   ]);
 });
 

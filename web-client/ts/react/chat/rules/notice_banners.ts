@@ -8,7 +8,7 @@ import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../../conversations/rules/address.js";
 import { distinctParties, isOnRetiredDevice, partyOfMember } from "../../../conversations/rules/membership.js";
 import { isStuckOnRetiredAuthor } from "../../../conversations/rules/posts_needing_author.js";
-import type { ConversationInvitation, ConversationSnapshot } from "../../../conversations/rules/types.js";
+import type { ConversationInvitation, ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import { areSameParties, type PendingPostBannerInfo, currentStepProgress } from "./post_status.js";
 
 /** Conditions affecting a conversation that come from the endpoint's state rather than from the conversation's view. */
@@ -51,6 +51,8 @@ export interface ChatState {
    * posts is overdue.
    */
   readonly postsNeedingYou: number;
+  /** The result of `findStalledPosts`, or none until the first of those posts has been stalled for a while. */
+  readonly stalledPosts: readonly Row[];
   /** Set if the user has skipped past unread rows without seeing them, or if older pages contain unread posts. */
   readonly missed: { readonly canDismiss: boolean } | undefined;
 }
@@ -96,6 +98,7 @@ export type Notice =
        */
       readonly posts: number;
     }
+  | { readonly kind: "postsUncertified"; readonly from: Party; readonly rows: readonly Row[] }
   | { readonly kind: "comeBackOnline"; readonly posts: number }
   | {
       readonly kind:
@@ -256,6 +259,13 @@ function nextPostWarnings(facts: ChatState): Notice[] {
   return gap === undefined ? missed : [{ kind: "postsNotShown" }, ...missed];
 }
 
+/** Returns the banner that offers to set aside another member's stalled posts, if a reply could still be certified. */
+function stalledPostNotices(facts: ChatState): Notice[] {
+  const { stalledPosts: rows } = facts;
+  if (rows[0] === undefined || composerMode(facts) !== "open" || isPermanentlyClosed(facts)) return [];
+  return [{ kind: "postsUncertified", from: rows[0].from, rows }];
+}
+
 /** Returns the banners to show in a chat, most urgent first. */
 export function selectNotices(facts: ChatState): Notice[] {
   const { view, warnings, connection } = facts;
@@ -287,7 +297,8 @@ export function selectNotices(facts: ChatState): Notice[] {
   const asked = noticesNeedingDecision(view);
   const isExplained = error !== undefined || view.isLoading || view.isFull;
   const cause = certificationStoppedNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
-  return [...notices, ...nextPostWarnings(facts), ...asked, ...waitNoticesWithAdvice(cause, facts)];
+  notices.push(...nextPostWarnings(facts), ...stalledPostNotices(facts));
+  return [...notices, ...asked, ...waitNoticesWithAdvice(cause, facts)];
 }
 
 /** Returns what the banners already say about pending posts, so that the rows do not repeat it. */

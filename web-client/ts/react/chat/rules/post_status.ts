@@ -11,7 +11,7 @@ import type { ConversationMember, Row } from "../../../conversations/rules/types
  * The time after which an uncertified post counts as overdue. Most posts are certified sooner, and a user who has
  * pressed Send is still watching.
  */
-const OVERDUE_MS = 1_500;
+export const OVERDUE_MS = 1_500;
 
 /**
  * Returns the time until a post sent at `since` becomes *overdue*, at which point the chat shows what it is waiting

@@ -101,7 +101,7 @@ test("a post's context never covers a row that was never on screen, after any se
       }));
       const first = rows.findIndex(({ hash }) => !everOnScreen.has(hash));
       const after = rows[(first === -1 ? rows.length : first) - 1]?.hash ?? null;
-      const facts = { own: "agent:ann", present: history, earlier: [], changed: [], absent: [] };
+      const facts = { own: "agent:ann", present: history, earlier: [], changed: [], absent: [], setAside: new Set() };
       assert.equal(buildPostContext({ ...facts, reached: progress.rowsToReportSeen(history) }).after, after);
       assert.ok(progress.seenRows(rows).every(({ hash }) => everOnScreen.has(hash)));
     }
